@@ -13,7 +13,7 @@ using Pico.Tunnel.Relaying;
 namespace Pico.Server.Relays;
 
 /// <summary>
-/// The entrance to the <see cref="Relay"/> for other nodes. It joins each stream that they open to a local upstream of the named endpoint.
+/// Passes the streams that other nodes open to the <see cref="Relay"/>, joining each to a local upstream of the named endpoint.
 /// If there is none, the stream is refused, and the other node tries elsewhere. Remote upstreams are never used, so a stream is relayed only once.
 /// </summary>
 internal sealed class LinkEntrance(
@@ -68,12 +68,12 @@ internal sealed class LinkEntrance(
 
     private ValueTask<ConnectResult> FindUpstreamAsync(TunnelStream asked, StreamOpen open)
     {
-        // An older node would let any client reach a private endpoint, and would pass on a refusal that reveals the endpoint's existence.
+        // Report a private endpoint as missing to an older node, which would admit any client, or pass on a refusal that reveals the endpoint.
         var isFound = routes.TryGet(open.EndpointId, out var endpoint) && (!endpoint.Policy.IsPrivate || asked.Tunnel.Remote.KnowsPrivacy);
         if (!isFound || endpoint!.Policy.IsClosed || endpoint.Protocol != open.Protocol)
             return NoUpstream($"This node has no upstream of '{open.EndpointId}'.");
 
-        // Only the client's node can enforce the access rule.
+        // Only the client's node can enforce the access rule, so refuse if that node is too old to do so.
         if (endpoint.Policy.Access.Restricts && !asked.Tunnel.Remote.KnowsPolicies)
             return NoUpstream($"'{open.EndpointId}' has an access rule that the version of the client's node does not know.");
 
@@ -83,7 +83,7 @@ internal sealed class LinkEntrance(
         static ValueTask<ConnectResult> NoUpstream(string detail) => new(ConnectResult.Failed(ProxyError.NoAvailableUpstreams, detail));
     }
 
-    // A resume needs no route, so the client's node may not know this node's access rule. This node therefore authorizes the client itself.
+    // The client's node can send a resume without knowing this endpoint or its access rule. So this node authorizes the client itself.
     private async ValueTask<RelayedStream?> ResumeAsync(TunnelStream asked, StreamOpen open)
     {
         var client = resumes.ReadRelayedClient(open);

@@ -14,7 +14,7 @@ namespace Pico.Server.Relays;
 /// </summary>
 internal sealed partial class MySqlProbes(ILogger logger)
 {
-    /// <summary>A person may give up once or twice. MySQL blocks an address after 100 in a row, and TigerVNC after five.</summary>
+    /// <summary>One or two connections without data may be harmless. MySQL blocks an address after 100 in a row, and TigerVNC after five.</summary>
     private const int ProbesBeforeWarning = 3;
 
     private const int ProtocolVersion = 10;
@@ -33,7 +33,7 @@ internal sealed partial class MySqlProbes(ILogger logger)
         if ((isProxy ? destination : "") is not { } service)
             return; // only the agent knows this client's destination
 
-        // A probe may reset before the greeting comes, so the greetings to other clients count too.
+        // A health check may reset before the service's greeting arrives, so identify the service from its greeting to any client.
         var isVnc = IsVncGreeting(bytes.FirstBack);
         if (isVnc || IsMySqlGreeting(bytes.FirstBack))
             Watch(endpoint, service, isVnc);

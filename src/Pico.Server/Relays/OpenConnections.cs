@@ -36,7 +36,7 @@ internal sealed class OpenConnections(TimeProvider time)
 }
 
 /// <summary>One of the <see cref="OpenConnections"/>.</summary>
-/// <param name="list">The list that has it.</param>
+/// <param name="list">The list that holds this connection.</param>
 internal sealed class OpenConnection(OpenConnections list) : IDisposable
 {
     /// <summary>Unique at this node.</summary>

@@ -51,10 +51,10 @@ internal sealed partial class Relay(
                 // 3. From here on, withdrawing access ends the connection.
                 connection.Accept(streams);
 
-                // 4. A drain may close the connection during the splice.
+                // 4. Copy bytes both ways. If the node drains meanwhile, it may close the connection.
                 var end = await raw.SpliceAsync(connection, relayed.Link?.Kind ?? RawKind.Tcp, session is null ? cancellationToken : CancellationToken.None);
 
-                // 5.
+                // 5. Classify and report how the connection ended.
                 error = ReportEnd(connection, end);
             }
         }

@@ -60,7 +60,7 @@ internal class RelayedConnection : EndPair, IDisposable
     /// <inheritdoc/>
     public void Dispose() => Leave();
 
-    /// <summary>The facts of a break with <paramref name="code"/>, which has come from the client's side if <paramref name="isClients"/>.</summary>
+    /// <summary>Describes an end with the error <paramref name="code"/>, which came from the client's side if <paramref name="isClients"/>.</summary>
     protected EndFacts FactsOf(StreamError code, bool isClients, EndCause decided)
     {
         var (witness, ofClient) = Relayed.Link is null ? (EndWitness.ClientsNode, EndSource.Client) : (EndWitness.TunnelsNode, EndSource.NodeTowardClient);

@@ -37,7 +37,7 @@ internal readonly record struct RelayedStream(
     public VerifiedToken? FirstToken { get; init; }
 
     /// <summary>
-    /// Takes another permit for a leg's session, and returns the action that releases it. Null unless the client or endpoint has a limit here.
+    /// Counts a session against its limits between legs, and returns the action that undoes this. Null unless the client or endpoint has a limit here.
     /// </summary>
     public Func<Action>? CountInAgain { get; init; }
 

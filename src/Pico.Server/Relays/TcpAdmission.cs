@@ -25,7 +25,7 @@ internal sealed partial class TcpAdmission(
 {
     /// <summary>
     /// Returns a stream to a service of <paramref name="endpointId"/>, or the refusal. The caller must pass a stream to the relay, which releases the permit.
-    /// <paramref name="waitOver"/> ends the wait for a restart, and must also fire with <paramref name="cancellationToken"/>.
+    /// <paramref name="waitOver"/> ends the wait for a restarting agent, and must also fire with <paramref name="cancellationToken"/>.
     /// </summary>
     public async ValueTask<RelayedStream> ConnectAsync(string endpointId, TcpCaller caller, CancellationToken waitOver, CancellationToken cancellationToken)
     {
@@ -54,7 +54,8 @@ internal sealed partial class TcpAdmission(
     }
 
     /// <summary>
-    /// True if the node is to read the destination of a client at an endpoint's own port: all upstreams take destinations, and the client may use them.
+    /// True if the node should read a SOCKS5 or CONNECT request at an endpoint's own port.
+    /// That requires that all upstreams are proxies which accept a destination, and that the client is admitted.
     /// </summary>
     public bool ReadsDestination(string endpointId, TcpCaller caller) =>
         routes.TryGet(endpointId, out var endpoint) && endpoint.TakesDestinations && Judge(endpointId, caller, out _, out _).Error == ProxyError.None;
@@ -66,7 +67,7 @@ internal sealed partial class TcpAdmission(
         var error => error == ProxyError.NoAvailableUpstreams,
     };
 
-    /// <summary>Creates <see cref="RelayedStream.CountInAgain"/>, which acquires another permit. Null unless the token or endpoint has its own limit.</summary>
+    /// <summary>Creates <see cref="RelayedStream.CountInAgain"/>, which takes a permit between legs. Null unless the token or endpoint has a limit.</summary>
     public static Func<Action>? PrepareCountIn(RequestLimits limits, EndpointUpstreams? endpoint, TcpCaller caller)
     {
         return endpoint?.MaxRequests is null && caller.Token?.MaxStreams is null ? null : CountInAgain;
@@ -99,7 +100,8 @@ internal sealed partial class TcpAdmission(
         var routingError = Route(endpointId, caller.Entrance, out endpoint);
         var policy = endpoint?.Policy ?? EndpointPolicy.None;
         facts = access.FactsOf(port: null, routingError == ProxyError.InvalidEndpoint ? "" : endpointId, endpoint, policy, routingError);
-        // With proxy.auth, the other entrances exist only if the operator has opened them.
+        // Clients of TLS passthrough and of an endpoint's own port cannot send a token, so none is required here.
+        // With proxy.auth, those ports exist only if the operator has exempted them from tokens.
         facts.PortNeedsToken &= caller.Entrance is TcpEntrance.Forward or TcpEntrance.Door;
         facts.IsAtOwnPort = caller.Entrance == TcpEntrance.OwnPort;
         facts.IsTcp = true;
@@ -112,7 +114,8 @@ internal sealed partial class TcpAdmission(
     private RelayedStream Admit(string endpointId, TcpCaller caller, RequestWatch? watch, out AdmissionVerdict verdict)
     {
         verdict = Judge(endpointId, caller, out var endpoint, out var facts);
-        // A door's client must always name a destination, so it can be ignored. A user of forward chose one, and must not reach another service instead.
+        // If the endpoint would ignore a destination that a user of forward chose, refuse, so that the user does not reach the wrong service.
+        // Door clients are exempt, because SOCKS5 and CONNECT always require a destination.
         var hasChosen = caller is { Entrance: TcpEntrance.Forward, Destination: not null };
         if (hasChosen && (verdict.Error == ProxyError.ProtocolMismatch || (verdict.Error == ProxyError.None && endpoint!.IgnoresDestinations)))
             return new(default, default, ProxyError.ProtocolMismatch, $"'{endpointId}' is no proxy:// endpoint, so it takes no destination.", endpoint);
@@ -165,7 +168,7 @@ internal sealed partial class TcpAdmission(
         if (endpoint.MayLogFault(result.Error, time))
             LogNotConnected(endpoint.EndpointId, result.Error, result.Detail);
 
-        // An agent's or node's error text can reveal internal addresses.
+        // An agent's or node's error text can reveal internal addresses, so only a client whose token permits the endpoint sees it.
         var maySeeDetail = caller.Token?.Endpoints.Permit(endpoint.EndpointId) == true;
         var detail = maySeeDetail ? result.Detail : $"{ProxyErrors.Code(result.Error)}: '{endpoint.EndpointId}' took no connection. The server's log says why.";
         return new(result, default, result.Error, detail, endpoint);

@@ -14,7 +14,7 @@ internal enum TcpEntrance
     /// <summary>The proxy port, with <c>pico forward</c>.</summary>
     Forward,
 
-    /// <summary>The proxy port, with SOCKS5 or HTTP CONNECT. The client's token names the endpoint in full.</summary>
+    /// <summary>The proxy port, with SOCKS5 or HTTP CONNECT. The client's token names the endpoint without a wildcard.</summary>
     Door,
 
     /// <summary>The TLS passthrough port.</summary>
@@ -43,7 +43,7 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
     /// <summary>The address for access rules and sticky sessions; null if it is in doubt.</summary>
     public IPAddress? SureAddress { get; init; } = Peer?.Address;
 
-    /// <summary>Its verified token; null if it is anonymous.</summary>
+    /// <summary>The client's verified token; null if it is anonymous.</summary>
     public VerifiedToken? Token { get; init; }
 
     /// <summary>Why the client's token was ignored, for the refusal message; null if there is no advice.</summary>
@@ -67,7 +67,7 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
         _ => "TCP",
     };
 
-    /// <summary>Begins to follow its connection for the access log and traces; null if both are off.</summary>
+    /// <summary>Returns a watch that records the client's connection for the access log and traces; null if both are off.</summary>
     public RequestWatch? Observe(RequestObserver observer)
     {
         if (!observer.IsOn)

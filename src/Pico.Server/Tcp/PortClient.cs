@@ -72,7 +72,7 @@ internal sealed class PortClient
     }
 
     /// <summary>
-    /// Tells a client that has sent a request that its connection is open. If that fails, the connection is aborted, and its next user ends at once.
+    /// Tells a client that has sent a request that its connection is open. If that fails, the connection is aborted, and its next handler ends at once.
     /// </summary>
     public async Task AcceptAsync()
     {
@@ -102,7 +102,7 @@ internal sealed class PortClient
             await _proxy!.SendAsync(answer, timer.Token);
             _socket.CompleteOutput();
 
-            // A close with unread bytes is a reset, which can overtake the answer.
+            // A close with unread bytes is a reset, which can overtake the answer. So read until the client closes.
             for (var isOver = false; !isOver;)
             {
                 var read = await _socket.ReadAsync(timer.Token);

@@ -15,7 +15,7 @@ internal sealed class HandshakeQueue(int threads, PipeScheduler pool)
     private readonly LinkedList<TaskCompletionSource> _waiting = []; // under _lock; the port's limits and time-out bound it
     private int _running; // under _lock
 
-    /// <summary>Waits for a turn, which lasts until the caller next yields. A turn granted before the caller awaits is wasted.</summary>
+    /// <summary>Waits for a pool thread, which the caller holds until it next yields. A thread granted before the caller awaits goes unused.</summary>
     public async ValueTask WaitAsync(CancellationToken cancellationToken)
     {
         var turn = new LinkedListNode<TaskCompletionSource>(new()); // the caller's continuation runs inline in SetResult

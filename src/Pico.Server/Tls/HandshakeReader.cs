@@ -51,7 +51,7 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
     internal static bool? IsHello(in ReadOnlySequence<byte> bytes)
     {
         var reader = new SequenceReader<byte>(bytes);
-        // Clients send ChangeCipherSpec for old firewalls, and another record always follows.
+        // Skip the ChangeCipherSpec that clients send for old firewalls. Another TLS record always follows it.
         if (reader.IsNext(ChangeCipherSpec))
             reader.Advance(Math.Min(ChangeCipherSpecSize, reader.Remaining));
         if (!reader.End && !reader.IsNext(Handshake))

@@ -44,7 +44,7 @@ internal sealed partial class AgentSockets(
         return transport.WhenDisposed;
     }
 
-    // ConnectionClosed does not cancel this. A read detects the close anyway, and the abort after a refusal would hide the refusal's reason.
+    // The handshake ignores ConnectionClosed. A read detects the close anyway, and after a refusal the cancellation would hide the refusal's reason.
     private async Task UseAsync(WebSocketTransport transport, TunnelOffer offer, AgentHandshake? pending)
     {
         try
@@ -52,7 +52,7 @@ internal sealed partial class AgentSockets(
             var handshake = new Handshake(transport, _options, time);
             var agent = await handshake.ReceiveAsync(CancellationToken.None);
             _limits.Follow(transport, agent.Id);
-            // Replacing a tunnel to another cluster would leave that cluster without a tunnel from this agent.
+            // Refuse to replace a tunnel to an unknown node. That node may be in another cluster, which would lose this agent.
             if (agent.Replaces.Length > 0 && agent.Replaces != acceptor.NodeId && !others.Knows(agent.Replaces))
                 await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"The node {agent.Replaces} belongs to another cluster.", CancellationToken.None);
             if (agent.Resumption is null)

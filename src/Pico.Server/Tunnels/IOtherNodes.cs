@@ -21,9 +21,12 @@ internal interface IOtherNodes
     /// </summary>
     ValueTask<TunnelStream?> OpenResumeAsync(string nodeId, IPEndPoint? agent, CancellationToken cancellationToken);
 
-    /// <summary>The nodes to ask for the agent of a session, in rounds: those with a route to the endpoint, the others, and those that drain.</summary>
+    /// <summary>
+    /// Returns groups of nodes to ask, in order, when a resume searches for its session's agent.
+    /// Nodes known to serve the endpoint come first, then nodes not known to, and draining nodes last.
+    /// </summary>
     /// <param name="endpointId">The session's endpoint, in lower case.</param>
     /// <param name="isAccount">The client is a ServiceAccount.</param>
-    /// <param name="isMove">The session still has a leg, so no draining node will do.</param>
+    /// <param name="isMove">True if the session is replacing a leg that it still has. Draining nodes are then omitted.</param>
     IEnumerable<Upstream[]> FindForResume(string endpointId, bool isAccount, bool isMove);
 }

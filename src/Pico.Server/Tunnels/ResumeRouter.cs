@@ -18,7 +18,9 @@ namespace Pico.Server.Tunnels;
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It has no timer and is linked to nothing.")]
 internal sealed partial class ResumeRouter
 {
-    /// <summary>The tunnel's node may wait only 5 s, and the agent needs time for another attempt.</summary>
+    /// <summary>
+    /// The time-out for reaching the tunnel's node. That node may keep a disconnected tunnel for only 5 s, and the agent needs time to retry.
+    /// </summary>
     private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ResumeTable _table;
@@ -34,7 +36,7 @@ internal sealed partial class ResumeRouter
         ILogger<ResumeRouter> logger)
     {
         (_table, _others, _node, _lifecycle, _time) = (table, others, node, lifecycle, time);
-        // Relayed tunnels do not need this node. Their agents resume elsewhere once the balancer sends them there.
+        // When draining, stop relaying other nodes' tunnels. Their agents can resume through any node that the balancer picks.
         lifecycle.AgentsSentAway += _draining.Cancel;
         lifecycle.Stopped.Register(_draining.Cancel);
         table.OutageBegan += () => LogOutage(logger);

@@ -14,7 +14,8 @@ internal struct Hedges(EndpointUpstreams endpoint)
     public const int MaxPerEndpoint = 32;
 
     /// <summary>
-    /// Kept short, because an agent whose firewall drops a destination's packets is never ejected, so every client routed to it waits this long.
+    /// The longest wait before a proxy destination is also tried through another upstream. It is short, because an agent whose firewall drops
+    /// that destination's packets stays in rotation, and delays every such client this long.
     /// </summary>
     private static readonly TimeSpan DestinationDelay = TimeSpan.FromSeconds(1);
 

@@ -11,7 +11,8 @@ namespace Pico.Server.Upstreams;
 internal sealed class LegMoves
 {
     /// <summary>
-    /// The silence after which legs move. Most outages are shorter, and an agent that has abandoned the tunnel keeps its sessions twice this long.
+    /// How long a disconnected tunnel may be silent before its sessions are asked to switch tunnels. Most outages are shorter.
+    /// An agent that has abandoned the tunnel keeps its sessions twice this long, which leaves time to switch.
     /// </summary>
     private static readonly TimeSpan LongBreak = SessionWait.ForPath / 2;
 
@@ -23,17 +24,17 @@ internal sealed class LegMoves
 
     private CancellationTokenSource Asked => LazyInitializer.EnsureInitialized(ref _asked, static () => new());
 
-    /// <summary>Registers <paramref name="ask"/>, which asks one leg to move, until the result is disposed of.</summary>
+    /// <summary>Registers <paramref name="ask"/>, which asks one session to switch tunnels, until the result is disposed of.</summary>
     public CancellationTokenRegistration Follow(Action ask) => Asked.Token.UnsafeRegister(static ask => ((Action)ask!)(), ask);
 
-    /// <summary>Asks all legs to move, including any still being set up. Called when the tunnel is replaced or its token expires.</summary>
+    /// <summary>Asks all sessions to switch tunnels, including any still being set up. Called when the tunnel is replaced or its token expires.</summary>
     public void Leave()
     {
         _isLeft = true;
         _ = Asked.CancelAsync();
     }
 
-    /// <summary>Asks the current legs to move if <paramref name="tunnel"/> stays disconnected for long, since the agent may have other tunnels.</summary>
+    /// <summary>Asks sessions to switch tunnels if <paramref name="tunnel"/> stays disconnected for long, since the agent may have several.</summary>
     public async Task RecordLossAsync(TunnelConnection tunnel, TimeProvider time)
     {
         if (Volatile.Read(ref _asked) is null)

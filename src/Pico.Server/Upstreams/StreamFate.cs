@@ -1,6 +1,6 @@
 namespace Pico.Server.Upstreams;
 
-/// <summary>Where a stream goes after its exchange.</summary>
+/// <summary>What happens to a stream after an HTTP request and its response.</summary>
 internal enum StreamFate : byte
 {
     /// <summary>The stream is reset.</summary>
@@ -16,7 +16,8 @@ internal enum StreamFate : byte
     KeepForClient,
 
     /// <summary>
-    /// The stream is closed during a login. The client's next step must not use another connection, where it would count as a wrong password.
+    /// The stream is closed during a connection-bound login, such as NTLM.
+    /// The login's next step must not use another connection, where it would count as a wrong password.
     /// </summary>
     LoseHandshake,
 }

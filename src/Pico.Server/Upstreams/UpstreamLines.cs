@@ -12,7 +12,7 @@ internal static class UpstreamLines
     /// <summary>False if the upstream's tunnel is known to end with its connection.</summary>
     public static bool MayResume(this Upstream upstream) => upstream is LocalUpstream { Tunnel.CanResume: true } || upstream.NodeId.Length > 0;
 
-    /// <summary>True while the line is known to be silent, also if the upstream was replaced because of that.</summary>
+    /// <summary>True while the line is known to be silent, judging by the upstream's replacement if it has one.</summary>
     public static bool IsLineSilent(this Upstream upstream, EndpointUpstreams endpoint) => LatestOf(upstream, endpoint).IsSilent;
 
     /// <summary>False if all upstreams of the endpoint are known to lead to the one agent of <paramref name="upstream"/>.</summary>
@@ -46,7 +46,7 @@ internal static class UpstreamLines
     }
 
     /// <summary>
-    /// Rents a pooled stream. Nodes do not probe quiet tunnels, and a request on a pooled stream cannot go elsewhere.
+    /// Rents a pooled stream. Nodes do not probe quiet tunnels, and a request on a pooled stream cannot fail over if the tunnel is dead.
     /// So if another agent could serve, only a recently used stream is rented.
     /// </summary>
     public static bool TryRentIdle(this Upstream upstream, EndpointUpstreams endpoint, StreamReuse reuse, [NotNullWhen(true)] out TunnelStream? stream) =>
@@ -59,7 +59,7 @@ internal static class UpstreamLines
         return trouble is null ? null : $"The line to the agent of '{upstream.EndpointId}' {trouble}.";
     }
 
-    // When another node reports a silent line, a new upstream replaces the one that requests in flight still hold.
+    // Returns the upstream's replacement, or else itself. When a node reports a silent line, its upstream is replaced, but requests still hold the old object.
     private static Upstream LatestOf(Upstream remote, EndpointUpstreams endpoint)
     {
         foreach (var upstream in remote.IsWithdrawn ? endpoint.Upstreams : [])

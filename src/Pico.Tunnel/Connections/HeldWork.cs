@@ -2,7 +2,7 @@ namespace Pico.Tunnel.Connections;
 
 /// <summary>
 /// Defers work until the tunnel's reader has handled all received frames, because after a network stall a stream's RESET can arrive together with its OPEN.
-/// Only the reader uses this class.
+/// Work for such a stream can then be skipped. Only the reader uses this class.
 /// </summary>
 internal sealed class HeldWork
 {

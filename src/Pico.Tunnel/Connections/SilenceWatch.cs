@@ -20,10 +20,12 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     /// <summary>An agent whose tunnel was just used probes after this much silence.</summary>
     public static readonly TimeSpan AgentProbeInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>An agent probes an idle tunnel after this much silence. If a NAT has just dropped the tunnel, a client waits 7 s plus a dial.</summary>
+    /// <summary>An agent probes an idle tunnel after this much silence. If a NAT has just dropped the tunnel, the agent redials about 7 s later.</summary>
     public static readonly TimeSpan IdleProbeInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Shorter, because an older node keeps a tunnel for only 5 s after a reset.</summary>
+    /// <summary>
+    /// Replaces <c>IdleProbeInterval</c> with an older node, which keeps a tunnel for only 5 s after a reset, so the agent must notice sooner.
+    /// </summary>
     private static readonly TimeSpan OlderIdleProbeInterval = TimeSpan.FromSeconds(4);
 
     /// <summary>The limit for the whole process. When many tunnels are watched, each is probed less often.</summary>
@@ -36,7 +38,9 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     /// <summary>A node's timer granularity. Nearly every answer comes in time, so polls can be rare, and each tick serves many tunnels.</summary>
     private static readonly TimeSpan NodeStep = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a tunnel is watched after its last data (case 3 above). This exceeds the time that idle streams stay pooled.</summary>
+    /// <summary>
+    /// How long a node watches a tunnel after its last data, unless probing is on demand. This exceeds the time that idle streams stay pooled.
+    /// </summary>
     private static readonly TimeSpan WatchedFor = TimeSpan.FromSeconds(90);
 
     /// <summary>A side that receives data sends something at least this often.</summary>
@@ -47,7 +51,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     private readonly TimeSpan? _timeout = tunnel.DialsToResume ? TunnelOptions.DialAfter : tunnel.Options.SilentAfter;
     private bool _isWatched;
     private int _opens; // a forwarder's unanswered OPENs
-    private long _usedAt = Never; // cases 1 and 2: the first use since SettledAt; case 3: the last poll that found new data
+    private long _usedAt = Never; // if IsOnDemand, the first stream use since SettledAt; otherwise the last poll that found new data
     private long _probedAt = Never + 1;
     private long _silentSince = Never; // when the peer was last heard, once a probe has gone unanswered
     private TaskCompletionSource? _lineBack; // guarded by tunnel.Sender.Gate
@@ -102,7 +106,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
             PollAfter(Interval);
     }
 
-    /// <summary>Counts a forwarder's pending OPENs. A node may take seconds to answer, and only a forwarder can react if the node dies meanwhile.</summary>
+    /// <summary>Counts a forwarder's pending OPENs, so that it keeps probing. The node may take seconds to answer, and could die meanwhile.</summary>
     public void CountOpen(int change)
     {
         if (tunnel.Options.ProbesOnDemand)
@@ -110,7 +114,8 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     }
 
     /// <summary>
-    /// Called when OPEN or DATA arrives. A node expects no answer then, so it watches only in case 3, where it or another node may pool the stream.
+    /// Called when OPEN or DATA arrives. An agent then starts watching for silence. A node is owed no answer,
+    /// so it watches only if probing is not on demand, because the stream may then be pooled.
     /// </summary>
     public void OnUsedByPeer()
     {
@@ -122,7 +127,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     public TimeSpan ProbeIfIdle()
     {
         var left = IdleInterval - Time.GetElapsedTime(LastReceived);
-        // Probe slightly early to save a wake-up. The last probe's answer took a round trip, so that much time is still left.
+        // This call tends to come one round trip early, because silence counts from the last probe's answer. Then probe now, to save a wake-up.
         if (left > AnswerInterval)
             return left;
         if (!tunnel.IsResuming && TryBeginWatch())
@@ -215,7 +220,7 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
             Probe();
     }
 
-    /// <summary>Also notifies the handler when the tunnel falls silent or recovers.</summary>
+    /// <summary>Returns true if the peer was heard since the probe. Notifies the handler when the tunnel falls silent or recovers.</summary>
     private bool IsProbeAnswered()
     {
         if (tunnel.IsResuming)

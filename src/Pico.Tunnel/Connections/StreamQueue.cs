@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Pico.Tunnel.Connections;
 
-/// <summary>A FIFO queue of streams that wait for space in a batch. The list is intrusive, so it allocates nothing. Guarded by the sender's gate.</summary>
+/// <summary>A FIFO queue of streams that wait for space in a batch. It is intrusive, to avoid allocations. Callers lock <c>TunnelSender.Gate</c>.</summary>
 internal struct StreamQueue
 {
     private TunnelStream? _first;

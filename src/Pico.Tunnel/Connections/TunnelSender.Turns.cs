@@ -10,9 +10,10 @@ namespace Pico.Tunnel.Connections;
 /// <code>
 ///   | control frames | 1 the first bytes of streams that were idle | 2 the other streams, in turn |
 /// </code>
-/// (2) A turn is one frame, or about a millisecond of a fast line's throughput.
+/// (2) Streams are served round-robin. In its turn, a stream sends one frame, or about a millisecond of a fast line's throughput.
 /// A long turn spans batches and writes, so that the peer can forward it with few writes.
-/// (3) On a slow line, a batch with the first two parts omits the third, because TLS delivers only whole records. The next batch then includes turns.
+/// (3) On a slow line, a batch that has control frames or (1) omits (2), which would delay them, because TLS delivers only whole records.
+/// The next batch then includes (2).
 /// </summary>
 internal sealed partial class TunnelSender
 {
@@ -22,10 +23,12 @@ internal sealed partial class TunnelSender
     /// <summary>If a batch for a fast line has this many bytes free, writers may add more before it is sent.</summary>
     private const int MinTopUp = FrameHeader.MaxDataSent;
 
-    /// <summary>The longest turn in bytes. Unmeasured lines, such as peer links, always use it.</summary>
+    /// <summary>
+    /// The most bytes that a stream sends before the next waiting stream is served. Tunnels with no throughput estimate, such as links, use it.
+    /// </summary>
     private const int MaxTurn = 256 * 1024;
 
-    /// <summary>How many bytes a stream that was idle may send ahead of the others.</summary>
+    /// <summary>How many bytes a stream that was idle may send ahead of the busy streams.</summary>
     private const int MaxLead = 4 * 1024;
 
     private readonly long _idleAfter = time.TimestampFrequency / 50; // 20 ms
@@ -34,10 +37,10 @@ internal sealed partial class TunnelSender
     private ILine? _line;
     private int _allowance = int.MaxValue;
     private int _dataEnd = BatchEnd - ControlReserve;
-    private uint _turnHolder; // the stream whose long turn has begun; 0 for none
+    private uint _turnHolder; // the stream that is partway through a round-robin share of several frames; 0 for none
     private int _turnLeft;
     private bool _wasTurnSkipped;
-    private bool _isToppingUp; // writers must queue, so that the first cannot fill the batch alone
+    private bool _isToppingUp; // true while writers add to a partly filled batch; they must queue, so that the first cannot fill it alone
     private long _now; // the timestamp of the last write or refill
     private long _dataSent;
     private long _windowWaits;
@@ -55,8 +58,8 @@ internal sealed partial class TunnelSender
     private bool HasDataRoom => _overflow.Count == 0 && _dataEnd - FrameHeader.Size - _length >= MinDataRoom;
 
     /// <summary>
-    /// Appends as much pending data as fits the send window and the batch. The rest waits for its turn or for credit. The caller holds the gate.
-    /// Returns true if the caller must call <see cref="SendHere"/> after releasing the gate, because there are no other writes to batch with.
+    /// Appends as much pending data as fits the send window and the batch. The rest waits for its turn or for credit. The caller holds the <c>Gate</c> lock.
+    /// Returns true if the caller must call <see cref="SendHere"/> after releasing that lock, because there are no other writes to batch with.
     /// </summary>
     public bool WriteHere(TunnelStream stream)
     {
@@ -77,7 +80,7 @@ internal sealed partial class TunnelSender
         return true;
     }
 
-    /// <summary>Requeues a blocked stream that has received credit. The caller holds the gate.</summary>
+    /// <summary>Requeues a blocked stream that has received credit. The caller holds the <c>Gate</c> lock.</summary>
     public void Resume(TunnelStream stream)
     {
         Debug.Assert(Gate.IsHeldByCurrentThread);
@@ -111,7 +114,7 @@ internal sealed partial class TunnelSender
     /// <summary>Sizes the next batch for the line as it is now.</summary>
     private void FollowLine()
     {
-        _line = transport.Line ?? _line; // without a connection, the last one is the best guess
+        _line = transport.Line ?? _line; // without a connection, the previous line is the best guess
         _allowance = _line?.Allowance ?? int.MaxValue;
         EndDataAfter(BatchStart);
     }
@@ -134,7 +137,7 @@ internal sealed partial class TunnelSender
                 (_turnHolder, _turnLeft) = (turn > FrameHeader.MaxDataSent ? stream.Id : 0, turn);
             TakeTurn(stream, ref _turnLeft, ref served);
             if (HoldsTurn(stream) && stream.SendWindow > 0 && !served.IsEmpty)
-                return; // its writer may have more
+                return; // this stream has not used up its share, so let its writer supply more data first
         }
     }
 

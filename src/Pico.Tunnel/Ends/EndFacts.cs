@@ -21,7 +21,7 @@ public enum EndWitness
 /// <summary>The neighbour from which the <see cref="EndWitness"/> learned that a connection broke.</summary>
 public enum EndSource
 {
-    /// <summary>The witness has reset the connection itself, or nobody has.</summary>
+    /// <summary>The observing program has reset the connection itself, or nobody has.</summary>
     Witness,
 
     /// <summary>The client's socket, or its forwarder.</summary>
@@ -49,13 +49,13 @@ public readonly record struct EndFacts(EndWitness Witness, StreamError Code, End
     /// <summary>True for a session. A node sees only one leg of it, and another may follow.</summary>
     public bool IsSession { get; init; }
 
-    /// <summary>Why the witness has ended the connection on purpose; null if it has not.</summary>
+    /// <summary>Why the observing program has ended the connection on purpose; null if it has not.</summary>
     public EndReason? Decision { get; init; }
 
     /// <summary>True if both directions had ended, and all bytes had arrived. A break can then cost only an acknowledgement.</summary>
     public bool IsComplete { get; init; }
 
-    /// <summary>True if one side had closed in order, by the rule of <see cref="Relaying.Farewell"/>.</summary>
+    /// <summary>True if one side had closed cleanly, so that a following reset is harmless (see <see cref="Relaying.Farewell"/>).</summary>
     public bool IsFarewell { get; init; }
 
     /// <summary>True for an HTTP stream, which a node normally ends by cancelling it.</summary>

@@ -6,7 +6,7 @@ namespace Pico.Tunnel.Ends;
 /// <summary>
 /// Classifies how a connection ended, for <c>forward</c>, node and agent. It is pure, and does not affect how sockets are closed.
 /// <code>
-///   facts ─1▶ the reason ─2▶ its kind, and its cause in the metrics ─3▶ whether this witness is the one that counts it
+///   facts ─1▶ the reason ─2▶ its kind, and its cause in the metrics ─3▶ whether this program is the one that counts it
 /// </code>
 /// </summary>
 public static class EndTable
@@ -52,7 +52,7 @@ public static class EndTable
         EndReason.AccessWithdrawn or EndReason.CustomerSuspended => new(EndKind.Withdrawn, reason, CutCause.Withdrawn),
         EndReason.AgentLost => new(EndKind.Cut, reason, CutCause.AgentLost),
         EndReason.NodeLost => new(EndKind.Cut, reason, CutCause.NodeLost),
-        // These are not withdrawals. The session lost its node, and the token only prevented the resume.
+        // These count as a lost node, not as withdrawn access. The session lost its node, and the token only prevented the resume.
         EndReason.OtherSubject or EndReason.TokenExpired => new(EndKind.Cut, reason, CutCause.NodeLost),
         EndReason.NodeStopped => new(EndKind.Cut, reason, CutCause.NodeStopped),
         EndReason.IdleTimeout or EndReason.OutOfMemory or EndReason.Aborted or EndReason.Fault => new(EndKind.Cut, reason, null),
@@ -103,7 +103,7 @@ public static class EndTable
 
     private static EndReason FindReason(in EndFacts facts)
     {
-        // This comes first, because a reset for memory discards bytes in the kernel even if the stream was complete.
+        // This comes first, because a reset under memory pressure discards bytes in the kernel even if the stream was complete.
         if (facts.Decision == EndReason.OutOfMemory)
             return EndReason.OutOfMemory;
         if (facts.IsComplete || facts.Code == StreamError.None)
@@ -113,20 +113,21 @@ public static class EndTable
         return facts is { IsFarewell: true, IsAgentGone: false, Code: StreamError.ServiceReset } ? EndReason.Closed : FindByCode(facts) ?? EndReason.Fault;
     }
 
-    /// <summary>Up to four programs see the same end, and only one of them may count it.</summary>
+    /// <summary>True if this program counts the connection's end in the metrics. Up to four programs see that end, and only one may count it.</summary>
     private static bool IsCountedHere(in EndFacts facts, EndReason reason) => (facts.Witness, facts.IsSession, reason) switch
     {
         (EndWitness.ClientsNode, _, EndReason.AccessWithdrawn or EndReason.CustomerSuspended) => true,
 
-        // A session may outlive its leg. Unless a node has ended it, only its forwarder learns that no further leg was found.
+        // A session may outlive its leg, and only its forwarder learns that no new leg was found. So the forwarder counts the cut, unless a node made it.
         (EndWitness.ClientsNode, true, EndReason.AgentLost) => facts.IsAgentGone,
         (EndWitness.Forwarder, true, EndReason.AgentLost or EndReason.NodeLost) => facts.Code == StreamError.TunnelLost,
         (EndWitness.Forwarder, true, EndReason.OtherSubject or EndReason.TokenExpired) => true,
         (_, true, _) or (EndWitness.Forwarder or EndWitness.Agent, _, _) => false,
 
-        // The tunnel's node cut the stream because this node applied a new rule too late. Only this node knows whether it already counted a withdrawal.
+        // The tunnel's node cut the stream because this node applied a new access rule too late.
+        // The cut is counted here, because only this node knows whether it already counted the stream as withdrawn.
         (EndWitness.ClientsNode, _, EndReason.NodeLost) when facts is { Code: StreamError.PathLost, Source: EndSource.NodeTowardService } => true,
-        // Otherwise the cut is counted by the node that stops, or that sees the tunnel or link end. The other node sees only a reset.
+        // Otherwise the cut is counted by the node that stops, or that sees the tunnel or link end. Any other node on the path sees only a reset.
         (_, _, EndReason.AgentLost or EndReason.NodeLost) => facts.Code == StreamError.TunnelLost,
         _ => reason == EndReason.NodeStopped,
     };

@@ -27,7 +27,7 @@ public enum EndReason
     /// <summary>Client and service have closed it.</summary>
     Closed,
 
-    /// <summary>The leg has ended because its session goes on over another.</summary>
+    /// <summary>The leg has ended because its session goes on over a new leg.</summary>
     Moved,
 
     /// <summary>The client has reset it, or is gone.</summary>
@@ -42,7 +42,7 @@ public enum EndReason
     /// <summary>The agent could not connect to the service.</summary>
     Unreachable,
 
-    /// <summary>The agent's list does not allow the destination.</summary>
+    /// <summary>The agent's allow list does not include the destination.</summary>
     Forbidden,
 
     /// <summary>A node or the agent is at a limit.</summary>
@@ -75,10 +75,10 @@ public enum EndReason
     /// <summary>The endpoint's idle time-out has passed.</summary>
     IdleTimeout,
 
-    /// <summary>It has stalled while the process was near its memory limit.</summary>
+    /// <summary>The connection was reset because it stalled while the process was near its memory limit.</summary>
     OutOfMemory,
 
-    /// <summary>The agent or the forwarder has reset it for another reason of its own, such as its stop.</summary>
+    /// <summary>The agent or the forwarder has reset the connection for a reason of its own, such as its stop.</summary>
     Aborted,
 
     /// <summary>A program on the route violated the protocol, or had an internal error.</summary>

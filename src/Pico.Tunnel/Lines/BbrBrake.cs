@@ -15,10 +15,14 @@ internal struct BbrBrake()
     /// <summary>The lowest limit in bytes per second, so that control frames always get through in time.</summary>
     private const uint MinLimit = 16 * 1024;
 
-    /// <summary>A step lasts at least the queueing delay, so four throttled steps drain the queue. The other four are a margin.</summary>
+    /// <summary>
+    /// How many sampling intervals a router's queue gets to drain. Each lasts at least the queueing delay, so four suffice, and four are a margin.
+    /// </summary>
     private const int StepsToDrain = 8;
 
-    /// <summary>BBR sizes its window by its best rate over this many round trips. The next algorithm inherits that window, and sends it in a burst.</summary>
+    /// <summary>
+    /// BBR sizes its window by its best rate over this many round trips. Throttling this long keeps the next algorithm from inheriting a burst.
+    /// </summary>
     private const int StepsToForget = 10;
 
     private const double Cut = 0.85;
@@ -36,7 +40,7 @@ internal struct BbrBrake()
     /// <summary>In bytes per second.</summary>
     public uint Limit { get; private set; } = Off;
 
-    /// <summary>True if braking is futile because other traffic causes the queue (cases 4 and 5).</summary>
+    /// <summary>True if limiting the rate is futile, because other traffic fills the router's queue.</summary>
     public readonly bool IsInVain => _stepsWithQueue >= StepsToDrain + StepsToForget || _rateAtQueue < _bestRateAtQueue / GreatestFall; // 4, 5
 
     /// <summary>Creates a brake whose limit rises from <paramref name="limit"/>.</summary>
@@ -45,7 +49,7 @@ internal struct BbrBrake()
     /// <summary>Clamps a rate to the allowed range.</summary>
     public static uint Bounded(double limit) => (uint)Math.Clamp(limit, MinLimit, Off);
 
-    /// <summary>Records a step. <paramref name="rate"/> is the best that the line has delivered lately, in bytes per second.</summary>
+    /// <summary>Ends a sampling interval. <paramref name="rate"/> is the best that the line has delivered lately, in bytes per second.</summary>
     public void Record(long rate, bool hasQueue, bool hasLoss)
     {
         var isHolding = Limit < 2.0 * rate || _stepsWithQueue > 0;

@@ -10,7 +10,8 @@ namespace Pico.Tunnel.Lines;
 ///         (3) repeated loss without a queue, or (4) no saturation for a minute
 /// </code>
 /// If only tunnels use the line, <see cref="BbrBrake"/> drains the queue, and they keep BBR.
-/// A thin path switches to CUBIC at its first overflow. BBR gains nothing there, and single segments take so long that the queue never appears to drain.
+/// A path with a tiny bandwidth-delay product switches to CUBIC at its first queue overflow.
+/// BBR gains nothing there, and single segments take so long that the queue never appears to drain.
 /// </summary>
 /// <param name="second">Timestamp ticks per second.</param>
 internal sealed class BbrChoice(long second)
@@ -39,11 +40,11 @@ internal sealed class BbrChoice(long second)
     private double _loss;        // the average loss ratio under BBR
     private double _randomLoss;  // CUBIC's loss ratio without a queue
     private long _leftAt;
-    private long? _rateAtLoss;   // BBR's last rate, if rule (2) caused the switch
-    private int _randomLosses;   // steps in a row
+    private long? _rateAtLoss;   // BBR's last rate, if heavy loss caused the switch to CUBIC
+    private int _randomLosses;   // consecutive lossy samples that congestion does not explain
     private TcpSample _firstRandomLoss;
 
-    /// <summary>True while another algorithm is to be used.</summary>
+    /// <summary>True while the socket should use CUBIC or Reno instead of BBR.</summary>
     public bool HasLeft { get; private set; }
 
     /// <summary>The fastest that the socket may send, in bytes per second, or <see cref="BbrBrake.Off"/>.</summary>
@@ -52,7 +53,7 @@ internal sealed class BbrChoice(long second)
     /// <summary>True if it is time for <see cref="Record"/>.</summary>
     public bool IsDue(long now) => _lastAt is not { } at || now - at >= second * (Math.Max(MinStep, _last.RoundTrip) / 1e6);
 
-    /// <summary>Ends a step. <see cref="HasLeft"/> and <see cref="Limit"/> may change.</summary>
+    /// <summary>Ends a sampling interval. <see cref="HasLeft"/> and <see cref="Limit"/> may change.</summary>
     public void Record(TcpSample sample, long now)
     {
         var rate = Math.Max(sample.BytesPerSecond, Math.Max(_last.BytesPerSecond, _rateBefore));

@@ -20,13 +20,13 @@ internal struct CubicHold(long second, long since)
     /// <summary>In bytes per second, or <see cref="BbrBrake.Off"/>.</summary>
     public uint Limit { get; private set; } = BbrBrake.Off;
 
-    /// <summary>Records a step. <paramref name="rate"/> is the best that the line has delivered lately, in bytes per second.</summary>
+    /// <summary>Ends a sampling interval. <paramref name="rate"/> is the best that the line has delivered lately, in bytes per second.</summary>
     public void Record(long rate, bool hasOverflowed, long now)
     {
         if (Limit != BbrBrake.Off && now < _until)
             return;
         Limit = hasOverflowed ? BbrBrake.Bounded(Cut * rate) : BbrBrake.Off;
-        // The hold lasts half the time between two overflows, so it scales with rate and round trip.
+        // The rate cap lasts half the time between two queue overflows, so it scales with rate and round trip.
         if (hasOverflowed)
             (_until, _overflowAt) = (now + Math.Min((now - _overflowAt) / 2, MaxSeconds * second), now);
     }

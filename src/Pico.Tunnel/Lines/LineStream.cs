@@ -26,7 +26,7 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
     private TimeProvider? _time; // null until it is tuned
     private Pacing _pacing;
     private BbrChoice? _bbr; // null until a write has waited
-    private bool _usesBbr; // the kernel has granted it
+    private bool _usesBbr; // the kernel has accepted BBR for this socket
     private volatile bool _isFull;
 
     /// <inheritdoc/>
@@ -40,7 +40,9 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
 
     private int UnsentLimit => Math.Min(_pacing.Allowance, MaxUnsent);
 
-    /// <summary>Keeps the kernel's queue short from now on, and asks for an algorithm. The kernel may refuse that, which is no error.</summary>
+    /// <summary>
+    /// Keeps the kernel's queue short from now on, and asks for a congestion control algorithm. The kernel may refuse that, which is no error.
+    /// </summary>
     /// <param name="congestionControl">See <see cref="CongestionControl"/>.</param>
     /// <param name="time">The clock.</param>
     public void Tune(string congestionControl, TimeProvider time)
@@ -111,7 +113,7 @@ public class LineStream(Socket socket, bool ownsSocket) : NetworkStream(socket, 
             _ = Socket.TrySet(LinuxOptions.MaxPacingRate, unchecked((int)bbr.Limit));
     }
 
-    // A user other than root gets only what tcp_allowed_congestion_control lists. That has Reno, unless someone has replaced the list.
+    // Falls back to Reno, because a non-root user gets only the algorithms in tcp_allowed_congestion_control, which has Reno by default.
     private bool TryLeaveBbr() => TryUse("cubic"u8) || TryUse("reno"u8);
 
     private void Record(int bytes, long now, long waited)

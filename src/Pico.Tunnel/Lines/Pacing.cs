@@ -13,7 +13,7 @@ internal struct Pacing(long frequency)
     /// <summary>Smaller batches would cost more in headers and calls than they save in time.</summary>
     public const int Min = 4 * 1024;
 
-    /// <summary>As much as the kernel buffers anyway.</summary>
+    /// <summary>The largest estimate in bytes, which is as much as the kernel buffers anyway.</summary>
     public const int Max = 4 * 1024 * 1024;
 
     private readonly long _period = frequency / 50;

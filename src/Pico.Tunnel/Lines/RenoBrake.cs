@@ -1,9 +1,9 @@
 namespace Pico.Tunnel.Lines;
 
 /// <summary>
-/// Caps BBR's sending rate on a shared line, if the kernel permits no other algorithm. <see cref="BbrChoice"/> calls it once per step.
+/// Caps BBR's sending rate on a shared line, if the kernel permits no other algorithm. <see cref="BbrChoice"/> calls it once per sampling interval.
 /// As in Reno, a loss halves the limit, and each round trip adds a segment. So the tunnel takes an ordinary connection's share.
-/// <see cref="BbrBrake"/> cannot do this job, because it would slow down for as long as others keep the queue full.
+/// <see cref="BbrBrake"/> cannot do this job, because it would slow down for as long as other traffic keeps the queue full.
 /// </summary>
 /// <param name="limit">The initial bytes per second.</param>
 internal struct RenoBrake(uint limit)
@@ -15,7 +15,7 @@ internal struct RenoBrake(uint limit)
     /// <summary>In bytes per second.</summary>
     public uint Limit { get; private set; } = limit;
 
-    /// <summary>Records a step.</summary>
+    /// <summary>Updates the limit after a step (a sampling interval).</summary>
     /// <param name="rate">The best that the line has delivered lately, in bytes per second.</param>
     /// <param name="hasLoss">True if segments were sent again.</param>
     /// <param name="step">How long the step took, in seconds.</param>

@@ -8,7 +8,7 @@ namespace Pico.Server.Relays.Legs;
 /// State that the client's node creates when a session begins. Nodes store nothing, so the forwarder repeats the note in each resume.
 /// The forwarder cannot alter the note, because the hash that the agent compares covers it (<see cref="Seal"/>). Has no side effects.
 /// </summary>
-/// <param name="Token">The first token's fingerprint, names and cut-off, for withdrawal checks. Null for an anonymous client.</param>
+/// <param name="Token">What is needed to detect revocation or expiry of the token that opened the session. Null for an anonymous client.</param>
 /// <param name="IdleTimeout">The session's idle time-out. A later node may have no route to read it from.</param>
 internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
 {
@@ -17,7 +17,7 @@ internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
 
     private const byte Version = 1;
 
-    /// <summary>The limit of a splice's timer. The hash does not guarantee a valid value, because an agent could accept any note.</summary>
+    /// <summary>The most that the relay's idle timer supports. <c>Read</c> checks this limit, because a rogue agent could accept a forged value.</summary>
     private static readonly TimeSpan MaxIdleTimeout = TimeSpan.FromDays(196);
 
     /// <summary>Reads what <see cref="Write"/> wrote; null if it is something else.</summary>
@@ -48,7 +48,7 @@ internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
         }
     }
 
-    /// <summary>The secret that the agent gets. It is the same only for the same session, client, endpoint, destination and note.</summary>
+    /// <summary>Returns the secret sent to the agent: a hash of the arguments, so that a resume for another client, target or saved state fails.</summary>
     /// <param name="secret">The forwarder's secret.</param>
     /// <param name="endpointId">The endpoint, in lower case.</param>
     /// <param name="caller">The client.</param>
@@ -67,7 +67,7 @@ internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
     }
 
     /// <summary>
-    /// Serializes the note for the ticket. Returns null if the token's names do not fit, because revoking an omitted name would miss the session.
+    /// Serializes this state for the ticket. Returns null if the names by which the token can be revoked do not fit, as a revocation could miss the session.
     /// </summary>
     public byte[]? Write()
     {

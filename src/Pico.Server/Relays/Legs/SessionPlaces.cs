@@ -6,17 +6,17 @@ namespace Pico.Server.Relays.Legs;
 
 /// <summary>
 /// Keeps a session counted against its limits while its client has left it without a leg. Limits never refuse a resume, so a client could otherwise park its
-/// sessions, open more, and resume them all. Only sessions with a token or endpoint limit have such a slot. Thread-safe.
+/// sessions, open more, and resume them all. Only sessions with a token or endpoint limit keep a permit this way. Thread-safe.
 /// </summary>
 internal sealed class SessionPlaces(TimeProvider time)
 {
-    /// <summary>Extra time to hold a slot, because the agent starts waiting slightly after this node.</summary>
+    /// <summary>Extra time to count a disconnected session against its limits, because the agent starts awaiting a resume slightly after this node.</summary>
     private static readonly TimeSpan Slack = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<(string Agent, ulong Number), Place> _places = []; // under its own lock
 
     /// <summary>
-    /// Releases any slot held for <paramref name="session"/>, because its new leg has its own permit. Pair each call with <see cref="EndLeg"/>.
+    /// Releases the permit held between legs of <paramref name="session"/>, because its new leg has its own permit. Pair each call with <see cref="EndLeg"/>.
     /// </summary>
     /// <param name="session">Names the session.</param>
     /// <param name="countIn">Takes another permit for the session, and returns the action that releases it.</param>
@@ -31,12 +31,14 @@ internal sealed class SessionPlaces(TimeProvider time)
         }
     }
 
-    /// <summary>Records a leg's end. If the client broke or moved the leg, the session keeps its slot for as long as its agent awaits a resume.</summary>
+    /// <summary>
+    /// Records a leg's end. If the client broke or replaced the leg, the session still counts against its limits while its agent awaits a resume.
+    /// </summary>
     /// <param name="session">Names the session.</param>
     /// <param name="end">How the leg broke; null if it ended gracefully.</param>
     public void EndLeg(SessionTicket session, LegBreak? end)
     {
-        // A lost agent is not the client's fault, and the slots must be free for the replacement agent.
+        // If the agent was lost, the session stops counting against its limits, so that the client can connect to the replacement agent.
         var wait = end is { IsClients: true } or { Code: StreamError.Moved }
             ? SessionWait.After(end.Code, tunnelEnd: null, silence: default, isConfirmed: true, isFirst: false, isAgent: true)
             : null;
@@ -48,7 +50,8 @@ internal sealed class SessionPlaces(TimeProvider time)
     }
 
     /// <summary>
-    /// Runs <paramref name="ask"/> for a resume. If the client cancels, the slot is held anew, because the agent may have accepted and restarted its wait.
+    /// Runs <paramref name="ask"/> for a resume. If the client cancels, the agent may already have accepted, and restarted its resume time-out.
+    /// So the time for which the session counts against its limits restarts too.
     /// </summary>
     /// <param name="session">Names the session.</param>
     /// <param name="asked">The stream of the resume.</param>
@@ -74,7 +77,7 @@ internal sealed class SessionPlaces(TimeProvider time)
 
     private static (string, ulong) KeyOf(SessionTicket session) => (session.Agent, session.Number);
 
-    /// <summary>Holds the slot of a session without a leg for <paramref name="wait"/>, or forgets the session. The caller holds the lock.</summary>
+    /// <summary>Holds a limit permit for a session without a leg for <paramref name="wait"/>, or forgets the session. The caller holds the lock.</summary>
     private void Settle((string, ulong) key, TimeSpan? wait)
     {
         var place = _places[key];
@@ -97,7 +100,7 @@ internal sealed class SessionPlaces(TimeProvider time)
         lock (_places)
         {
             if (place.Kept is null)
-                return; // a new leg has just released the slot
+                return; // a new leg has just released the permit that this timer was to release
             place.Free();
             Settle(key, wait: null);
         }
@@ -111,7 +114,7 @@ internal sealed class SessionPlaces(TimeProvider time)
 
         public int Tries { get; set; }
 
-        /// <summary>True after a cancelled resume, which the agent may have accepted. The agent would then not learn how the current leg ends.</summary>
+        /// <summary>True after a cancelled resume, which the agent may have accepted. The session then keeps a permit however its current leg ends.</summary>
         public bool MayHaveLeft { get; set; }
 
         public (Action CountOut, ITimer Timer)? Kept { get; set; }

@@ -17,7 +17,7 @@ namespace Pico.Server.Relays.Outcomes;
 /// </summary>
 internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerBook customers, TimeProvider time)
 {
-    private const int MaxClientName = 320; // a namespace and an account
+    private const int MaxClientName = 320; // fits a Kubernetes namespace and ServiceAccount name
 
     // The lists are separate, so that a client which tries many endpoints cannot evict the cuts.
     private readonly RecentTroubles _refusals = new(time);
@@ -26,7 +26,8 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     private readonly UnknownEndpointClients _unknown = new(time);
 
     /// <summary>
-    /// Hands the cuts of this node's shutdown to another node, since this one may never be scraped again. Returns false if no node can count them.
+    /// Reports the connections that this node's shutdown cuts to another node, since this node's metrics may never be scraped again.
+    /// Returns false if no node can count them.
     /// </summary>
     public Func<CutNotice, bool>? Heir { get; set; }
 
@@ -54,13 +55,13 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     /// <param name="isHidden">True if the client was told that the endpoint does not exist, whether or not it does.</param>
     public void RecordOpen(string endpointId, ProxyError error, VerifiedToken? token, bool isHidden = false)
     {
-        // A TCP client reaches an HTTP endpoint only if its token names that endpoint explicitly. Other mismatches concern an admitted client's destination.
+        // A TCP client reaches an HTTP endpoint only if its token names it without a wildcard. Otherwise its ProtocolMismatch counts as denied access.
         var lacksFullName = error == ProxyError.ProtocolMismatch && SpeaksHttp(endpointId) && token?.Endpoints.Name(endpointId) != true;
         var isUnadmitted = isHidden || lacksFullName || error is ProxyError.EndpointNotPermitted or ProxyError.Unauthorized or ProxyError.TokenExpired;
         // A stranger who guesses an ID must not raise an alert.
         if (token is null && (isUnadmitted || SpeaksHttp(endpointId)))
             return;
-        // The status already shows a suspended customer, and a mistake in a record.
+        // Do not count refusals due to a suspended customer or an invalid record, because the status already shows those causes.
         if (error != ProxyError.None && customers.List.IsClosed(endpointId))
             return;
         if (Find(endpointId) is not var (id, traffic))
@@ -99,7 +100,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     /// <summary>Counts a client of an HTTP endpoint that began no request.</summary>
     public void RecordNotHttp(string endpointId) => _notHttp.Add(endpointId, TcpWarnings.NotHttp, client: "", count: 1);
 
-    /// <summary>Counts cuts that this node has seen or made.</summary>
+    /// <summary>Counts cut connections. Those cut by this node's shutdown are counted at another node, if possible.</summary>
     public void RecordCuts(CutNotice cuts)
     {
         if (cuts.Cause != CutCause.NodeStopped || Heir?.Invoke(cuts) != true)
@@ -126,7 +127,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
         _refusals.Add(endpointId, isUnlisted ? TcpWarnings.Unlisted : TcpWarnings.NotAdmitted, NameOf(token), count: 1);
     }
 
-    // A withdrawal is intentional, so the status does not list it as a problem.
+    // Withdrawing access is intentional, so the status does not list it as a problem.
     private void Count(CutNotice cuts)
     {
         series.CountCuts(cuts);
@@ -139,7 +140,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, CustomerB
     private bool IsListedAgain(TcpTrouble refusal) =>
         refusal.Cause == TcpWarnings.Unlisted && CustomerClients.Admit(customers.List.ClientsOf(refusal.EndpointId), refusal.Client);
 
-    /// <summary>The endpoint's ID as the node spells it, and its figures if it has any; null if no such endpoint is known.</summary>
+    /// <summary>The endpoint's ID as the node spells it, and its traffic counters if it has any; null if no such endpoint is known.</summary>
     private (string Id, EndpointTraffic? Traffic)? Find(string endpointId)
     {
         if (routes.TryGet(endpointId, out var endpoint))

@@ -27,7 +27,7 @@ internal enum FailureCause
 
 /// <summary>
 /// The metrics of failed and cut TCP connections. Prometheus sees no rise in the first value of a series, so each TCP endpoint has its series before
-/// anything fails. They are kept out of <see cref="EndpointSeries"/>, where they would use up the slots of endpoints with traffic. Thread-safe.
+/// anything fails. They are kept out of <see cref="EndpointSeries"/>, where they would use up the series limit meant for endpoints with traffic. Thread-safe.
 /// </summary>
 internal sealed class TcpSeries
 {

@@ -70,7 +70,7 @@ internal sealed partial class DoorAcceptor(
 
         if (caller.Destination is null)
         {
-            // Many clients of HTTP ask without a login first, and then connect again with it.
+            // Many clients of HTTP ask without a login first, and then connect again with it. So this is not counted as a refusal.
             LogNoRequest(caller.Peer, request?.Refusal?.Reason ?? "the client did not finish its request");
             return;
         }
@@ -135,7 +135,7 @@ internal sealed partial class DoorAcceptor(
         _ => null,
     };
 
-    // SOCKS5 cannot tell a client why it is refused, so some of these lines must show at the usual level.
+    // SOCKS5 cannot tell a client why it is refused, so log refusals at Information level, and at Debug only when throttled.
     private void ReportRefusal(in TcpCaller caller, string reason)
     {
         if (_refusals.TryTake(time))

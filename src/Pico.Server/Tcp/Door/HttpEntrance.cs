@@ -49,7 +49,7 @@ internal sealed partial class HttpEntrance(
     public HandoverListener Listener { get; } = new() { EndPoint = HandoverEndPoint.Door };
 
     /// <summary>
-    /// Admits the caller if <paramref name="endpointId"/> speaks HTTP, the token names it in full, and its rule allows the caller.
+    /// Admits the caller if <paramref name="endpointId"/> speaks HTTP, the token names it without a wildcard, and its access rule allows the caller.
     /// Otherwise returns null, and <see cref="TcpAdmission"/> serves or refuses the caller.
     /// </summary>
     public HttpCaller? TryAdmit(string endpointId, TcpCaller caller) // 1
@@ -123,7 +123,7 @@ internal sealed partial class HttpEntrance(
         }
     }
 
-    // Running requests finish, and the client has to log in again.
+    // Asks the connection to close as its token expires. Running requests finish, and the client has to log in again.
     private async Task CloseBeforeExpiryAsync(ConnectionContext connection, DoorPass pass, CancellationToken over)
     {
         if (pass.RefusedFrom is not { } end)
@@ -135,7 +135,8 @@ internal sealed partial class HttpEntrance(
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
     }
 
-    // Asks the connection to close when the endpoint has no agents left. Only the tunnel's node knows why they left, and it can end only running requests.
+    // Asks the connection to close when the endpoint has no agents left. Access may have been withdrawn at the tunnel's node,
+    // which can end running requests but cannot close this connection.
     private static async Task CloseWhenUnservedAsync(ConnectionContext connection, EndpointUpstreams endpoint, CancellationToken over)
     {
         var changed = endpoint.Changed;

@@ -7,7 +7,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Tcp.Forward;
 
 /// <summary>
-/// Holds a sidecar's new connection while its agent may be reconnecting. After a restart or an outage, the sidecar often arrives first, and this node cannot
+/// Holds a new connection of <c>forward</c> while the endpoint's agent may be reconnecting.
+/// After a restart or an outage, <c>forward</c> often arrives first, and this node cannot
 /// tell a not yet registered endpoint from a mistyped ID. At other times, an unknown ID is refused at once. Thread-safe.
 /// </summary>
 internal sealed class AgentReturn
@@ -26,7 +27,7 @@ internal sealed class AgentReturn
         routes.Appeared += _ => _appeared.Raise();
     }
 
-    /// <summary>True if the first OPEN with <paramref name="ticket"/> should wait. A private endpoint hidden from the client is treated as missing.</summary>
+    /// <summary>True if the first OPEN with <paramref name="ticket"/> should wait for an agent. A hidden private endpoint counts as missing.</summary>
     public bool IsAwaited(SessionTicket ticket, string endpointId, TcpCaller caller) =>
         ticket.Patience > TimeSpan.Zero
         && (ticket.FollowsOutage || _time.GetUtcNow() - _lifecycle.StartedAt < Longest)

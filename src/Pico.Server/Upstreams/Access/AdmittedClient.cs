@@ -13,7 +13,7 @@ internal enum AccessRefusal : byte
     /// <summary>The client is a ServiceAccount, and no record with this endpoint lists it.</summary>
     Unlisted,
 
-    /// <summary>The endpoint is private. The client is not at one of its own ports, and has no token that names it in full.</summary>
+    /// <summary>The endpoint is private. The client is not at one of its own ports, and has no token that names it without a wildcard.</summary>
     Private,
 
     /// <summary>The access rule requires a token, and the client has none that permits the endpoint.</summary>

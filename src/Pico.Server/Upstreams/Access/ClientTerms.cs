@@ -11,7 +11,7 @@ namespace Pico.Server.Upstreams.Access;
 /// <param name="Clients">The <c>clients</c> of that record; null if no ServiceAccount can be a client.</param>
 internal sealed record ClientTerms(AccessRule Rule, bool IsPublic, IReadOnlyList<string>? Clients)
 {
-    /// <summary>True if these terms could refuse a client that <paramref name="earlier"/> has admitted.</summary>
+    /// <summary>True if these access conditions could refuse a client that <paramref name="earlier"/> has admitted.</summary>
     public bool IsNarrowerThan(ClientTerms earlier) =>
         (earlier.IsPublic && !IsPublic)
         || (earlier.Rule.Networks is not [] && (AsksMoreTokensThan(earlier.Rule) || HasFewerAddressesThan(earlier.Rule)))

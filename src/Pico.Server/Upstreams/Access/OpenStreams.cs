@@ -11,10 +11,10 @@ namespace Pico.Server.Upstreams.Access;
 /// <summary>
 /// Ends open streams when their permission is withdrawn: TCP connections, WebSockets, running responses, and streams that other nodes relay.
 /// <code>
-///   a record or a PicoEndpoint changes ─▶ new terms for that endpoint ─▶ each of its watches judges its stream again
-///   another node gossips other clients ────────────────────────────────▶ the watches of that endpoint do
-///   a client's token is revoked ───────────────────────────────────────▶ all watches do
-///   a token with the claim pico.cutOff expires ────────────────────────▶ its own watches do
+///   a record or a PicoEndpoint changes ─▶ new rules for that endpoint ─▶ each of its watches judges its stream again
+///   another node gossips a new client list ────────────────────────────▶ the watches of that endpoint recheck
+///   a client's token is revoked ───────────────────────────────────────▶ all watches recheck
+///   a token with the claim pico.cutOff expires ────────────────────────▶ its own watches recheck
 /// </code>
 /// Each stream is checked as if it were new, so a change that only widens access ends nothing. The cost is proportional to the endpoint's open streams.
 /// </summary>
@@ -45,7 +45,9 @@ internal sealed partial class OpenStreams
     /// <summary>Raised after the streams of changed endpoints were rechecked. The second argument holds the endpoints that now admit fewer clients.</summary>
     public event Action<IReadOnlyCollection<string>, IReadOnlySet<string>>? Reviewed;
 
-    /// <summary>False on a node without records, PicoEndpoints or revoked clients. There only a token with a cut-off needs a watch.</summary>
+    /// <summary>
+    /// False on a node without records, PicoEndpoints or revoked clients. There a stream can lose access only when a <c>pico.cutOff</c> token expires.
+    /// </summary>
     public bool IsEnabled => _routes.Policies.HasDeclarations || _clients.CanWithdraw;
 
     /// <summary>True if a ServiceAccount can be a client of this node.</summary>
@@ -57,7 +59,7 @@ internal sealed partial class OpenStreams
     /// <summary>True if a stream that was admitted with <paramref name="token"/>, or without any, can lose its permission.</summary>
     public bool NeedsWatch(VerifiedToken? token) => IsEnabled || token is { CutOffAt: not null };
 
-    /// <summary>Makes a watch that calls <paramref name="end"/> at most once, from any thread. Only needed if <see cref="NeedsWatch"/>.</summary>
+    /// <summary>Returns a watch that calls <paramref name="end"/> once, on any thread, if access is withdrawn. See <see cref="NeedsWatch"/>.</summary>
     public StreamWatch Watch(Action<EndCause> end) => new(this, end);
 
     /// <summary>Rechecks the streams of <paramref name="endpointIds"/> after their records or PicoEndpoints change.</summary>
@@ -93,7 +95,7 @@ internal sealed partial class OpenStreams
             Review(endpoint, watch => watch.Review(nodeId, rule));
     }
 
-    /// <summary>Ends all streams that the node <paramref name="nodeId"/> relays to an endpoint, since that node does not say which of them may stay.</summary>
+    /// <summary>Ends all streams that the node <paramref name="nodeId"/> relays to an endpoint, after it fails to confirm a narrower access rule.</summary>
     public void EndRelayed(string nodeId, string endpointId)
     {
         if (_endpoints.TryGetValue(endpointId, out var endpoint))
@@ -128,7 +130,7 @@ internal sealed partial class OpenStreams
 
     /// <summary>
     /// Why a stream that another node has just accepted must not begin; null if it may. That node replaces its route when its access rule narrows.
-    /// If this happened while the stream was opening, its rule notice missed the stream.
+    /// If this happened while the stream was opening, that node's request to recheck clients missed the stream, so the client is rechecked here.
     /// </summary>
     public Withdrawal? FindLateWithdrawal(AdmittedClient client, Upstream upstream) =>
         upstream is { IsWithdrawn: true, Proximity: not Proximity.Here } && _routes.TryGet(upstream.EndpointId, out var endpoint) && endpoint.Policy is var now
@@ -150,7 +152,7 @@ internal sealed partial class OpenStreams
     }
 
     /// <summary>
-    /// Adds <paramref name="watch"/> to an endpoint. During a concurrent change, either the watch sees the new terms, or the review sees the watch.
+    /// Adds <paramref name="watch"/> to an endpoint. If its access rules change concurrently, the watch either sees the new rules or is rechecked.
     /// </summary>
     public WatchedEndpoint Join(string endpointId, StreamWatch watch)
     {
@@ -169,7 +171,7 @@ internal sealed partial class OpenStreams
         }
     }
 
-    /// <summary>Reads the terms of <paramref name="endpoint"/> again.</summary>
+    /// <summary>Reads the access conditions of <paramref name="endpoint"/> again.</summary>
     public void Renew(WatchedEndpoint endpoint)
     {
         lock (endpoint.Lock)
@@ -194,7 +196,7 @@ internal sealed partial class OpenStreams
         return (terms, new(terms.Rule, terms.Entry is { IsPublic: true }, ClientsOf(endpointId)));
     }
 
-    /// <summary>Reloads the terms, and returns true if they admit fewer clients than before.</summary>
+    /// <summary>Reloads the endpoint's access conditions, and returns true if they admit fewer clients than before.</summary>
     private bool RenewAfterChange(WatchedEndpoint endpoint)
     {
         try
@@ -208,7 +210,7 @@ internal sealed partial class OpenStreams
         }
         catch (Exception exception)
         {
-            AuthLog.NotEnded(_logger, exception); // the other endpoints of this change must still be judged
+            AuthLog.NotEnded(_logger, exception); // the remaining changed endpoints must still be rechecked
             return false;
         }
     }

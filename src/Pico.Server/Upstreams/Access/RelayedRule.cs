@@ -16,10 +16,10 @@ internal sealed record RelayedRule(string EndpointId, AccessRule Access, bool Is
     /// <summary>The <c>clients</c> of its record, with commas between them; null if the rule says nothing of ServiceAccounts.</summary>
     public string? Clients { get; init; }
 
-    /// <summary>The hashed <c>clients</c>, if the list is too long for a notice; otherwise null.</summary>
+    /// <summary>The hashed <c>clients</c>, if the list is too long for a message between nodes; otherwise null.</summary>
     public ClientHashes? Hashes { get; init; }
 
-    /// <summary>Reads what <see cref="ToString"/> wrote. Further words are for later versions.</summary>
+    /// <summary>Reads what <see cref="ToString"/> wrote. Unknown trailing fields are ignored, so later versions can add some.</summary>
     public static bool TryParse(string line, [NotNullWhen(true)] out RelayedRule? rule)
     {
         rule = null;

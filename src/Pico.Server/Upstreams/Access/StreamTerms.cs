@@ -21,11 +21,11 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
     {
         if (IsClosed)
             return Closure;
-        // Only the tunnel's node knows that the upstream registered with a customer's secret, and so must once have had an entry.
+        // An agent that registered here with a customer's secret needed a matching entry. If none matches now, its permission was withdrawn.
         var isPermitted = Entry is not null && (Entry.Protocol is null || Entry.IsTcp == (upstream.Protocol == EndpointProtocol.Tcp));
         return upstream.IsOfCustomer && !isPermitted ? Withdrawal.NoEntry : null;
     }
 
-    /// <summary>True if only the endpoint's own ports, and tokens that name it in full, may lead to <paramref name="upstream"/>.</summary>
+    /// <summary>True if only the endpoint's own ports, and tokens that name it without a wildcard, may lead to <paramref name="upstream"/>.</summary>
     public bool IsPrivate(Upstream upstream) => upstream.IsOfCustomer && Entry is not { IsPublic: true };
 }

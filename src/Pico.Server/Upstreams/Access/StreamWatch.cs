@@ -19,10 +19,10 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
     private DateTimeOffset? _cutOffAt; // under _lock
     private CancellationTokenSource? _cutOffWait; // under _lock; non-null while _cutOffAt is set
 
-    /// <summary>The client; null for a relayed stream, whose client only the other node knows. Set it before the watch follows anything.</summary>
+    /// <summary>The client; null for a relayed stream, whose client only the relaying node knows. Set it before calling <c>Follow</c>.</summary>
     public AdmittedClient? Client { get; set; }
 
-    /// <summary>The session's first token, if this is a later leg. That token's revocation and cut-off apply too.</summary>
+    /// <summary>The session's first token, if this is a later leg. Its revocation, or its expiry with <c>pico.cutOff</c>, also ends this stream.</summary>
     public VerifiedToken? FirstToken { get; init; }
 
     /// <summary>The node for which the stream is relayed; null if the client is this node's.</summary>
@@ -39,7 +39,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
     /// </summary>
     public bool Follow(Upstream upstream) => Follow(upstream.EndpointId, upstream);
 
-    /// <summary>Like the other overload, but <paramref name="upstream"/> is null for a connection whose requests each choose their own.</summary>
+    /// <summary>Starts watching, or returns false if access was withdrawn. <paramref name="upstream"/> is null if each request chooses its own.</summary>
     public bool Follow(string endpointId, Upstream? upstream = null)
     {
         lock (_lock)
@@ -55,7 +55,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
             (_isActive, _upstream) = (true, upstream);
             if (FindWithdrawal() is not null)
             {
-                streams.Renew(_endpoint); // the cached terms may be stale, since a widened rule admits clients just before its review
+                streams.Renew(_endpoint); // reload before refusing, because a newer, wider rule than the cached one may have admitted the client
                 if (EndFor(FindWithdrawal()) is not null)
                     return false;
             }
@@ -101,7 +101,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
 
     /// <summary>
     /// Returns why a stream that has just broken lost its permission; <see cref="EndCause.None"/> if it did not.
-    /// The terms are reread, because a change can close the stream's tunnel or port before the review runs.
+    /// The access conditions are reread, because a changed record can close the stream's tunnel or port before open streams are rechecked.
     /// </summary>
     public EndCause FindCause()
     {
@@ -125,7 +125,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
         }
     }
 
-    // The requests of one connection can bring different tokens.
+    // Schedules a recheck at the token's expiry. It replaces the previous one, because each request of a connection can bring a different token.
     private void WaitForCutOff(DateTimeOffset? date)
     {
         if (date == _cutOffAt)

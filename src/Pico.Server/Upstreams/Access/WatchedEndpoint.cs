@@ -1,6 +1,6 @@
 namespace Pico.Server.Upstreams.Access;
 
-/// <summary>The watches of one endpoint, and its terms. It exists while it has a watch. <see cref="OpenStreams"/> locks it for every change.</summary>
+/// <summary>One endpoint's access conditions and watched streams, kept while it has any stream. <see cref="OpenStreams"/> locks it for changes.</summary>
 internal sealed class WatchedEndpoint(string id)
 {
     private volatile StreamTerms? _terms;
@@ -16,7 +16,7 @@ internal sealed class WatchedEndpoint(string id)
     /// <summary>True once the last watch has left. A later watch joins a new instance.</summary>
     public bool IsDropped { get; set; }
 
-    /// <summary>The terms at the last review. The first watch sets them.</summary>
+    /// <summary>The cached access conditions for the endpoint's open streams. They are loaded when the first watch joins.</summary>
     public StreamTerms Terms
     {
         get => _terms!;

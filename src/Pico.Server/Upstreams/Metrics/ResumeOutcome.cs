@@ -12,10 +12,10 @@ internal enum ResumeOutcome
     /// <summary>The agent does not know the session, or bytes needed for replay were dropped.</summary>
     Unknown,
 
-    /// <summary>The session cannot move until its ends have caught up.</summary>
+    /// <summary>The session cannot switch legs yet, because one end can no longer replay bytes that are still in flight.</summary>
     Behind,
 
-    /// <summary>The client's access was withdrawn.</summary>
+    /// <summary>The client's access was withdrawn, or the endpoint's customer is suspended.</summary>
     Withdrawn,
 
     /// <summary>The session tried to move to this node, which is draining.</summary>

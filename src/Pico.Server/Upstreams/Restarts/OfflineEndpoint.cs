@@ -18,7 +18,7 @@ internal sealed class OfflineEndpoint(string id, DateTimeOffset since, string? p
     /// <summary>The last agent's protocol; null if no agent was seen.</summary>
     public string? Protocol => protocol;
 
-    /// <summary>False if the endpoint is expected, but no agent was seen.</summary>
+    /// <summary>False if a record or port expects the endpoint, but no agent was seen.</summary>
     public bool WasServed => protocol is not null;
 
     /// <summary>Counts the endpoint's refused requests, together with those that waited for a restart.</summary>

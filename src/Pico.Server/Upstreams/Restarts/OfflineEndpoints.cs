@@ -9,13 +9,13 @@ namespace Pico.Server.Upstreams.Restarts;
 /// </summary>
 internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
 {
-    /// <summary>How many lost endpoints that nothing expects are remembered.</summary>
+    /// <summary>How many endpoints are remembered after losing their last agent, if no record or port names them.</summary>
     public const int Capacity = 10_000;
 
-    /// <summary>How long a lost endpoint that nothing expects is remembered.</summary>
+    /// <summary>How long an endpoint is remembered after losing its last agent, if no record or port names it.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromDays(1);
 
-    /// <summary>An endpoint lost within this time after its record or port was removed counts as deliberately retired.</summary>
+    /// <summary>An endpoint lost within this time after its record or port was removed was retired on purpose, so it is not listed as offline.</summary>
     private static readonly TimeSpan Retirement = TimeSpan.FromMinutes(1);
 
     // An expected endpoint keeps its entry while it is served. Readers check the route table, so the order of route events does not matter.
@@ -38,7 +38,7 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
         return _lost.Find(endpointId) is { } lost && IsRemembered(lost) ? lost : null;
     }
 
-    /// <summary>False for an endpoint that only <c>pico check</c> served, unless a record or port expects its ID.</summary>
+    /// <summary>True if losing the endpoint should be reported. False if only <c>pico check</c> served it, and no record or port names it.</summary>
     public bool IsMissed(EndpointUpstreams endpoint) => !endpoint.IsOfCheck || _expected.ContainsKey(endpoint.EndpointId);
 
     /// <summary>An endpoint has lost its last upstream.</summary>
@@ -53,7 +53,7 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
     /// </summary>
     public bool Counts(string endpointId) => !routes.TryGet(endpointId, out _) && (!CheckEndpoint.IsUsualId(endpointId) || _expected.ContainsKey(endpointId));
 
-    /// <summary>Records a loss that another node remembers, unless the endpoint is served or its loss is already known here.</summary>
+    /// <summary>Records another node's report that an endpoint lost its agents, unless the endpoint is served or its loss is already known here.</summary>
     public void Adopt(string endpointId, DateTimeOffset since, string protocol)
     {
         lock (_writing)
@@ -73,7 +73,7 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
         }
     }
 
-    /// <summary>Forgets that the endpoint, whose ID is in lower case, has had an agent. An expected endpoint stays expected.</summary>
+    /// <summary>Forgets that the endpoint, whose ID is in lower case, has had an agent. It stays listed if a record or port names it.</summary>
     public void ForgetLoss(string endpointId)
     {
         lock (_writing)
@@ -84,7 +84,7 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
         }
     }
 
-    /// <summary>Replaces the expected endpoints, whose IDs are in lower case. One that is no longer expected is forgotten.</summary>
+    /// <summary>Replaces the endpoints that records and ports expect, whose IDs are in lower case. One that is no longer expected is forgotten.</summary>
     public void Expect(ICollection<string> endpointIds)
     {
         var now = time.GetUtcNow();
