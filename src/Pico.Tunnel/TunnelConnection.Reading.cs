@@ -143,7 +143,7 @@ public sealed partial class TunnelConnection
             var before = _dataReceived;
             Dispatch();
             if (_dataReceived != before)
-                _silence.KeepAnswering(); // also for a stream that was reset
+                _silence.KeepAnswering(); // the peer needs signs of life while it sends data, even to a stream that was reset
             if (delivers)
                 Deliver();
         }
@@ -175,7 +175,7 @@ public sealed partial class TunnelConnection
         }
     }
 
-    /// <summary>Closes the tunnel with a reason and discards further input. A peer that is blocked on sending might never read the reason.</summary>
+    /// <summary>Closes the tunnel with a reason and discards further input. Otherwise a peer that is blocked on sending might never read the reason.</summary>
     private Task SayWhyAsync(TunnelEnd end)
     {
         BeginEnd(end, sayWhy: true);

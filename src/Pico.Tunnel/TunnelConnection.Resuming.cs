@@ -26,7 +26,7 @@ public sealed partial class TunnelConnection
     private ResumeWait? _wait; // the latest wait; reader only
     private volatile WrittenAtBreak? _writtenAtBreak;
 
-    /// <summary>True while the tunnel has no connection, and waits for another.</summary>
+    /// <summary>True while the tunnel has no connection, and waits for a resume.</summary>
     public bool IsResuming => _resumable is { IsDetached: true } && Volatile.Read(ref _ending) == 0;
 
     /// <summary>True if both sides can resume the tunnel.</summary>
@@ -145,7 +145,7 @@ public sealed partial class TunnelConnection
         _receiver.Restart();
         _options.ResumeTable?.CountBreak();
         var wasAbandoned = _resumable.WasAbandoned;
-        // A tunnel that is cut again while its outage lasts is part of that outage.
+        // A tunnel that is cut again while its outage lasts is part of that outage. Otherwise forget the earlier wait, so that this loss counts as new.
         if (!wasAbandoned && _wait is not null && !_options.ResumeTable!.IsOutageLasting(_wait.Loss, _time.GetElapsedTime(0)))
             _wait = null;
         var isRelayGone = failure is StreamException { Error: StreamError.Draining or StreamError.TunnelLost };
@@ -169,7 +169,7 @@ public sealed partial class TunnelConnection
         {
             var wait = _wait = table is null ? null : PlanWait(table, isRelayGone, wasAbandoned);
             RecordWritten(resumable);
-            // An agent tries for as long as its node may wait.
+            // An agent has no ResumeWait, and retries for the longest time that its node may wait.
             await using var deadline = new ResumeDeadline(resumable, () => wait is null ? _resumption!.Timeout : table!.LengthOf(wait), _time); // 4
             Call(() => _handler.OnConnectionLost(this, lost.Message, deadline.Length));
             if (!await resumable.TakeConnectionAsync())
@@ -217,8 +217,9 @@ public sealed partial class TunnelConnection
     }
 
     /// <summary>
-    /// Records each stream's written bytes at the break.
-    /// Other nodes keep sending briefly, and can safely retry those later requests if the tunnel ends, whatever their HTTP method.
+    /// Records each stream's written bytes when the connection is lost.
+    /// Other nodes keep sending requests briefly.
+    /// If the tunnel never resumes, the agent has not seen those, so they can be retried, whatever their HTTP method.
     /// </summary>
     private void RecordWritten(ResumableTransport resumable)
     {

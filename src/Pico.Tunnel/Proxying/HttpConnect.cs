@@ -62,7 +62,7 @@ public static class HttpConnect
     private static ProxyLogin? LoginOf(ReadOnlySpan<string> fields) =>
         ProxyLogin.Parse(ValueOf(fields, "Proxy-Authorization:"), ValueOf(fields, "x-pico-endpoint:"));
 
-    // A field that comes twice counts as missing: whoever passed the request on may have read the other one.
+    // A field that comes twice counts as missing, because an intermediary may have used a different value than Pico would.
     private static string? ValueOf(ReadOnlySpan<string> fields, string nameAndColon)
     {
         string? value = null;

@@ -1,7 +1,7 @@
 namespace Pico.Tunnel.Proxying;
 
-/// <summary>One message from the client of a proxy. The last one has either a <see cref="Target"/> or a <see cref="Refusal"/>.</summary>
-/// <param name="Length">How many bytes the message has. What follows the last one is for the destination.</param>
+/// <summary>One message from the client of a proxy. The handshake's last message has either a <see cref="Target"/> or a <see cref="Refusal"/>.</summary>
+/// <param name="Length">How many bytes the message has. Bytes after the handshake's last message are for the destination.</param>
 public sealed record ProxyRequest(int Length)
 {
     /// <summary>The greatest length of <see cref="Target"/>, in characters of Latin-1.</summary>

@@ -29,7 +29,7 @@ public static class Socks5
     /// <summary>The answer to a login that is accepted.</summary>
     public static byte[] LoginAccepted => [LoginVersion, Succeeded];
 
-    /// <summary>The answer to any other login.</summary>
+    /// <summary>The answer to a login that is refused.</summary>
     public static byte[] LoginRefused => [LoginVersion, Failed];
 
     /// <summary>True if a client that begins with <paramref name="first"/> speaks some version of SOCKS.</summary>
@@ -41,7 +41,7 @@ public static class Socks5
     public static ProxyRequest? ParseGreeting(ReadOnlySpan<byte> bytes, bool needsLogin = false)
     {
         if (bytes is [not Version, ..])
-            return Refuse([0, 0x5B, 0, 0, 0, 0, 0, 0], "the client speaks SOCKS4, not SOCKS5"); // "rejected", in that version
+            return Refuse([0, 0x5B, 0, 0, 0, 0, 0, 0], "the client speaks SOCKS4, not SOCKS5"); // "rejected", in SOCKS4
         if (bytes.Length < 2 || bytes.Length < 2 + bytes[1])
             return null;
         var methods = bytes.Slice(2, bytes[1]);
@@ -55,7 +55,7 @@ public static class Socks5
     /// <summary>The answer to a greeting that has no refusal.</summary>
     public static byte[] Welcome(bool isLoginNext) => [Version, isLoginNext ? Password : NoLogin];
 
-    /// <summary>Parses the client's login. It has either a login or a refusal.</summary>
+    /// <summary>Parses the client's login. The result has either a login or a refusal.</summary>
     public static ProxyRequest? ParseLogin(ReadOnlySpan<byte> bytes)
     {
         if (bytes is [not LoginVersion, ..])

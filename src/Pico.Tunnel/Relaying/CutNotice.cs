@@ -6,7 +6,7 @@ namespace Pico.Tunnel.Relaying;
 /// <summary>Why Pico has ended a TCP connection that its client and its service still wanted. The numbers are those of the wire.</summary>
 public enum CutCause
 {
-    /// <summary>Its agent has stopped, or its tunnel was lost.</summary>
+    /// <summary>The connection's agent has stopped, or the agent's tunnel was lost.</summary>
     AgentLost = 0,
 
     /// <summary>A node on the connection's path was lost or became unreachable.</summary>
@@ -15,7 +15,7 @@ public enum CutCause
     /// <summary>A node on the path shut down before the connection finished.</summary>
     NodeStopped = 2,
 
-    /// <summary>Its access was withdrawn.</summary>
+    /// <summary>The connection's access was withdrawn.</summary>
     Withdrawn = 3,
 }
 
@@ -31,7 +31,7 @@ public readonly record struct CutNotice(string EndpointId, CutCause Cause, int C
     /// <summary>The reserved endpoint ID that marks an OPEN as a notice.</summary>
     public const string Address = ".cuts";
 
-    /// <summary>The most that one notice counts.</summary>
+    /// <summary>The most connections that one notice counts.</summary>
     public const int MaxCount = 100_000;
 
     /// <summary>Reads what <see cref="ToOpen"/> has written; null if it is something else.</summary>

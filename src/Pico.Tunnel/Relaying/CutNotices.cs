@@ -63,7 +63,7 @@ public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, 
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                // A refusal is the usual answer.
+                // A node refuses the OPEN even when it counts the notice, so an exception is expected.
             }
         }
     }

@@ -22,12 +22,12 @@ public sealed class Farewell
     private const int HiddenAlertLength = 19;
 
     private long _fromClient;  // bytes in the client's last uninterrupted burst
-    private long _fromService; // bytes since that burst
+    private long _fromService; // bytes from the service since the client's last burst
     private bool _hasServiceSpoken;
     private volatile bool _hasClientClosed;
     private volatile bool _hasServiceClosed;
 
-    /// <summary>True if one side closed cleanly, the service has sent data, and each side's last burst was short.</summary>
+    /// <summary>True if a reset would now be harmless: one side closed cleanly, the service has sent data, and each side's last burst was short.</summary>
     public bool IsSaid => (_hasClientClosed || _hasServiceClosed) && _hasServiceSpoken && AreTurnsShort;
 
     private bool AreTurnsShort => _fromClient <= MaxBytes && _fromService <= MaxBytes;

@@ -18,7 +18,7 @@ internal static class KernelBuffer
     /// <summary>What <c>SO_RCVBUF</c> gives at most where <c>rmem_max</c> has its usual value.</summary>
     public const int UsualMax = 416 * 1024;
 
-    /// <summary>On loopback a segment has 64 KiB, and a sender whose segment does not fit into the window waits for a timer.</summary>
+    /// <summary>The segment size for small buffers. Loopback's 64 KiB segments would not fit the window, so the sender would wait for a timer.</summary>
     private const int SmallSegment = 4096;
 
     /// <summary>
@@ -43,7 +43,7 @@ internal static class KernelBuffer
         var canUnlock = TryUnlock(socket);
         if (!canUnlock)
         {
-            // A locked buffer's clamp stays as it is, so this is the last chance to raise it.
+            // This kernel cannot unlock the size again, and locking freezes the window clamp. So raise the clamp first.
             var before = SizeOf(socket);
             MakeRoom(socket, int.MaxValue);
             if (SizeOf(socket) is not { } after || after == before)

@@ -17,7 +17,7 @@ namespace Pico.Tunnel.Relaying;
 public sealed class RelayedSocket(Socket socket)
 {
     /// <summary>
-    /// The kernel's limit of unsent bytes, which fits two of a stream's largest writes. With less, a fast transfer would wake its writer much more often.
+    /// The kernel's limit of unsent bytes, which fits <c>TunnelStream.FullPiece</c> twice. With less, a fast transfer would wake its writer much more often.
     /// </summary>
     public const int MaxUnsent = 256 * 1024;
 
@@ -61,7 +61,7 @@ public sealed class RelayedSocket(Socket socket)
         _hasBegun = true;
         SetLinger(Resets); // 3
         LimitUnsent(socket);
-        // Windows bounds its buffers itself, and a sandbox that reports no round-trip time ignores most options too.
+        // Windows bounds its buffers itself, and a sandbox that reports no round-trip time ignores most options too. So leave the receive buffer alone.
         if (TcpState.Sample(socket) is not { } sample)
             return;
 
@@ -108,7 +108,7 @@ public sealed class RelayedSocket(Socket socket)
     public void CompleteOutput()
     {
         Watch?.RecordHalfClose();
-        Watch?.RecordUse(); // the peer has to acknowledge the end too
+        Watch?.RecordUse(); // the FIN needs an acknowledgement too, so watch it like a write
         Finish();
         socket.Shutdown(SocketShutdown.Send);
         _isHalfClosed = true;
@@ -132,7 +132,7 @@ public sealed class RelayedSocket(Socket socket)
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // It has ended already.
+            // The connection has ended already.
         }
 
         socket.Dispose();
@@ -160,7 +160,7 @@ public sealed class RelayedSocket(Socket socket)
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // It has ended already.
+            // The connection has ended already.
         }
     }
 }

@@ -84,7 +84,7 @@ public sealed class SocketShare : IDisposable
     /// <summary>True if bytes have moved between the last two calls of <see cref="Measure"/>.</summary>
     internal bool HasMoved { get; private set; }
 
-    /// <summary>Changes under the budget's lock, as does <see cref="IsActive"/>.</summary>
+    /// <summary>True once the share has left the budget. Changes under the budget's lock, as does <see cref="IsActive"/>.</summary>
     internal bool IsEnded { get; set; }
 
     internal bool IsActive
@@ -152,7 +152,7 @@ public sealed class SocketShare : IDisposable
     {
         var before = _size;
         _size = KernelBuffer.Resize(_socket, size);
-        // An old kernel gives no more than rmem_max allows.
+        // An old kernel gives no more than rmem_max allows, so stop asking once the buffer fails to grow.
         if (size > before && _size <= before)
             _maxSize = _size;
     }

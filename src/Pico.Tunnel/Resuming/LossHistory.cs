@@ -22,7 +22,9 @@ internal sealed class LossHistory
     /// <summary>An outage hits at least one in so many agents.</summary>
     private const int OneAgentIn = 10;
 
-    /// <summary>This many resumes are needed to extend a wait. Fewer may be coincidence, and must not delay a crashed agent's clients.</summary>
+    /// <summary>
+    /// This many resumes are needed to extend a disconnected tunnel's wait. Fewer may be coincidence, and must not delay a crashed agent's clients.
+    /// </summary>
     private const int MinResumes = 3;
 
     private static readonly TimeSpan ResumesKeptFor = TimeSpan.FromMinutes(1);
@@ -31,7 +33,7 @@ internal sealed class LossHistory
     private readonly Dictionary<string, int> _agents = new(StringComparer.Ordinal); // losses per agent
     private readonly Dictionary<string, int> _credentials = new(StringComparer.Ordinal);
     private readonly List<(TimeSpan LostAt, TimeSpan ResumedAt)> _resumes = [];
-    private bool _isOutage; // all of _losses are marked
+    private bool _isOutage; // all of _losses have IsPartOfOutage set
 
     /// <summary>Adds a loss at a node with <paramref name="agents"/> agents. True if it shows that an outage has begun.</summary>
     public bool RecordLoss(ConnectionLoss loss, int agents)

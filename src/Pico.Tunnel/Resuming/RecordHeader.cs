@@ -19,7 +19,7 @@ internal readonly record struct RecordHeader(byte Flags, int Length, uint Positi
     /// <summary>The header's size in bytes, a multiple of the 4-byte WebSocket mask.</summary>
     public const int Size = 12;
 
-    /// <summary>Acknowledge this record at once: the sender's log fills up, or it wants a sign of life.</summary>
+    /// <summary>Acknowledge this record at once: the sender's replay log fills up, or it wants a sign of life.</summary>
     public const byte Acknowledge = 0x01;
 
     /// <summary>The sender ends the tunnel: nobody shall resume it.</summary>
@@ -31,7 +31,9 @@ internal readonly record struct RecordHeader(byte Flags, int Length, uint Positi
         BinaryPrimitives.ReadUInt32BigEndian(source[4..]),
         BinaryPrimitives.ReadUInt32BigEndian(source[8..]));
 
-    /// <summary>The position with these low 32 bits that is nearest to <paramref name="near"/>. Logs are far shorter than 2 GiB.</summary>
+    /// <summary>
+    /// The position with these low 32 bits that is nearest to <paramref name="near"/>. This is unambiguous, because replay logs are far shorter than 2 GiB.
+    /// </summary>
     public static long Widen(uint low, long near) => near + unchecked((int)(low - (uint)near));
 
     public void Write(Span<byte> target)

@@ -10,7 +10,7 @@ namespace Pico.Tunnel.Resuming;
 /// <param name="total">In bytes.</param>
 public sealed class ReplayBudget(long total)
 {
-    /// <summary>What a tunnel may hold when nothing is free.</summary>
+    /// <summary>The bytes that a tunnel's replay log may hold even when the budget is exhausted.</summary>
     internal const long LeastShare = 64 * 1024;
 
     private const long UsualShare = 1024 * 1024; // 50 Mbit/s at 150 ms
@@ -28,10 +28,10 @@ public sealed class ReplayBudget(long total)
     /// <summary>The whole budget.</summary>
     internal long Total => total;
 
-    /// <summary>The bytes that no log holds.</summary>
+    /// <summary>The bytes that no replay log holds.</summary>
     internal long Free => total - Held - HeldBySessions;
 
-    /// <summary>What one tunnel may hold at this moment.</summary>
+    /// <summary>Returns how many bytes one tunnel's replay log may hold at this moment.</summary>
     /// <param name="waitingStreams">
     /// How many streams wait to send. The share grows with this count, because their sessions would otherwise fill the budget with unsent bytes.
     /// </param>

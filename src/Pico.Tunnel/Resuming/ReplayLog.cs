@@ -9,14 +9,14 @@ namespace Pico.Tunnel.Resuming;
 /// </summary>
 internal sealed class ReplayLog(ReplayBudget budget)
 {
-    /// <summary>Below this log size, keeping a mostly empty block is cheaper than copying.</summary>
+    /// <summary>Below this size, the replay log may keep a mostly empty block to avoid a copy. A small budget lowers the threshold.</summary>
     private const int Little = 1024 * 1024;
 
-    /// <summary>The log size that a low-latency path needs. More data would only queue in the sockets.</summary>
+    /// <summary>The replay log size that a low-latency path needs. More data would only queue in the sockets.</summary>
     private const long LeastNeed = 2 * 1024 * 1024;
 
     /// <summary>
-    /// Log bytes per second of round-trip time. This is 1 Gbit/s, doubled because an acknowledgement may be requested only once per round trip.
+    /// Replay log bytes per second of round-trip time. This is 1 Gbit/s, doubled because an acknowledgement may be requested only once per round trip.
     /// </summary>
     private const double NeedPerSecond = 2 * 125_000_000;
 
@@ -31,7 +31,7 @@ internal sealed class ReplayLog(ReplayBudget budget)
     /// <summary>The position after the last byte.</summary>
     public long End { get; private set; }
 
-    /// <summary>The memory of its blocks.</summary>
+    /// <summary>The memory of the replay log's blocks, in bytes.</summary>
     public long Held { get; private set; }
 
     /// <inheritdoc cref="TunnelTransport.WaitingStreams"/>
@@ -40,25 +40,25 @@ internal sealed class ReplayLog(ReplayBudget budget)
     /// <summary>False while the sender has to wait for an acknowledgement.</summary>
     public bool HasRoom => Held < Bound;
 
-    /// <summary>True if the log is at least a quarter full.</summary>
+    /// <summary>True if the replay log is at least a quarter full.</summary>
     public bool IsFilling => Held >= Bound / 4;
 
     private long Bound => Math.Min(budget.ShareOf(WaitingStreams), Math.Max(_need, LeastNeed));
 
-    /// <summary>Records an acknowledgement's round trip. The minimum sets the log's size limit, because longer samples include queueing delay.</summary>
+    /// <summary>Records an acknowledgement's round trip. The minimum sets the replay log's size limit, because longer samples include queueing delay.</summary>
     public void RecordRoundTrip(TimeSpan roundTrip)
     {
         var need = Math.Max((long)(roundTrip.TotalSeconds * NeedPerSecond), LeastNeed);
         _need = _need == 0 ? need : Math.Min(_need, need);
     }
 
-    /// <summary>Discards the measurement, because the next connection may take another path.</summary>
+    /// <summary>Discards the measured round trip, because the next connection may take another path.</summary>
     public void ForgetRoundTrip() => _need = 0;
 
-    /// <summary>Adds a batch's bytes. True if the log has taken the block itself, which stays readable until <see cref="Trim"/>.</summary>
+    /// <summary>Adds a batch's bytes. True if the replay log has taken the block itself, which stays readable until <see cref="Trim"/>.</summary>
     public bool Add(Block batch, int start, int end)
     {
-        // The fuller the log, the fuller a block must be to avoid the copy, because wasted space would throttle the tunnel.
+        // The fuller the replay log, the fuller a block must be to avoid the copy, because wasted space would throttle the tunnel.
         var share = budget.ShareOf(WaitingStreams);
         var usedEighths = Held < Math.Min(Little, share / 8) ? 1 : Held < share / 2 ? 4 : 7;
         if (end - start < batch.Bytes.Length / 8 * usedEighths)

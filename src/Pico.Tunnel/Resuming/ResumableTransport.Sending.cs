@@ -7,7 +7,7 @@ using Pico.Tunnel.Connections;
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// Two writers share the connection, one at a time. (1) The tunnel's sender adds a batch to the log and writes it.
+/// Two writers share the connection, one at a time. (1) The tunnel's sender adds a batch to the replay log and writes it.
 /// (2) The pump writes the replay after a resume, standalone acknowledgements, probes, and the final record.
 /// No acknowledgement timer is needed, because every record carries an acknowledgement, and a quiet peer is soon probed or pinged.
 /// </summary>
@@ -16,7 +16,7 @@ internal sealed partial class ResumableTransport
     private const int HeaderStart = BatchStart - RecordHeader.Size;
 
     /// <summary>
-    /// While disconnected, the log accepts this many unsent bytes, which frees the blocks of small batches. More would delay traffic after the resume.
+    /// While disconnected, the replay log accepts this many unsent bytes, which frees the blocks of small batches. More would delay traffic after the resume.
     /// </summary>
     private const int MaxUnwritten = 16 * 1024;
 
@@ -63,7 +63,7 @@ internal sealed partial class ResumableTransport
     /// <summary>Requests an immediate acknowledgement. Unlike PING and PONG, the probe and its answer need not be kept for replay.</summary>
     public void Probe() => SendHeader(isProbe: true);
 
-    /// <summary>Schedules an empty record as a keep-alive before the next read. Unlike a PONG, it needs no log space. Read loop only.</summary>
+    /// <summary>Schedules an empty record as a keep-alive before the next read. Unlike a PONG, it needs no space in the replay log. Read loop only.</summary>
     public void AnswerUnasked() => _isAsked = true;
 
     /// <summary>Completes when the peer has the bytes up to <paramref name="position"/>, or the tunnel ends.</summary>
@@ -118,7 +118,7 @@ internal sealed partial class ResumableTransport
     }
 
     /// <summary>
-    /// Adds the batch to the log and returns null, or returns a signal to await before retrying.
+    /// Adds the batch to the replay log and returns null, or returns a signal to await before retrying.
     /// After success, the caller writes the batch to <paramref name="connection"/>, if any.
     /// </summary>
     private AsyncSignal? TryLog(Block batch, int end, out TunnelTransport? connection, out bool isKept)
@@ -133,7 +133,7 @@ internal sealed partial class ResumableTransport
             _log.WaitingStreams = WaitingStreams;
             var hasRoom = _log.HasRoom;
             if (!hasRoom)
-                AskFor(_log.End); // other tunnels may have used up the budget since the last write
+                AskFor(_log.End); // other tunnels may have used up the budget since the last write, so request an acknowledgement to free memory
             if (!mayGo || !hasRoom)
                 return _waitingSender = new AsyncSignal();
 
@@ -155,7 +155,7 @@ internal sealed partial class ResumableTransport
     }
 
     /// <summary>
-    /// Writes the record header for the log's next <paramref name="length"/> bytes, which are in <paramref name="block"/>. The caller holds the lock.
+    /// Writes the record header for the replay log's next <paramref name="length"/> bytes, which are in <paramref name="block"/>. The caller holds the lock.
     /// </summary>
     private void BeginWrite(TunnelTransport connection, Block block, int length)
     {
@@ -171,7 +171,7 @@ internal sealed partial class ResumableTransport
         new RecordHeader(flags, length, unchecked((uint)position), unchecked((uint)_records.Received)).Write(block.Bytes.AsSpan(HeaderStart));
     }
 
-    /// <summary>Never throws: the log has the bytes, and the next connection gets them.</summary>
+    /// <summary>Writes one record. A failure only drops the connection, because the replay log keeps the bytes for the next connection.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     private async ValueTask WriteAsync(TunnelTransport connection, Block block, int end, bool isKept)
     {
@@ -200,7 +200,7 @@ internal sealed partial class ResumableTransport
             _ = ReleaseAsync(connection);
     }
 
-    /// <summary>With the lock held, after each change: trims the log, starts the pump, and wakes whoever waits.</summary>
+    /// <summary>Trims the replay log, starts <c>PumpAsync</c> if needed, and wakes waiters. Call it under the lock after each state change.</summary>
     private void Proceed()
     {
         // Never trim during a write. A premature acknowledgement would free the block being sent, and could leak another tunnel's data.

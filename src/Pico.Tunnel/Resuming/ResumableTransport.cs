@@ -131,7 +131,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     /// <summary>Called by the reader when its connection has ended. Returns false if the tunnel cannot resume.</summary>
     public bool LeaveConnection()
     {
-        // A peer that has ended the tunnel waits for this side's close.
+        // A peer that has ended the tunnel waits for this side's close, so do not drop the connection.
         if (_records.HasEnded)
             return false;
         var connection = _reading;
@@ -150,7 +150,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
         if (isUnused)
             _ = ReleaseAsync(connection);
         if (!mayResume)
-            Abort(); // without a reader no acknowledgement would come
+            Abort(); // without a reader, the sender would wait for acknowledgements in vain
         return mayResume;
     }
 

@@ -31,7 +31,9 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
     /// <summary>Raised when so many agents are disconnected at once that their tunnels get the full resume time-out.</summary>
     public event Action? OutageBegan;
 
-    /// <summary>How long a tunnel is kept at least after a close or a reset. A crashed agent looks the same, and its clients wait this long.</summary>
+    /// <summary>
+    /// How long a tunnel is kept at least after a close or a reset. The cause may be a crashed agent, whose clients then wait this long in vain.
+    /// </summary>
     public TimeSpan MinTimeout { get; init; } = DefaultMinTimeout;
 
     /// <summary>How many tunnels have no connection now.</summary>
@@ -56,7 +58,7 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
     /// </summary>
     /// <param name="handshake">The new connection. The caller has verified its credential.</param>
     /// <param name="asked">What its HELLO says.</param>
-    /// <param name="isRelayed">It leads through another node.</param>
+    /// <param name="isRelayed">The new connection leads through another node.</param>
     /// <param name="cancellationToken">Ends the handshake.</param>
     public Task ResumeAsync(Handshake handshake, Resumption asked, bool isRelayed, CancellationToken cancellationToken)
     {

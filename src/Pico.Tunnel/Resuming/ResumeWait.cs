@@ -29,7 +29,7 @@ internal sealed record ResumeWait(ConnectionLoss Loss, TimeSpan Timeout, TimeSpa
     /// <summary>How long the agent had been silent when the wait began.</summary>
     public TimeSpan Silence { get; init; }
 
-    /// <summary>The longest silence before the agent probes. Zero for an older agent, which may also stop retrying after 5 s.</summary>
+    /// <summary>The longest silence before the agent probes. Zero for an agent of an older version, which may also stop retrying after 5 s.</summary>
     public TimeSpan ProbeInterval { get; init; }
 
     /// <summary>The tunnel has a stream to lose.</summary>

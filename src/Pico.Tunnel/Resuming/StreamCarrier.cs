@@ -36,7 +36,7 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
     public override async ValueTask CloseAsync(TimeSpan deadline)
     {
         stream.CompleteOutput();
-        // A reset would drop what the other node has not passed on yet.
+        // Wait for the peer's close, because a reset would drop bytes that the node across the link has not forwarded yet.
         await _peerEnded.Task.WaitAsync(deadline, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -37,7 +37,7 @@ public sealed class Session : IByteStream
     /// <param name="keeper">What the sessions of this end share.</param>
     /// <param name="peerRoom">The <see cref="SessionTicket.Room"/> of the other end.</param>
     /// <param name="isAgent">This end has accepted the stream.</param>
-    /// <param name="endpoint">In a forwarder, the endpoint whose budget share the session's log uses.</param>
+    /// <param name="endpoint">In a forwarder, the endpoint whose budget share the session's replay log uses.</param>
     public Session(TunnelStream leg, SessionKeeper keeper, int peerRoom, bool isAgent, string endpoint = SessionBudget.AnyEndpoint)
     {
         ArgumentNullException.ThrowIfNull(leg);
@@ -80,7 +80,7 @@ public sealed class Session : IByteStream
         }
     }
 
-    /// <summary>In a forwarder: the <see cref="EndFacts.Decision"/> for which it has given the session up, if any.</summary>
+    /// <summary>Why the forwarder has ended the session on purpose, or null. It is reported as <see cref="EndFacts.Decision"/>.</summary>
     public EndReason? GivenUpFor { get; set; }
 
     /// <summary>The timestamp since which the forwarder's resume attempts have not reached the agent; null if no such failure is known.</summary>
@@ -132,7 +132,7 @@ public sealed class Session : IByteStream
             {
                 result = await leg.Input.ReadAsync(cancellationToken);
             }
-            catch (Exception e) when (e is StreamException or InvalidOperationException) // the latter if another leg has closed it
+            catch (Exception e) when (e is StreamException or InvalidOperationException) // the latter if a resume has replaced and closed this leg
             {
                 _exhausted = leg;
                 Legs.OnLegBroken(leg);
@@ -169,7 +169,8 @@ public sealed class Session : IByteStream
             return;
         }
 
-        // The thread that replaced the leg may not have reset it yet. Send Moved first, because a 0.5.0 peer treats the code of a plain close as final.
+        // The thread that replaced the leg may not have reset it yet.
+        // Reset it with Moved before closing, because a 0.5.0 peer treats the code of a plain close as final.
         leg!.Abort(StreamError.Moved);
         leg.CloseAfterReading();
     }
@@ -192,7 +193,7 @@ public sealed class Session : IByteStream
             }
             catch (StreamException)
             {
-                // Unless the error ends the session, the next leg gets these bytes from the log.
+                // Unless the error ends the session, the next leg gets these bytes from the replay log.
                 Legs.OnLegBroken(leg!);
                 lock (_lock)
                     Legs.ThrowIfBroken();
@@ -251,7 +252,7 @@ public sealed class Session : IByteStream
         }
     }
 
-    /// <summary>Appends as many bytes as fit to the log, and returns their count.</summary>
+    /// <summary>Appends as many bytes as fit to the replay log, and returns their count.</summary>
     /// <param name="data">What is to be written.</param>
     /// <param name="leg">Where the caller has to write those bytes; null if there are none, or a replay sends them.</param>
     /// <param name="changed">The task to await before writing the remainder; null if everything fit.</param>
@@ -283,7 +284,7 @@ public sealed class Session : IByteStream
         lock (_lock)
         {
             if (leg != Legs.Current)
-                return false; // the next leg has closed this one
+                return false; // a resume has replaced and closed this leg
             repeated = Legs.SkipRepeated(buffer.Length); // 4
             isWrong = repeated == 0 && (buffer.IsEmpty ? result.IsCompleted && _state.LeftToTake != 0 : buffer.Length > _state.LeftToTake);
             if (repeated == 0 && !buffer.IsEmpty && !isWrong)

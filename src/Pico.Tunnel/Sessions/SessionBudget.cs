@@ -6,7 +6,7 @@ using Pico.Tunnel.Resuming;
 namespace Pico.Tunnel.Sessions;
 
 /// <summary>
-/// Divides a <see cref="ReplayBudget"/> among session logs, and chooses which logs to drop. It has no timer and no I/O. Thread-safe.
+/// Divides a <see cref="ReplayBudget"/> among sessions' replay logs, and chooses which logs to drop. It has no timer and no I/O. Thread-safe.
 /// <code>
 ///   1 a log may use 1/2 of the budget not held by its endpoint's other logs     so active transfers converge on equal shares
 ///   2 a log may use 3/4 of the memory available to it                           so some remains for tunnels and other endpoints
@@ -24,17 +24,22 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
     /// <summary>The key that an agent uses for all sessions, since it serves only one customer.</summary>
     public const string AnyEndpoint = "";
 
-    /// <summary>Above this size, a log grows by whole medium blocks. Otherwise each acknowledgement would permit a smaller write than the last.</summary>
+    /// <summary>
+    /// Above this size, a replay log grows by whole medium blocks. Otherwise each acknowledgement would permit a smaller write than the last.
+    /// </summary>
     private const int SmallLog = 128 * 1024;
 
     private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The delay before searching for logs to drop. After a network or process pause all readers seem stalled, and healthy ones need time to acknowledge.
+    /// The delay before searching for replay logs to drop.
+    /// After a network or process pause all readers seem stalled, and healthy ones need time to acknowledge.
     /// </summary>
     private static readonly TimeSpan FirstSearchAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>A longer gap between waits restarts the search delay. An active transfer that lacks memory waits more often than this.</summary>
+    /// <summary>
+    /// A longer gap between waits for memory restarts <c>FirstSearchAfter</c>. An active transfer that lacks memory waits more often than this.
+    /// </summary>
     private static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new(); // a session takes it with its own lock held, and never the reverse
@@ -50,7 +55,7 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
 
     private long EndpointCrowded => EndpointLimit / 32 * 31;
 
-    /// <summary>Grants a log up to <paramref name="wanted"/> more bytes, and returns the amount.</summary>
+    /// <summary>Grants a replay log up to <paramref name="wanted"/> more bytes, and returns the amount.</summary>
     /// <param name="endpoint">The endpoint of its session.</param>
     /// <param name="held">The bytes that the log holds.</param>
     /// <param name="wanted">The bytes needed for the next write.</param>
@@ -72,7 +77,7 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
         }
     }
 
-    /// <summary>A log of <paramref name="endpoint"/> holds <paramref name="bytes"/> fewer.</summary>
+    /// <summary>Records that a replay log of <paramref name="endpoint"/> holds <paramref name="bytes"/> fewer.</summary>
     public void Return(string endpoint, int bytes)
     {
         if (bytes == 0)
@@ -101,7 +106,7 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
         }
     }
 
-    /// <summary>The senders whose logs are to be dropped now (5, 6).</summary>
+    /// <summary>Returns the stalled senders whose replay logs should be dropped to free memory for waiting transfers (rules 5 and 6).</summary>
     /// <param name="senders">All that share this budget.</param>
     public List<SessionSender> ChooseDropped(IReadOnlyCollection<SessionSender> senders)
     {
@@ -115,7 +120,7 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
         return dropped;
     }
 
-    // Drops logs until stalled ones hold at most 3/4 of the limit. That margin is needed because an agent keeps in-flight bytes in its tunnel's log too.
+    // Drops replay logs until stalled ones hold at most 3/4 of the limit. That margin is needed because an agent keeps in-flight bytes in its tunnel's log too.
     private static void Choose(List<SessionSender> stalled, long limit, long crowded, List<SessionSender> dropped)
     {
         var held = stalled.Sum(static sender => (long)sender.Held);
@@ -128,7 +133,7 @@ internal sealed class SessionBudget(ReplayBudget budget, TimeProvider time)
             if (bytes == 0 || held <= limit / 4 * 3)
                 return;
             if (sender.IsReplaying && held <= crowded)
-                continue; // dropping would make the session unresumable, and free little
+                continue; // dropping this replay log would make the session unresumable, and free little
             dropped.Add(sender);
             held -= bytes;
         }

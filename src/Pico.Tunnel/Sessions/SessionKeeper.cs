@@ -3,7 +3,7 @@ using Pico.Tunnel.Resuming;
 namespace Pico.Tunnel.Sessions;
 
 /// <summary>
-/// Holds what the sessions of one agent or forwarder share: the memory for their logs, and one timer for delayed acknowledgements.
+/// Holds what the sessions of one agent or forwarder share: the memory for their replay logs, and one timer for delayed acknowledgements.
 /// A sender whose log is full waits. Only the logs of stalled readers are ever dropped, as <see cref="SessionBudget"/> decides. Thread-safe.
 /// </summary>
 public sealed class SessionKeeper : IDisposable
@@ -36,7 +36,7 @@ public sealed class SessionKeeper : IDisposable
     /// <inheritdoc cref="Protocol.SessionTicket.Room"/>
     public int Room { get; }
 
-    /// <summary>The bytes of the budget that the logs hold.</summary>
+    /// <summary>The bytes of the budget that the sessions' replay logs hold.</summary>
     public long Held => _budget.HeldBySessions;
 
     /// <summary>How often a session has become <see cref="Unprotected"/>.</summary>
@@ -97,12 +97,15 @@ public sealed class SessionKeeper : IDisposable
         }
     }
 
-    /// <summary>Drops stalled logs if they starve a transfer of <paramref name="endpoint"/>. The caller must hold no session's lock.</summary>
+    /// <summary>
+    /// Discards the replay logs of sessions whose peers have stopped reading, if a transfer of <paramref name="endpoint"/> needs their memory.
+    /// The caller must hold no session's lock.
+    /// </summary>
     internal void MakeRoom(string endpoint)
     {
         if (!Budget.TryBeginSearch(endpoint))
             return;
-        // Skip sessions on silent tunnels. Their readers only seem stalled, and a resume will soon need their logs.
+        // Skip sessions on silent tunnels. Their readers only seem stalled, and a resume will soon need their replay logs.
         var sessions = Array.FindAll(All, static session => !session.Tunnel.IsSilent);
         var chosen = Budget.ChooseDropped(Array.ConvertAll(sessions, static session => session.Sender)).ToHashSet();
         var count = sessions.Count(session => chosen.Contains(session.Sender) && session.DropLog());

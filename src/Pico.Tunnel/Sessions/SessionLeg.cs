@@ -8,11 +8,12 @@ namespace Pico.Tunnel.Sessions;
 public sealed class SessionLeg(TunnelStream stream, SessionTicket ticket)
 {
     /// <summary>
-    /// The lowest cap on a window. A sender with a smaller log just waits, and a 0.5.0 sender cannot keep a stalled transfer resumable anyway.
+    /// The lowest cap that <c>LimitWindow</c> sets.
+    /// A sender with a smaller replay log just waits, and a 0.5.0 sender cannot keep a stalled transfer resumable anyway.
     /// </summary>
     private const int LeastLimit = 256 * 1024;
 
-    // Guarded by the tunnel's gate.
+    // Guarded by the lock Sender.Gate.
     private SessionProgress? _received;
     private Action<SessionProgress>? _onProgress;
 
@@ -22,7 +23,7 @@ public sealed class SessionLeg(TunnelStream stream, SessionTicket ticket)
     /// <summary>What the stream's receive window may grow to.</summary>
     internal int MaxWindow { get; private set; } = int.MaxValue;
 
-    /// <summary>The PROGRESS that waits for space in a batch. Guarded by the gate.</summary>
+    /// <summary>The PROGRESS that waits for space in a batch. Guarded by the lock <c>Sender.Gate</c>.</summary>
     internal SessionProgress? Unsent { get; set; }
 
     internal TunnelStream Stream => stream;
@@ -52,7 +53,7 @@ public sealed class SessionLeg(TunnelStream stream, SessionTicket ticket)
     }
 
     /// <summary>
-    /// Caps the receive window, so that data in flight to a stalled reader, over up to three hops, fits the sender's log.
+    /// Caps the receive window, so that data in flight to a stalled reader, over up to three hops, fits the sender's replay log.
     /// The agent's tunnel gets half of that capacity, since only that hop has high latency.
     /// </summary>
     /// <param name="room">The <see cref="SessionTicket.Room"/> of the end whose bytes this stream receives.</param>

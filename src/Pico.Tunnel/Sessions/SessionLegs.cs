@@ -6,7 +6,7 @@ namespace Pico.Tunnel.Sessions;
 /// <summary>
 /// Manages the legs of one end of a <see cref="Session"/>: the current leg, its loss and replacement, and the session's final failure. Thread-safe.
 /// The forwarder calls <see cref="Ask"/>, then <see cref="Resume"/> if accepted, and then <see cref="EndAsking"/>. The agent calls <see cref="Answer"/>.
-/// The agent's ACCEPT commits the switch. Until then both ends keep the old leg. Afterwards both logs hold all bytes that the new leg needs.
+/// The agent's ACCEPT commits the switch. Until then both ends keep the old leg. Afterwards both replay logs hold all bytes that the new leg needs.
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "The timer ends with the wait that it is for.")]
 public sealed class SessionLegs
@@ -48,10 +48,10 @@ public sealed class SessionLegs
     /// <summary>True if no leg will follow any more.</summary>
     public bool IsOver => !IsWaiting && (_error != StreamError.None || Volatile.Read(ref _isClosed));
 
-    /// <summary>True if the forwarder should open a leg: it has none, a move is offered, or its leg passes a node which drains or is silent.</summary>
+    /// <summary>True if the forwarder should open a leg: it has none, <c>OfferMove</c> asks for one, or its leg passes a draining or silent node.</summary>
     public bool NeedsLeg => IsWaiting || (!IsOver && (_isOfferedMove || Volatile.Read(ref _isAskedToMove) || Current.Tunnel.IsSilent));
 
-    /// <summary>Completes when the session loses or gets a leg, is asked to move, can write again, or ends. Get the task before reading the state.</summary>
+    /// <summary>Completes when the session loses, gets or is asked to replace a leg, can write again, or ends. Get it before reading the state.</summary>
     public Task Changed
     {
         get
@@ -61,7 +61,7 @@ public sealed class SessionLegs
         }
     }
 
-    /// <summary>Called when the leg is lost, or its node asks for a move. It must return at once. Read <see cref="NeedsLeg"/> after setting it.</summary>
+    /// <summary>Called when the leg is lost, or its node asks for a new leg. It must return at once. Read <see cref="NeedsLeg"/> after setting it.</summary>
     public Action? Troubled { get; set; }
 
     internal int PeerRoom { get; init; }
@@ -119,7 +119,7 @@ public sealed class SessionLegs
 
         leg.Abort(StreamError.ServiceReset);
         leg.Close();
-        if (_error == StreamError.None) // otherwise the next attempt checks that the agent got this reset
+        if (_error == StreamError.None) // otherwise the next resume attempt checks that the agent got this reset
             GiveUp("its bytes do not fit those of the agent");
     }
 
@@ -268,7 +268,7 @@ public sealed class SessionLegs
             EndWait();
         }
 
-        // The peer may still be replaying duplicates, and needs credit to finish.
+        // The peer may still be replaying duplicates, and needs credit to finish. So keep reading and discarding.
         var draining = leg.DiscardAsync();
         await _replay;
         leg.CompleteOutput();
@@ -281,7 +281,7 @@ public sealed class SessionLegs
         }
     }
 
-    /// <summary>Frees the log and the leg. An unfinished session is reset.</summary>
+    /// <summary>Frees the replay log and the leg. An unfinished session is reset.</summary>
     internal void Close()
     {
         Abort(StreamError.Cancelled);
@@ -295,7 +295,7 @@ public sealed class SessionLegs
         Current.Close();
     }
 
-    /// <summary>Returns the former leg. The caller holds the lock.</summary>
+    /// <summary>Makes <paramref name="leg"/> current, and returns the former leg. The caller holds the lock.</summary>
     private TunnelStream Switch(TunnelStream leg, long position)
     {
         var former = _leg;

@@ -2,10 +2,14 @@ using Pico.Tunnel.Buffers;
 
 namespace Pico.Tunnel.Sessions;
 
-/// <summary>Buffers a session's written bytes until the peer acknowledges them. An empty log holds no block. The caller holds the session's lock.</summary>
+/// <summary>
+/// Buffers a session's written bytes until the peer acknowledges them. An empty replay log holds no block. The caller holds the session's lock.
+/// </summary>
 internal sealed class SessionLog
 {
-    /// <summary>The bytes that every session may keep outside the budget, so that idle connections and small queries can always resume.</summary>
+    /// <summary>
+    /// The bytes that every session may keep outside the budget, so that idle connections and small queries stay resumable when memory is short.
+    /// </summary>
     public const int FreeBytes = 4 * 1024;
 
     private readonly Queue<Block> _blocks = new(capacity: 0); // all are full but the last
@@ -24,7 +28,7 @@ internal sealed class SessionLog
 
     private bool MayCompact => _head > 0 && Length < FreeBytes && _blocks.Count == 1;
 
-    /// <summary>How much more of the budget it needs for the next <paramref name="count"/> bytes.</summary>
+    /// <summary>Returns how many more bytes of budget the replay log needs for the next <paramref name="count"/> bytes.</summary>
     public int FindGrowth(int count)
     {
         var lacking = Math.Max(0, count - (_last is null ? 0 : _last.Bytes.Length - (MayCompact ? Length : _tail)));
@@ -34,7 +38,7 @@ internal sealed class SessionLog
 
     /// <summary>
     /// Appends as much data as fits with <paramref name="spare"/> more bytes of budget, and returns the count.
-    /// After a partial append, the log always holds at least <see cref="FreeBytes"/>.
+    /// After a partial append, the replay log always holds at least <see cref="FreeBytes"/>.
     /// </summary>
     public int Append(ReadOnlySpan<byte> data, int spare)
     {
@@ -83,7 +87,7 @@ internal sealed class SessionLog
             _blocks.TrimExcess(); // a pooled connection may be idle for hours after one large response
     }
 
-    /// <summary>Copies as many bytes as fit, and returns their count. <paramref name="position"/> must be within the log.</summary>
+    /// <summary>Copies as many bytes as fit, and returns their count. <paramref name="position"/> must be within the replay log.</summary>
     public int Read(long position, Span<byte> target)
     {
         var (skip, total) = ((int)(position - Start) + _head, (int)Math.Min(target.Length, Start + Length - position));

@@ -2,7 +2,7 @@ using Pico.Tunnel.Buffers;
 
 namespace Pico.Tunnel.Sessions;
 
-/// <summary>Sends the session's log over a new leg: the bytes that the peer has not acknowledged, and those that are written meanwhile.</summary>
+/// <summary>Sends the session's replay log over a new leg: the bytes that the peer has not acknowledged, and those that are written meanwhile.</summary>
 /// <param name="leg">The new leg.</param>
 /// <param name="legs">Tells whether the leg is still current.</param>
 /// <param name="sender">Has the log.</param>

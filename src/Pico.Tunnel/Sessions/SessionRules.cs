@@ -8,19 +8,19 @@ public enum SessionEnd
     /// <summary>The session waits for another leg.</summary>
     None,
 
-    /// <summary>Its client or its service has reset it, or its agent or forwarder has stopped.</summary>
+    /// <summary>The session's client or its service has reset it, or its agent or forwarder has stopped.</summary>
     Reset,
 
-    /// <summary>Its access is withdrawn.</summary>
+    /// <summary>The session's access is withdrawn.</summary>
     Withdrawn,
 
-    /// <summary>Its agent does not know it any more.</summary>
+    /// <summary>The agent does not know the session any more.</summary>
     Unknown,
 
     /// <summary>A peer has broken the protocol on its leg.</summary>
     Protocol,
 
-    /// <summary>A limit has ended it.</summary>
+    /// <summary>A limit has ended the session.</summary>
     Limit,
 }
 
@@ -88,11 +88,11 @@ public static class SessionRules
         TunnelError.Disposed => isAtNode ? StreamError.PathLost : StreamError.ServiceReset,
         TunnelError.Draining => StreamError.PathLost,
         TunnelError.Unauthorized => StreamError.AccessWithdrawn,
-        // A node asks a forwarder to leave when its token expires, but does not close its tunnel for that.
+        // A node asks a forwarder to leave when its token expires, but does not close its tunnel at expiry. So for a forwarder this is an ordinary loss.
         TunnelError.TokenExpired => isAgents ? StreamError.ServiceReset : StreamError.EndLost,
         // An agent's tunnel ends only after it has also waited for a resume, so the agent counts as lost.
         TunnelError.PingTimeout => isAgents ? StreamError.EndLost : StreamError.PathSilent,
-        // These concern one tunnel, and another may work.
+        // These errors affect only one tunnel, so its sessions may resume over a new tunnel.
         TunnelError.TransportLost or TunnelError.ProtocolError or TunnelError.Flood or TunnelError.Internal => StreamError.EndLost,
         TunnelError.VersionMismatch or TunnelError.Duplicate or TunnelError.TooManyTunnels or TunnelError.Rebalance => StreamError.EndLost,
         TunnelError.HandshakeTimeout or TunnelError.UnknownTunnel => StreamError.EndLost,

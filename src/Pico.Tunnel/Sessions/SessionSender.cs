@@ -21,10 +21,10 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
     private readonly SessionLog _log = new();
     private long? _replayed; // state 3: the next position to replay
     private long _acknowledged; // at the last Trim
-    private int _earned; // bytes that the log may add beyond its share
+    private int _earned; // bytes that the replay log may add beyond its budget share, earned by acknowledgements
     private bool _isAsking;
 
-    // The search for logs to drop reads these without the lock.
+    // SessionBudget.ChooseDropped reads these without the lock.
     private long _movedAt;
     private volatile int _held;
     private volatile int _droppable;
@@ -32,33 +32,33 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
     private volatile bool _isWaiting; // 2
     private volatile bool _hasWaited; // the last acknowledgement has ended a wait
 
-    /// <summary>The endpoint whose part of the budget the log uses.</summary>
+    /// <summary>The endpoint whose part of the budget the replay log uses.</summary>
     public string Endpoint => endpoint;
 
-    /// <summary>The position of the log's oldest byte.</summary>
+    /// <summary>The position of the replay log's oldest byte.</summary>
     public long KeptFrom => _log.Start;
 
-    /// <summary>True while the log is replaying to a new leg (state 3).</summary>
+    /// <summary>True while unacknowledged bytes are being resent on a new leg (state 3).</summary>
     public bool IsReplaying => _replayed is not null;
 
-    /// <summary>How many bytes the new leg still needs from the log.</summary>
+    /// <summary>How many bytes the new leg still needs from the replay log.</summary>
     public long LeftToReplay => state.Written - _replayed ?? 0;
 
-    /// <summary>The log's bytes charged to the budget. Thread-safe.</summary>
+    /// <summary>The replay log's bytes charged to the budget. Thread-safe.</summary>
     public int Held => _held;
 
     /// <summary>About how many bytes <see cref="Drop"/> would free. Thread-safe.</summary>
     public int DroppableBytes => _droppable;
 
-    /// <summary>True if the log uses budget, and the peer has stopped acknowledging although the session has a leg. Thread-safe.</summary>
+    /// <summary>True if the replay log uses budget, and the peer has stopped acknowledging although the session has a leg. Thread-safe.</summary>
     public bool IsStalled => _held > 0 && _hasLeg && budget.Time.GetElapsedTime(Volatile.Read(ref _movedAt)) >= StalledAfter;
 
-    /// <summary>True if the writer is repeatedly blocked by a full log, although the reader makes progress. Thread-safe.</summary>
+    /// <summary>True if the writer is repeatedly blocked by a full replay log, although the reader makes progress. Thread-safe.</summary>
     public bool IsHeldBack => _isWaiting && _hasWaited && _hasLeg && budget.Time.GetElapsedTime(Volatile.Read(ref _movedAt)) < StalledAfter;
 
     private bool LacksBytes => _log.Start > state.Acknowledged;
 
-    /// <summary>Appends as much of <paramref name="data"/> as fits to the log, and returns the count. The rest must wait.</summary>
+    /// <summary>Appends as much of <paramref name="data"/> as fits to the replay log, and returns the count. The rest must wait.</summary>
     public int Write(ReadOnlySpan<byte> data)
     {
         if (state.Acknowledged != _acknowledged)
@@ -109,7 +109,7 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
     }
 
     /// <summary>
-    /// Records the start or end of a resume attempt. Nothing is dropped during an attempt, since its ticket tells the peer what the log holds.
+    /// Records the start or end of a resume attempt. Nothing is dropped during an attempt, since its ticket tells the peer what the replay log holds.
     /// </summary>
     public void RecordAsking(bool isAsking)
     {
@@ -144,7 +144,7 @@ internal sealed class SessionSender(SessionState state, SessionBudget budget, st
         return count;
     }
 
-    /// <summary>Frees the log when the session ends.</summary>
+    /// <summary>Frees the replay log when the session ends.</summary>
     public void Release()
     {
         (_hasLeg, _replayed) = (false, null);

@@ -5,7 +5,7 @@ namespace Pico.Tunnel.Sessions;
 /// <summary>
 /// Tracks the byte positions and half-closes at either end of a session, and decides when to acknowledge. It has no clock, lock or I/O.
 /// <code>
-///   sending     0 ─── Acknowledged ─── Written ─ (end)       the log has the bytes from KeptFrom on
+///   sending     0 ─── Acknowledged ─── Written ─ (end)       the replay log has the bytes from KeptFrom on
 ///   receiving   0 ─── told ─── Taken ─── (the peer's end)
 /// </code>
 /// A half-close ("end") counts as one more byte, and is delivered and acknowledged like data.
@@ -13,12 +13,14 @@ namespace Pico.Tunnel.Sessions;
 /// <param name="peerRoom">The <see cref="SessionTicket.Room"/> of the other end.</param>
 internal sealed class SessionState(int peerRoom = 0)
 {
-    /// <summary>The lowest acknowledgement threshold in bytes. It is half of a log's guaranteed size, so that successive small queries always fit.</summary>
+    /// <summary>
+    /// The lowest acknowledgement threshold in bytes. It is half of a replay log's guaranteed size, so that successive small queries always fit.
+    /// </summary>
     private const int TellAfter = SessionLog.FreeBytes / 2;
 
     /// <summary>
     /// Long transfers are acknowledged less often, since each PROGRESS costs a message on every hop.
-    /// The threshold is 1/RunParts of the recently consumed bytes or of the sender's log capacity, whichever is less, up to <see cref="MaxUntold"/>.
+    /// The threshold is 1/RunParts of the recently consumed bytes or of the sender's replay log capacity, whichever is less, up to <see cref="MaxUntold"/>.
     /// A blocked sender is acknowledged sooner.
     /// </summary>
     private const int RunParts = 32;
@@ -73,7 +75,7 @@ internal sealed class SessionState(int peerRoom = 0)
     public void Write(int count) => (Written, OwesConfirmation, _run) = (Written + count, false, 0);
 
     /// <summary>
-    /// Requests prompt acknowledgements because the log is full. Returns true if PROGRESS must be sent now.
+    /// Requests prompt acknowledgements because the replay log is full. Returns true if PROGRESS must be sent now.
     /// To save frames, the request covers twice the bytes in flight.
     /// </summary>
     public bool Urge()
@@ -125,14 +127,14 @@ internal sealed class SessionState(int peerRoom = 0)
 
     /// <summary>Builds the ticket for the forwarder's next resume attempt.</summary>
     /// <param name="session">Names the session.</param>
-    /// <param name="keptFrom">The oldest byte of this end's log.</param>
+    /// <param name="keptFrom">The oldest byte of this end's replay log.</param>
     /// <param name="isMove">This end still has a leg.</param>
     public SessionTicket Ask(SessionTicket session, long keptFrom, bool isMove) =>
         session with { Attempt = ++_attempt, IsMove = isMove, Taken = Position, From = keptFrom };
 
     /// <summary>Validates a resume attempt at the agent. Returns <see cref="StreamError.None"/>, or the code to refuse it with.</summary>
     /// <param name="asked">The attempt's ticket.</param>
-    /// <param name="keptFrom">The oldest byte of this end's log.</param>
+    /// <param name="keptFrom">The oldest byte of this end's replay log.</param>
     public StreamError Judge(SessionTicket asked, long keptFrom)
     {
         if (asked.Attempt <= _attempt)

@@ -6,7 +6,7 @@ namespace Pico.Tunnel.Sessions;
 /// How long an end of a session waits for the next leg, unless <see cref="SessionRules"/> ends it: 60 s from the last sign of life. Pure.
 /// The wait is shorter in two cases, where a closed connection suggests a killed process:
 /// <code>
-///   the forwarder's connection was closed     the agent waits 5 s, because a database holds locks
+///   the forwarder's connection was closed     the agent waits 5 s, because a database keeps a dead client's locks meanwhile
 ///   the agent's connection was closed         the forwarder waits 10 s from when another agent serves the endpoint
 /// </code>
 /// </summary>
@@ -39,7 +39,7 @@ public static class SessionWait
         return code switch
         {
             _ when SessionRules.Of(code).IsFinal => null,
-            _ when isFirst && !isConfirmed => null, // the forwarder may not know of the session, and opens another
+            _ when isFirst && !isConfirmed => null, // the forwarder may not know of the session, and opens a new session instead of resuming
             _ when isOwnTunnel => silence < ForPath ? ForPath - silence : null,
             StreamError.EndLost => isAgent ? ForEnd : ForPath - ForEnd, // the agent's node has already waited for about ForEnd
             StreamError.PathSilent => ForPath - keepAlive,

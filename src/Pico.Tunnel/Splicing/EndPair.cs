@@ -44,7 +44,7 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>The end on the service's side.</summary>
     public ISpliceEnd Service => service;
 
-    /// <summary>How long both may be silent; zero: for ever.</summary>
+    /// <summary>How long both ends may be silent; zero: for ever.</summary>
     public TimeSpan IdleTimeout { get; init; }
 
     /// <summary>The error code for a failed end that has no code of its own, such as a socket.</summary>
@@ -141,7 +141,7 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
             _readsService = false;
         var hasOnlyStopped = broken == to && to.HasStoppedTaking && client.Error == StreamError.None && service.Error == StreamError.None;
         if (HasLastWords || hasOnlyStopped)
-            return; // 3, 4: the other pump ends both
+            return; // rules 3 and 4: the opposite direction's pump will close both ends
         Fail(exception is StreamException ofStream ? OfBreak(ofStream.Error) : SocketBreak, broken);
     }
 

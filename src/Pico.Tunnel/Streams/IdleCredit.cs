@@ -8,7 +8,7 @@ namespace Pico.Tunnel.Streams;
 /// <param name="first">The window that the stream began with.</param>
 internal struct IdleCredit(int first)
 {
-    /// <summary>What a stream keeps after RECLAIM.</summary>
+    /// <summary>The least credit, in bytes, that an idle stream keeps after RECLAIM.</summary>
     public const int Least = 16 * 1024;
 
     private const long NotSeen = -1;

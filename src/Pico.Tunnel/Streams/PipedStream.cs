@@ -46,7 +46,7 @@ public sealed class PipedStream(TunnelStream stream, MemoryPool<byte> pool, Canc
     /// <param name="countSent">Gets the size of each piece that was sent to the peer.</param>
     public Task RunAsync(Action<long> countReceived, Action<long> countSent)
     {
-        // While the server does not read, the receiving loop waits for the pipe and would not see a reset.
+        // While the server does not read, the receiving loop waits for the pipe and would not see a reset. So a reset cancels that wait.
         stream.OnBroken(static input => ((Pipe)input!).Writer.CancelPendingFlush(), _input);
         return Task.WhenAll(ReceiveAsync(countReceived), Sending = SendAsync(countSent));
     }

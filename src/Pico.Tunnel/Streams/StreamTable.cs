@@ -6,7 +6,9 @@ using Pico.Tunnel.Sessions;
 
 namespace Pico.Tunnel.Streams;
 
-/// <summary>A tunnel's streams by their IDs. It opens, answers and closes them. Stream state changes only under the gate.</summary>
+/// <summary>
+/// A tunnel's streams by their IDs. This class opens, accepts, refuses and closes them. Stream state changes only under the lock <c>TunnelSender.Gate</c>.
+/// </summary>
 /// <param name="tunnel">The tunnel that owns the streams.</param>
 /// <param name="isClient">The client of a connection uses odd IDs.</param>
 internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
@@ -17,7 +19,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     private readonly ConcurrentDictionary<uint, TunnelStream> _streams = new(concurrencyLevel: 1, capacity: 1);
     private uint _lastPeerId; // owned by the tunnel's reader
 
-    // Guarded by the gate.
+    // Guarded by the lock Sender.Gate.
     private TaskCompletionSource? _idle;
     private long _lastFinEnd;
     private uint _nextId = isClient ? 1u : 2u;
@@ -33,7 +35,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     /// <summary>Streams that are open now, from both sides.</summary>
     public int Count => Volatile.Read(ref _streamCount);
 
-    /// <summary>The open streams. They may change meanwhile, unless the caller holds the gate.</summary>
+    /// <summary>The open streams. They may change meanwhile, unless the caller holds the lock <c>Sender.Gate</c>.</summary>
     public IEnumerable<TunnelStream> All => _streams.Select(static pair => pair.Value);
 
     /// <summary>The position just after the last FIN in the tunnel's sent bytes.</summary>
@@ -53,7 +55,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     /// <summary>The peer has sent GO_AWAY.</summary>
     public void StopOpening() => Volatile.Write(ref _receivedGoAway, true);
 
-    /// <summary>This side has sent GO_AWAY. The caller holds the gate.</summary>
+    /// <summary>This side has sent GO_AWAY. The caller holds the lock <c>Sender.Gate</c>.</summary>
     public void StopAccepting() => _saidGoAway = true;
 
     /// <summary>Finds a stream; null if it is closed. An ID that was never opened is a protocol violation.</summary>
@@ -306,7 +308,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         }
     }
 
-    /// <summary>Fails the stream's pending open and reads. The caller must not hold the gate.</summary>
+    /// <summary>Fails the stream's pending open and reads. The caller must not hold the lock <c>Sender.Gate</c>.</summary>
     public static void FailStream(TunnelStream stream, StreamError error, string message, bool isPeers)
     {
         // Data received before a service reset or a lost tunnel stays readable. Data from a client that cancelled is discarded.
@@ -321,8 +323,8 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     }
 
     /// <summary>
-    /// Releases the slot of a stream that was reset before its owner answered. The slot stays taken while the owner connects to the service, so rapid
-    /// opens and resets cannot bypass the limit. The caller holds the gate.
+    /// Stops counting a stream against <c>MaxStreams</c> if it was reset before its owner accepted or refused it.
+    /// It counts while the owner connects to the service, so rapid opens and resets cannot bypass the limit. The caller holds the lock <c>Sender.Gate</c>.
     /// </summary>
     private void Answered(TunnelStream stream)
     {
@@ -332,14 +334,14 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         _streamsFromPeer--;
     }
 
-    /// <summary>Closes both directions without sending a frame. The caller holds the gate.</summary>
+    /// <summary>Closes both directions without sending a frame. The caller holds the lock <c>Sender.Gate</c>.</summary>
     private void BreakStream(TunnelStream stream, StreamError error, string message)
     {
         stream.Break(error, message);
         Forget(stream);
     }
 
-    /// <summary>Adds the stream to the table. The caller holds the gate.</summary>
+    /// <summary>Adds the stream to the table. The caller holds the lock <c>Sender.Gate</c>.</summary>
     private void Remember(TunnelStream stream)
     {
         _streams[stream.Id] = stream;
@@ -349,7 +351,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             _streamsFromPeer++;
     }
 
-    /// <summary>Removes the stream from the table and returns its window to the budget. The caller holds the gate.</summary>
+    /// <summary>Removes the stream from the table and returns its window to the budget. The caller holds the lock <c>Sender.Gate</c>.</summary>
     private void Forget(TunnelStream stream)
     {
         if (!_streams.TryRemove(stream.Id, out _))
@@ -374,6 +376,6 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
 
     private bool IsFromPeer(uint id) => ((id ^ _nextId) & 1) != 0;
 
-    /// <summary>Queues a frame with an error code and message. The caller holds the gate.</summary>
+    /// <summary>Queues a frame with an error code and message. The caller holds the lock <c>Sender.Gate</c>.</summary>
     private void AppendReason(FrameType type, uint id, StreamError error, string message) => Sender.AppendReason(type, id, (ushort)error, message);
 }

@@ -14,10 +14,10 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    // Guarded by the gate. Both exist only while a stream has credit that it may have to return.
+    // Guarded by the lock Sender.Gate. Both exist only while a stream has credit that it may have to return.
     private List<TunnelStream>? _holders;
     private ITimer? _timer;
-    private int _reclaimingPolls; // guarded by the gate: how many upcoming polls check all streams
+    private int _reclaimingPolls; // guarded by the lock Sender.Gate: how many upcoming polls check all streams
 
     public ReceiveBudget Budget => budget;
 
@@ -53,7 +53,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
             budget.Reclaim(tunnel.Time.GetTimestamp(), tunnel.Time.TicksOf(PollInterval));
     }
 
-    /// <summary>Sends RECLAIM, if the tunnel has a stream. The caller holds no gate.</summary>
+    /// <summary>Sends RECLAIM, if the tunnel has a stream. The caller holds no tunnel's send lock.</summary>
     public void SendReclaim()
     {
         // RECLAIM frames would only pile up for a silent peer.
@@ -115,7 +115,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
         tunnel.Streams.Abort(stream, StreamError.FlowControl);
     }
 
-    /// <summary>The caller holds the gate.</summary>
+    /// <summary>The caller holds the lock <c>Sender.Gate</c>.</summary>
     private void Watch(TunnelStream stream)
     {
         (_holders ??= []).Add(stream);
@@ -124,7 +124,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
 
     private void StartPolling() => _timer ??= tunnel.Time.CreateTimer(static state => ((TunnelCredit)state!).Poll(), this, PollInterval, PollInterval);
 
-    /// <summary>The caller holds the gate.</summary>
+    /// <summary>The caller holds the lock <c>Sender.Gate</c>.</summary>
     private void WatchAll()
     {
         _reclaimingPolls--;
@@ -151,7 +151,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
         }
     }
 
-    /// <summary>Returns an idle stream's spare credit to the peer. False while the stream is busy. The caller holds the gate.</summary>
+    /// <summary>Returns an idle stream's spare credit to the peer. False while the stream is busy. The caller holds the lock <c>Sender.Gate</c>.</summary>
     private bool TryReturn(TunnelStream stream)
     {
         if (stream.OutputClosed)

@@ -42,7 +42,7 @@ public sealed class HandshakeStream(Stream connection) : AsyncStream
     public override Task FlushAsync(CancellationToken cancellationToken) =>
         _isShaking ? EndOnPoolAsync(connection.FlushAsync(cancellationToken)) : connection.FlushAsync(cancellationToken);
 
-    /// <summary>TLS writes the alert of a failed handshake synchronously.</summary>
+    /// <summary>Supported because TLS writes the alert of a failed handshake synchronously.</summary>
     public override void Write(byte[] buffer, int offset, int count) => connection.Write(buffer, offset, count);
 
     /// <inheritdoc/>

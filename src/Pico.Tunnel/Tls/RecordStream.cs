@@ -31,7 +31,7 @@ public sealed class RecordStream(Stream connection) : AsyncStream
     /// <inheritdoc/>
     public override Task FlushAsync(CancellationToken cancellationToken) => FinishWriteAsync(_output.FlushAsync(cancellationToken)).AsTask();
 
-    /// <summary>TLS writes the alert of a failed handshake synchronously.</summary>
+    /// <summary>Supported because TLS writes the alert of a failed handshake synchronously.</summary>
     public override void Write(byte[] buffer, int offset, int count) => connection.Write(buffer, offset, count);
 
     /// <inheritdoc/>

@@ -41,7 +41,7 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
 
     internal bool IsEnded => _isEnded;
 
-    /// <summary>Is called at each poll that finds the reader in the same wait as before.</summary>
+    /// <summary>Is called at each poll that finds the reader still paused by back-pressure since the previous poll.</summary>
     internal Action? OnStandstill { get; set; }
 
     /// <summary>Call this before each write. It costs one comparison, except for the first call after a poll.</summary>
@@ -71,7 +71,7 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
         watcher.Remove(this);
     }
 
-    /// <summary>Makes the watch fire if the connection has closed, even gracefully, and one wait has lasted for <paramref name="patience"/>.</summary>
+    /// <summary>Makes the watch fire if the connection has closed, even gracefully, and its reader has been paused for <paramref name="patience"/>.</summary>
     internal void LimitStandstill(TimeSpan patience) => Volatile.Write(ref _patience, patience.Ticks);
 
     /// <summary>Marks the peer as read to EOF and awaiting a response, until the result is disposed of.</summary>
@@ -107,7 +107,7 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
         return wasUsed || isWaiting || delivery is { IsPending: true };
     }
 
-    /// <summary>False if it was used since <see cref="Poll"/>.</summary>
+    /// <summary>Marks the watch as idle. Returns false instead if the connection was used since <see cref="Poll"/>.</summary>
     internal bool TryBecomeIdle() => Interlocked.CompareExchange(ref _state, Idle, Quiet) == Quiet;
 
     /// <summary>Has the owner end the connection, unless the watch has ended.</summary>
