@@ -1,14 +1,15 @@
+using System.Collections.Concurrent;
 using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Soak;
 
-/// <summary>The nodes' file of records, and the files that <c>pico invite</c> writes for the customers. One caller at a time may change it.</summary>
+/// <summary>The nodes' file of records, and the files that <c>pico invite</c> writes for the customers.</summary>
 internal sealed class CustomerRecords(SoakContext context, SoakCluster cluster)
 {
     /// <summary>The name of the file of records.</summary>
     public const string FileName = "customers.yaml";
 
-    private readonly Dictionary<string, string> _records = [];
+    private readonly ConcurrentDictionary<string, string> _records = [];
 
     /// <summary>Invites a customer. The nodes learn of it by <see cref="Publish"/>.</summary>
     public Task InviteAsync(string name, params string[] endpoints) => context.RunStepAsync($"The invitation of {name}", async cancellationToken =>
@@ -22,7 +23,7 @@ internal sealed class CustomerRecords(SoakContext context, SoakCluster cluster)
     });
 
     /// <summary>Deletes a customer. The nodes learn of it by <see cref="Publish"/>.</summary>
-    public void Delete(string name) => _records.Remove(name);
+    public void Delete(string name) => _records.TryRemove(name, out _);
 
     /// <summary>Writes the file, and tells the nodes.</summary>
     public void Publish()

@@ -21,6 +21,9 @@ internal sealed class StandingAgents(SoakContext context, SoakCluster cluster, C
     private const string TokenName = "shop.token";
     private const int RestartsPerCrash = 30;
 
+    /// <summary>Tokens and rolls come so fast that an agent takes its short-lived tunnels for failures. It would wait longer and longer for each.</summary>
+    private static readonly string[] NoBackoff = ["--reconnect.max-delay", "250ms"];
+
     private readonly SoakProgram _acme = context.Own(new SoakProgram(context, "agent-acme"));
     private readonly SoakProgram _bolt = context.Own(new SoakProgram(context, "agent-bolt"));
     private readonly SoakProgram _cyan = context.Own(new SoakProgram(context, "agent-cyan"));
@@ -45,15 +48,14 @@ internal sealed class StandingAgents(SoakContext context, SoakCluster cluster, C
     /// <summary>Starts the agents, and waits until each node has a route to each endpoint.</summary>
     public async Task StartAsync(SoakServices services)
     {
-        await records.StartAgentAsync(_acme, "acme", TakePort(_acme));
-        await records.StartAgentAsync(_bolt, JobCustomer, TakePort(_bolt));
-        await records.StartAgentAsync(_cyan, "cyan");
+        await records.StartAgentAsync(_acme, "acme", TakeOptions(_acme));
+        await records.StartAgentAsync(_bolt, JobCustomer, TakeOptions(_bolt));
+        await records.StartAgentAsync(_cyan, "cyan", NoBackoff);
         string[] arguments =
         [
             "agent", $"{RenewingWeb}/{services.Web}", $"{RenewingEcho}/{services.Echo}", "--name", "shop", "--token-file", WriteToken(TokenSigner.Lasting),
             "--server", $"wss://{cluster.Balancer.ForAgents}", "--server-tls.ca-file", cluster.Authority.CertificateFile, "--http-proxy", "none",
-            // An agent takes short-lived tunnels for failures, and would wait longer and longer before it replaces them.
-            "--reconnect.max-delay", "250ms", .. TakePort(_shop),
+            .. TakeOptions(_shop),
         ];
         await _shop.StartAsync(arguments, "Registered ");
         await context.RunTogetherAsync(cluster.Nodes.Select(node => context.PollAsync(async () =>
@@ -86,12 +88,12 @@ internal sealed class StandingAgents(SoakContext context, SoakCluster cluster, C
     public async Task RestartAsync(int number, SoakSidecar sidecar)
     {
         await (number % RestartsPerCrash == 0 ? _cyan.KillAsync() : _cyan.StopAsync());
-        await records.StartAgentAsync(_cyan, "cyan");
+        await records.StartAgentAsync(_cyan, "cyan", NoBackoff);
         using var connection = await sidecar.OpenAsync(RestartingEcho);
         await context.RunStepAsync($"The close of a connection to {RestartingEcho}", connection.CloseAsync);
     }
 
-    private string[] TakePort(SoakProgram agent) => ["--bind-addr", _addresses[agent] = $"127.0.0.1:{FreePort.Take(1)[0]}"];
+    private string[] TakeOptions(SoakProgram agent) => [.. NoBackoff, "--bind-addr", _addresses[agent] = $"127.0.0.1:{FreePort.Take(1)[0]}"];
 
     private string WriteToken(TimeSpan lifetime) => context.Write(TokenName, cluster.AgentTokens.Mint("shop", [RenewingWeb, RenewingEcho], lifetime));
 }

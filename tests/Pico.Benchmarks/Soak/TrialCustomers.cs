@@ -23,8 +23,8 @@ internal sealed partial class TrialCustomers(SoakContext context, CustomerRecord
     public async Task InviteAsync(int[] numbers, string service)
     {
         _invited = [.. numbers.Select(number => $"{Prefix}{number}")];
-        foreach (var name in _invited)
-            await records.InviteAsync(name, $"db/{service}");
+        foreach (var names in _invited.Chunk(AtOnce))
+            await context.RunTogetherAsync(names.Select(name => records.InviteAsync(name, $"db/{service}")));
         records.Publish();
         await records.WaitUntilInForceAsync();
         sidecar.MoreEndpoints = [.. _invited.Select(name => $"{name}-db")];
