@@ -52,6 +52,9 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
         private set;
     } = first.Traits.HasFlag(UpstreamTraits.Check);
 
+    /// <summary>True if nothing but a customer's agents has served it since it appeared.</summary>
+    public bool IsOfCustomer { get; private set; } = first.LeadsToCustomer;
+
     /// <summary>True if it has upstreams, and all of them connect to the destination in OPEN.</summary>
     public bool TakesDestinations => _upstreams is { Length: > 0 } all && Array.TrueForAll(all, static u => u.TakesDestinations);
 
@@ -179,6 +182,7 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
             _protocol = upstreams[0].Protocol;
             IsPlain = Array.TrueForAll(upstreams, static u => (u.Traits & UpstreamTraits.Plain) != 0);
             IsOfCheck &= Array.TrueForAll(upstreams, static u => (u.Traits & UpstreamTraits.Check) != 0);
+            IsOfCustomer &= Array.TrueForAll(upstreams, static u => u.LeadsToCustomer);
         }
 
         _upstreams = upstreams;

@@ -44,7 +44,9 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
     /// <summary>An endpoint has lost its last upstream.</summary>
     public void RecordLost(EndpointUpstreams endpoint)
     {
-        if (IsMissed(endpoint))
+        // A node that starts just after a record's deletion has never expected the endpoint, but can still hear of its route.
+        var isDeleted = endpoint.IsOfCustomer && !_expected.ContainsKey(endpoint.EndpointId);
+        if (IsMissed(endpoint) && !isDeleted)
             Record(new OfflineEndpoint(endpoint.EndpointId, time.GetUtcNow(), ProtocolNames.Of(endpoint.Protocol), endpoint));
     }
 

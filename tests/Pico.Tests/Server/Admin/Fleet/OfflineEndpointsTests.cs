@@ -1,4 +1,6 @@
+using Pico.Model;
 using Pico.Options.Endpoints;
+using Pico.Server.Admin.Fleet;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
@@ -113,6 +115,29 @@ public sealed class OfflineEndpointsTests
         Assert.True(RouteValue.TryDecode(ofCheck.Encode(), out var whole));
         Assert.True(RouteValue.TryDecode(ofCheck.Encode().AsSpan(..^1), out var older));
         Assert.Equal((ofCheck, usual), (whole, older));
+    }
+
+    [Fact]
+    public void Endpoint_OfACustomerWhoWasDeletedBeforeTheNodeStarted_IsNotMissed()
+    {
+        _routes.Offline.Expect(["acme-db"]);
+
+        Lose("acme-db", UpstreamTraits.OfCustomer);
+        Lose("gone-db", UpstreamTraits.OfCustomer);
+
+        Assert.True(Assert.Single(_routes.Offline.All) is { Id: "acme-db", WasServed: true });
+    }
+
+    [Theory]
+    [InlineData("gone-db", true, true)]
+    [InlineData("gone-db", false, false)]
+    [InlineData("acme-db", true, false)]
+    [InlineData("orders", true, false)]
+    public void Outage_AtAnotherNode_IsDeletedIfOnlyThatNodeHasItsRecord(string id, bool isWanted, bool isDeleted)
+    {
+        var outage = new Outage(id, "tcp", _time.GetUtcNow(), true, null, null) { IsWanted = isWanted };
+
+        Assert.Equal(isDeleted, Inheritance.IsDeleted(outage, new Dictionary<string, string> { ["acme-db"] = "tcp" }, ["acme", "gone"]));
     }
 
     private void Lose(string id, UpstreamTraits traits = UpstreamTraits.None)
