@@ -127,7 +127,7 @@ internal sealed class LiveAnswers(
 
             while (other is null && !await HappensAsync(after, ends))
                 await stream.BeatAsync(ends);
-            if (other is not null)
+            if (other is not null || hadProblem) // after a problem the same event is still new, and the loop would not wait
                 await Task.Delay(Interval, time, ends);
             answer = await api.AskAsync(AdminResources.EventsPath, Query(after, EventsAtOnce), ends);
         }
