@@ -7,8 +7,8 @@ public static class DrainTimes
     public static readonly TimeSpan LongStreamGrace = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// If requests keep overlapping but each takes less than this, the process stops accepting new ones.
-    /// Otherwise it would never become idle, and the end of the grace period would cut requests.
+    /// A draining process accepts requests until it is idle. Under steady load that never happens, and the grace period's end would cut requests.
+    /// So if requests keep overlapping, it stops accepting them, provided that each takes less than this time.
     /// </summary>
     public static readonly TimeSpan SlowRequestLimit = TimeSpan.FromSeconds(10);
 }

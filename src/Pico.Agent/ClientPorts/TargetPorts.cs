@@ -13,7 +13,7 @@ namespace Pico.Agent.ClientPorts;
 /// <summary>
 /// The listeners of <c>PORT=*</c>: one for each target, on a loopback address of its own. Any thread.
 /// <code>
-///   POST ─▶ 1 the table's next address ─▶ 2 listen ─▶ 3 the file ─▶ 4 accept ─▶ the answer
+///   POST /ports/KEY/TARGET ─▶ 1 choose an address ─▶ 2 listen on it ─▶ 3 save it in the ports file ─▶ 4 start accepting ─▶ return the address
 /// </code>
 /// Changes run one at a time on the thread pool, because they write the file. Finding an existing listener takes no lock, so a slow disk cannot delay it.
 /// </summary>

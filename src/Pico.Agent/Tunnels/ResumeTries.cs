@@ -73,7 +73,7 @@ internal sealed class ResumeTries(Func<double> random)
 
     /// <summary>Decides what follows a failed attempt.</summary>
     /// <param name="error">How it failed.</param>
-    /// <param name="isAtOwnServer">Whether its HELLO went to the server that the tunnel was opened at; null if the dial failed.</param>
+    /// <param name="isAtOwnServer">Whether its HELLO went to the server where the tunnel's node last answered directly; null if the dial failed.</param>
     /// <param name="elapsed">The time since the connection loss.</param>
     /// <param name="isWorthSaving">True if the tunnel has streams or undelivered data.</param>
     /// <param name="hearsNode">True if the tunnel's node still answers another tunnel of this agent.</param>

@@ -7,7 +7,7 @@ using Pico.Options.Definitions;
 
 namespace Pico.AgentCommands.Installing;
 
-/// <summary>The changes that <c>install</c> is about to make. They are shown, and wider access is confirmed, before anything leaves this machine.</summary>
+/// <summary>The changes that <c>install</c> is about to make. Before it contacts a server, it shows them, and by default asks if access may widen.</summary>
 /// <param name="Changes">The differences from what is installed.</param>
 /// <param name="Previous">The file that is replaced; null if there is none, or it stays the same.</param>
 internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previous)

@@ -121,7 +121,8 @@ internal static class ClaimReader
         return reading;
     }
 
-    // Null, 0 and false restrict nothing, since serializers write them for unset members. Nor does an empty list in the claims of Piko, another tunnel.
+    // Null, a limit of 0 and a cutOff of false restrict nothing, since serializers write them for unset members.
+    // Nor does an empty list in the claims of Piko, another tunnel, where it permits every endpoint.
     private static ClaimReading Narrow(ClaimReading reading, string meant, string written, JsonElement value, bool isPiko)
     {
         var isUnset = value.ValueKind == JsonValueKind.Null || (isPiko && value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0);

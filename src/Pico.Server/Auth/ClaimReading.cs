@@ -6,7 +6,7 @@ internal sealed record ClaimReading
     /// <summary>Why the token is refused; null if it is not. Only the claim <c>pico</c> in its exact spelling can cause that.</summary>
     public string? Refusal { get; init; }
 
-    /// <summary>The endpoints that every spelling of the claim <c>pico.endpoints</c> permits.</summary>
+    /// <summary>The endpoints that <c>pico.endpoints</c> permits, intersected with any variant of that claim, such as <c>Pico.Endpoints</c>.</summary>
     public required EndpointPatterns Endpoints { get; init; }
 
     /// <summary>The least <c>maxStreams</c>; null if there is none.</summary>

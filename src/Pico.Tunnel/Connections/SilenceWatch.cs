@@ -106,7 +106,9 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
             PollAfter(Interval);
     }
 
-    /// <summary>Counts a forwarder's pending OPENs, so that it keeps probing. The node may take seconds to answer, and could die meanwhile.</summary>
+    /// <summary>
+    /// Counts a forwarder's pending OPENs, so that it keeps probing. The node may take seconds to answer, and only a forwarder can react if it dies meanwhile.
+    /// </summary>
     public void CountOpen(int change)
     {
         if (tunnel.Options.ProbesOnDemand)

@@ -78,7 +78,7 @@ public sealed class SocketShare : IDisposable
 
     internal int Growth => _size - LeastSize;
 
-    /// <summary>What the last <see cref="Measure"/> found.</summary>
+    /// <summary>Estimated bytes buffered at the last <see cref="Measure"/>: the send queue, plus allowances for a pending send and a paused reader.</summary>
     internal int Backlog { get; private set; }
 
     /// <summary>True if bytes have moved between the last two calls of <see cref="Measure"/>.</summary>

@@ -97,7 +97,8 @@ public sealed class WaitingClient : IAsyncDisposable
         try
         {
             var peeking = peek?.Invoke(over) ?? PeekAsync(socket, over);
-            var mayBeEarly = peeking.IsCompleted; // a busy process starts watching late, so a FIN that is already there may have come early
+            // A busy process may start watching late. A FIN that is already there may have arrived within HalfCloseTime, so treat it as a half-close.
+            var mayBeEarly = peeking.IsCompleted;
             var hasGivenUp = await peeking && !mayBeEarly && time.GetElapsedTime(began) > HalfCloseTime;
             while (!hasGivenUp && !TcpState.IsKnownToBeOver(socket))
                 await Task.Delay(PollInterval, time, over);

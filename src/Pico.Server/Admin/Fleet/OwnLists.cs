@@ -11,7 +11,7 @@ internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSett
 {
     private readonly DigestHistory _customers = new(time);
 
-    // A node without a revocation list reports an empty list's digest, since it admits tokens that other nodes have revoked.
+    // A node without a revocation list admits tokens that other nodes have revoked. It reports an empty list's digest, so that the mismatch is flagged.
     private readonly (string Name, RevokedList List, DigestHistory History)[] _revoked =
     [
         ("upstream.auth.revoked-file", gates.Upstream.Revoked, new(time)),

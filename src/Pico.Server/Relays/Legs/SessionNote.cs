@@ -8,7 +8,7 @@ namespace Pico.Server.Relays.Legs;
 /// State that the client's node creates when a session begins. Nodes store nothing, so the forwarder repeats the note in each resume.
 /// The forwarder cannot alter the note, because the hash that the agent compares covers it (<see cref="Seal"/>). Has no side effects.
 /// </summary>
-/// <param name="Token">What is needed to detect revocation or expiry of the token that opened the session. Null for an anonymous client.</param>
+/// <param name="Token">What is needed to detect the first token's revocation, or its expiry if it has <c>pico.cutOff</c>. Null for an anonymous client.</param>
 /// <param name="IdleTimeout">The session's idle time-out. A later node may have no route to read it from.</param>
 internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
 {

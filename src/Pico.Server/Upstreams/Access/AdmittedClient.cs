@@ -39,7 +39,10 @@ internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken
     /// <summary>Its ServiceAccount as <c>namespace/name</c>; null unless it <see cref="IsAccount"/>.</summary>
     public string? Account => IsAccount ? Token!.Account : null;
 
-    /// <summary>False if the client is a ServiceAccount that must not learn of <paramref name="endpoint"/>, since none of its agents may serve it.</summary>
+    /// <summary>
+    /// True if the client may learn that <paramref name="endpoint"/> exists. This check restricts only ServiceAccounts.
+    /// The endpoint is hidden if its record does not list the account, or if only agents other than the customer's serve the endpoint.
+    /// </summary>
     public bool MayKnow(EndpointUpstreams endpoint) =>
         !IsAccount || (Token!.Endpoints.Name(endpoint.EndpointId) && !endpoint.HasOnlyOtherAgents && !IsUnlistedByTunnelNodes(endpoint));
 
