@@ -203,6 +203,6 @@ public sealed class InformerTests : IDisposable
         var changed = new SemaphoreSlim(0);
         _store.Changed += (_, _, _) => changed.Release();
         while (!condition())
-            Assert.True(await changed.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken), "The change never arrived.");
+            Assert.True(await changed.WaitAsync(PacedClock.RealPatience, TestContext.Current.CancellationToken), "The change never arrived.");
     }
 }

@@ -126,6 +126,6 @@ public sealed class LeaderElectorTests : IDisposable
     private async Task WaitAsync(string what)
     {
         while (!Story().Contains(what))
-            Assert.True(await _told.WaitAsync(Patience, TestContext.Current.CancellationToken), $"It never came that {what}.");
+            Assert.True(await _told.WaitAsync(PacedClock.RealPatience, TestContext.Current.CancellationToken), $"It never came that {what}.");
     }
 }

@@ -296,7 +296,9 @@ public sealed class StatusCheckTests
 
         public Task<(int ExitCode, string Out, string Error)> CheckAsync(params string[] options) => CheckOfAsync("web", options);
 
-        public Task<(int ExitCode, string Out, string Error)> CheckOfAsync(string id, params string[] options) => CommandLine.RunAsync(
+        // The command's own time-out runs in real time, and must not come before the server's.
+        public Task<(int ExitCode, string Out, string Error)> CheckOfAsync(string id, params string[] options) => CommandLine.RunInAsync(
+            new() { ["PICO_TIMEOUT"] = "5m" },
             ["status", "check", id, "--server", $"http://{Server.AdminAddress}", .. options.Contains("--proxy") ? [] : new[] { "--proxy", $"http://{Server.ProxyAddress}" }, .. options]);
 
         public async ValueTask DisposeAsync()

@@ -220,7 +220,7 @@ public sealed class H2cForwarderTests
             {
                 await body.WriteAsync("ping"u8.ToArray());
                 await body.FlushAsync();
-                Assert.True(await answers.WaitAsync(Patience));
+                Assert.True(await answers.WaitAsync(PacedClock.RealPatience));
             }
         });
         using var request = new HttpRequestMessage(HttpMethod.Post, "/") { Version = client.DefaultRequestVersion, VersionPolicy = client.DefaultVersionPolicy, Content = content };

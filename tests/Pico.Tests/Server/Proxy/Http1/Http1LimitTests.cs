@@ -30,7 +30,7 @@ public sealed class Http1LimitTests
         var (one, two, three) = (harness.Connect(), harness.Connect(), harness.Connect());
         await one.SendAsync(Get);
         await two.SendAsync(Get);
-        Assert.True(await asked.WaitAsync(Patience) && await asked.WaitAsync(Patience));
+        Assert.True(await asked.WaitAsync(PacedClock.RealPatience) && await asked.WaitAsync(PacedClock.RealPatience));
 
         await three.SendAsync(Get);
         await AssertProblemAsync(three, "503 Service Unavailable", "overloaded");
@@ -107,7 +107,7 @@ public sealed class Http1LimitTests
         {
             var client = harness.Connect();
             await client.SendAsync(Get);
-            Assert.True(await asked.WaitAsync(Patience));
+            Assert.True(await asked.WaitAsync(PacedClock.RealPatience));
             client.Abort(new("gone"));
             await client.Served.WaitAsync(Patience, PacedClock.Shared);
         }

@@ -48,7 +48,7 @@ public sealed class Http1LingerTests
         async Task SendPieceAsync()
         {
             await client.SendAsync("x");
-            Assert.True(await arrived.WaitAsync(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken), "the piece did not reach the service");
+            Assert.True(await arrived.WaitAsync(PacedClock.RealPatience, TestContext.Current.CancellationToken), "the piece did not reach the service");
         }
     }
 }
