@@ -31,7 +31,12 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
         var refusals = recent.TakeWhile(e => !ReferenceEquals(e, gone)).Where(e => e.Kind == EventKind.AgentRefused).ToArray();
         var own = Array.Find(refusals, e => e.Endpoints?.Any(Covers) == true);
         var other = Array.Find(refusals, e => e.Endpoints?.Contains("*") != false);
-        if (gone is not null) // 1.
+        if (await FindSuspendedOwnerAsync(cancellationToken) is { } customer)
+            return Finding.Broken(step, $"{id} belongs to the customer {customer}, who is suspended", "Remove 'suspended' from its record to admit it again.");
+        var offline = await TryGetAsync($"/status/endpoints/{id}?scope=cluster", StatusJson.Default.EndpointStatus, cancellationToken);
+        // This node has no event for an agent that another node has refused.
+        var isRefusedElsewhere = own is null && offline?.Outage?.LastRefusal is not null;
+        if (gone is not null && !isRefusedElsewhere) // 1.
         {
             var since = $"nobody has listened on {id} since {ConsoleText.Time(gone.At)}: {gone.Message}";
             var later = (own ?? other) is { } refusal ? $"{since.TrimEnd('.')}. {Describe(refusal)}" : since;
@@ -41,7 +46,6 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
         var state = $"nobody listens on {id}";
         if (own is not null) // 2.
             return Finding.Broken(step, $"{state}. {Describe(own)}", MendRefusal);
-        var offline = await TryGetAsync($"/status/endpoints/{id}?scope=cluster", StatusJson.Default.EndpointStatus, cancellationToken);
         if (offline?.Outage is { } outage) // 3.
         {
             var since = outage.WasServed ? "has been offline" : "has been expected";
@@ -58,6 +62,12 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
     private static string Describe(ServerEvent refusal) => $"An agent was refused at {ConsoleText.Time(refusal.At)}: {refusal.Message}";
 
     private bool Covers(string pattern) => pattern is [_, .., '*'] ? id.StartsWith(pattern[..^1], StringComparison.Ordinal) : pattern == id;
+
+    private async Task<string?> FindSuspendedOwnerAsync(CancellationToken cancellationToken)
+    {
+        var page = await TryGetAsync($"/status/customers?state=suspended&limit={PageSize}", StatusJson.Default.StatusPageCustomerStatus, cancellationToken);
+        return page?.Items.FirstOrDefault(customer => customer.Endpoints.Any(endpoint => endpoint.Id == id))?.Name;
+    }
 
     private async Task<string?> FindNearNameAsync(IReadOnlyList<ServerEvent> events, CancellationToken cancellationToken)
     {
