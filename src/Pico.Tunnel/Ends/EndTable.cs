@@ -95,7 +95,7 @@ public static class EndTable
         // These codes refuse an OPEN. No correct peer resets an open stream with them.
         (StreamError.UnknownEndpoint or StreamError.TooManyStreams or StreamError.SessionBehind, _) => EndReason.Fault,
         (StreamError.ServiceUnreachable or StreamError.ServiceTimeout, _) => EndReason.Fault,
-        (>= StreamError.DestinationForbidden and <= StreamError.DestinationTimeout, _) => EndReason.Fault,
+        ( >= StreamError.DestinationForbidden and <= StreamError.DestinationTimeout, _) => EndReason.Fault,
         _ => null,
     };
 
