@@ -67,7 +67,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         TlsException { Refusal: { Fault: CertificateFault.Expired, Certificate: { } certificate } } => OfDates(certificate),
         TlsException when step == CheckStep.Proxy => "Correct http-proxy or http-proxy-ca-file in the file, or ask the proxy's operator.",
         TlsException { Refusal: { HasOtherName: true, Certificate: { } certificate } } =>
-            $"The certificate is for {NameOf(certificate)}. If that is not the server, log in to this network, or let its firewall pass {server.Host}. "
+            $"The certificate is for {NameOf(certificate)}. If that is this network's login page, log in with a browser. "
             + "Otherwise correct server or server-tls.server-name in the file, or ask the server's operator.",
         TlsException { Refusal: { Certificate: { } certificate } refusal } => OfCertificate(refusal.Fault, certificate),
         TlsException { Fault: TlsFault.ClientCertificate } => OfClientCertificate,
