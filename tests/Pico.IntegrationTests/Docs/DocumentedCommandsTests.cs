@@ -83,11 +83,7 @@ public sealed class DocumentedCommandsTests
     }
 
     private static List<DocumentedCommand> Runnable(string page) =>
-        [.. DocumentedCommand.Of(page).Where(c => !Left.Any(l => Regex.IsMatch(c.Text, l.Pattern)) && !IsQuotedFromRemoteServices(c))];
-
-    /// <summary>The README repeats commands of that page, which Pico.ClusterTests run.</summary>
-    private static bool IsQuotedFromRemoteServices(DocumentedCommand command) =>
-        command.Page == "README.md" && DocumentedCommand.Of("docs/remote-services.md").Any(original => original.Text == command.Text);
+        [.. DocumentedCommand.Of(page).Where(c => !Left.Any(l => Regex.IsMatch(c.Text, l.Pattern)))];
 
     private static async Task<CommandResult> RunAsync(string page, IEnumerable<DocumentedCommand> commands)
     {
