@@ -1,8 +1,8 @@
-# The sample service of docs/getting-started.md. From the repository's root:
+# The sample service of the cluster tests. From the repository's root:
 #   docker build -f tests/Pico.TestService/Dockerfile -t pico-test-service:dev .
 ARG DOTNET_TAG=10.0-noble
 
-FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:${DOTNET_TAG} AS build
+FROM mcr.microsoft.com/dotnet/sdk:${DOTNET_TAG} AS build
 WORKDIR /source
 COPY Directory.Build.props Directory.Packages.props global.json ./
 COPY tests/Pico.TestService/Pico.TestService.csproj tests/Pico.TestService/packages.lock.json tests/Pico.TestService/
