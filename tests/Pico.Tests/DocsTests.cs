@@ -48,6 +48,17 @@ public sealed partial class DocsTests
         Assert.Empty(missing);
     }
 
+    /// <summary>An interactive zsh, which is the shell of macOS, passes a pasted comment to the command as arguments.</summary>
+    [Theory]
+    [MemberData(nameof(Pages))]
+    public void Page_ItsShellCommands_HaveNoComments(string page)
+    {
+        var blocks = CodeBlock().Matches(File.ReadAllText(Path.Combine(Repository.Root, page))).Select(block => block.Value.TrimStart().Split('\n'));
+        var commands = blocks.SelectMany(lines => lines.Where(line => lines[0] == "```sh" || line.StartsWith("$ ", StringComparison.Ordinal)));
+
+        Assert.All(commands, command => Assert.DoesNotMatch("(^| )# ", command));
+    }
+
     [Fact]
     public void Readme_LeadsToTheIndex_AndThatToEveryPage()
     {
