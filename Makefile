@@ -97,7 +97,7 @@ benchmarks:
 bench: tools-bench publish benchmarks
 	@exec $(BENCHMARKS) $(ARGS)
 
-## bench-distance: Pico beside direct connections on long, thin and lossy lines; needs root; ARGS="--only beside,loss" for some
+## bench-distance: Pico beside SSH and direct connections on long, thin and lossy lines; needs root; ARGS="--only customer" for a database 80 ms away
 bench-distance: tools-bench publish benchmarks
 	@exec nice -n -10 $(BENCHMARKS) distance $(ARGS)
 

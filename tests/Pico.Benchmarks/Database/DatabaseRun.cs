@@ -129,24 +129,6 @@ internal sealed class DatabaseRun : IAsyncDisposable
         Dictionary<string, double> ReadCpu() => families.ToDictionary(family => family.Key, family => family.Value.Sum(id => Libc.ReadCpu(id).TotalSeconds));
     }
 
-    private async Task RunStepAsync(string what, Func<CancellationToken, Task> step, CancellationToken cancellationToken)
-    {
-        using var timeout = new CancellationTokenSource(StepTimeout, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-        try
-        {
-            await step(either.Token);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw Explain($"did not end within {StepTimeout.TotalSeconds} s.");
-        }
-        catch (BenchmarkException failure)
-        {
-            throw Explain($"failed: {failure.Message}");
-        }
-
-        // The cause is often in the log of another process than the one that failed.
-        BenchmarkException Explain(string outcome) => new($"{what} {outcome}\n{string.Join('\n', _ways.Select(way => way.LastLines()))}");
-    }
+    private Task RunStepAsync(string what, Func<CancellationToken, Task> step, CancellationToken cancellationToken) =>
+        Steps.RunAsync(what, step, StepTimeout, () => _ways.Select(way => way.LastLines()), _time, cancellationToken);
 }

@@ -11,11 +11,17 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
 {
     private const string Endpoint = "db";
 
+    /// <summary>The chart's memory limits, in bytes.</summary>
+    private const long SidecarMemory = 128 << 20, NodeMemory = 1 << 30;
+
     /// <summary>The agent's tunnel ends at a second node.</summary>
     public bool IsRelayed { get; init; }
 
     /// <summary>By the chart's defaults, <c>forward</c> has no TLS, and a memory limit of 128 MiB.</summary>
     public bool IsAsChart { get; init; }
+
+    /// <summary>The nodes and the agent have the chart's memory limits too.</summary>
+    public bool LimitsAll { get; init; }
 
     /// <summary>Starts its processes.</summary>
     public RunningTarget Start(TargetContext context)
@@ -31,16 +37,19 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         // In a cluster, an agent's tunnels end at different nodes. So one node has one of them.
         string[] agent =
         [
-            "agent", $"{Endpoint}/tcp://127.0.0.1:{context.ServicePort}", "--server", $"wss://127.0.0.1:{upstream}", "--connections", "1",
-            .. context.Workspace.Credentials.AgentArguments,
+            Programs.Agent, "agent", $"{Endpoint}/tcp://127.0.0.1:{context.ServicePort}", "--server", $"wss://{context.CloudHost}:{upstream}",
+            "--connections", "1", "--server-tls.server-name", Credentials.ServerName, .. context.Workspace.Credentials.AgentArguments,
         ];
         string[] server = !IsAsChart
             ? ["--server", $"wss://127.0.0.1:{proxy}", .. clients.AgentArguments]
             : ["--server", $"ws://127.0.0.1:{proxy}", "--token-file", clients.Token, "--http-proxy", "none"];
-        string[] forward = ["forward", $"127.0.0.1:{local}={Endpoint}", "--probe-addr", $"127.0.0.1:{probe}", .. server];
-        // In a container, the runtime gives the heap three quarters of the limit. The number is hexadecimal, and a native program ignores it with "0x".
-        var limit = IsAsChart ? new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "6000000" } : null;
-        return new(Name, local, [new("forward", Programs.Agent, forward, context.Time, limit), new("agent", Programs.Agent, agent, context.Time), .. nodes]);
+        string[] forward = [Programs.Agent, "forward", $"127.0.0.1:{local}={Endpoint}", "--probe-addr", $"127.0.0.1:{probe}", .. server];
+        return new(Name, local,
+        [
+            ManagedProcess.Start("forward", context.Line?.Cloud, forward, context.Time, IsAsChart ? LimitTo(SidecarMemory) : null),
+            ManagedProcess.Start("agent", context.Line?.Site, agent, context.Time, LimitsAll ? LimitTo(SidecarMemory) : null),
+            .. nodes,
+        ]);
     }
 
     /// <summary>Throws if the limit of <see cref="IsAsChart"/> has no effect. A heap without one reserves addresses for all of the machine's memory.</summary>
@@ -55,16 +64,20 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         }
     }
 
+    // In a container, the runtime gives the heap three quarters of the limit. The number is hexadecimal, and a native program ignores it with "0x".
+    private static Dictionary<string, string> LimitTo(long bytes) => new() { ["DOTNET_GCHeapHardLimit"] = $"{bytes / 4 * 3:x}" };
+
     private ManagedProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)
     {
+        var limit = LimitsAll ? LimitTo(NodeMemory) : null;
         if (!IsRelayed)
-            return [Target.Server("node", context, proxy, upstream, ports.Dequeue(), options)];
+            return [Target.Server("node", context, limit, proxy, upstream, ports.Dequeue(), options)];
         var (first, second) = ($"127.0.0.1:{ports.Dequeue()}", $"127.0.0.1:{ports.Dequeue()}");
         string[] both = [.. options, "--cluster.key", Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)), "--cluster.join", $"{first},{second}"];
         return
         [
-            Target.Server("node", context, proxy, ports.Dequeue(), ports.Dequeue(), [.. both, "--cluster.bind-addr", first]),
-            Target.Server("second node", context, ports.Dequeue(), upstream, ports.Dequeue(), [.. both, "--cluster.bind-addr", second]),
+            Target.Server("node", context, limit, proxy, ports.Dequeue(), ports.Dequeue(), [.. both, "--cluster.bind-addr", first]),
+            Target.Server("second node", context, limit, ports.Dequeue(), upstream, ports.Dequeue(), [.. both, "--cluster.bind-addr", second]),
         ];
     }
 }

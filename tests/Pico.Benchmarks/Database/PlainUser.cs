@@ -1,3 +1,4 @@
+using Pico.Benchmarks.Lines;
 using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Database;
@@ -28,11 +29,8 @@ internal static class PlainUser
     }
 
     /// <summary>Starts a program as this user.</summary>
-    public static ManagedProcess Start(string name, string path, string[] arguments, TimeProvider time)
-    {
-        var command = Command(path, arguments);
-        return new(name, command[0], command[1..], time);
-    }
+    public static ManagedProcess Start(string name, NetworkSpace? space, string path, string[] arguments, TimeProvider time) =>
+        ManagedProcess.Start(name, space, Command(path, arguments), time);
 
     // setpriv becomes the program, so signals reach that directly.
     private static string[] Command(string path, string[] arguments) => Environment.IsPrivilegedProcess

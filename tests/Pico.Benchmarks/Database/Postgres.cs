@@ -12,13 +12,22 @@ internal static class Postgres
     /// <summary>Starts a server with an empty database. As a way to the database, it is the direct one.</summary>
     public static async Task<RunningTarget> StartAsync(string name, TargetContext context, CancellationToken cancellationToken)
     {
-        var data = await PlainUser.CreateFolderAsync(context.Workspace, "postgres", cancellationToken);
-        await PlainUser.RunAsync(Find("initdb"), ["-D", data, "-U", "postgres", "-A", "trust", "--no-sync", "--locale=C"], cancellationToken);
+        var data = await InitializeAsync(context, "postgres", ["-A", "trust"], cancellationToken);
         var port = FreePort.Take(1)[0];
-        // The disk and the server's housekeeping must not decide a rate.
-        string[] settings = [$"port={port}", "listen_addresses=127.0.0.1", "unix_socket_directories=", "fsync=off", "autovacuum=off"];
-        string[] arguments = ["-D", data, .. settings.Select(setting => $"--{setting}")];
-        return new(name, port, []) { Helpers = [PlainUser.Start("postgres", Find("postgres"), arguments, context.Time)] };
+        return new(name, port, []) { Helpers = [Start(context, data, [$"port={port}", "listen_addresses=127.0.0.1"])] };
+    }
+
+    /// <summary>Starts a server on the context's service port, at the site of its line. Clients need TLS and <paramref name="password"/>.</summary>
+    public static async Task<ManagedProcess> StartAtSiteAsync(TargetContext context, string password, CancellationToken cancellationToken)
+    {
+        var (name, credentials) = ($"postgres-{context.Line!.Site.Name}", context.Workspace.Credentials);
+        var passwordFile = Path.Combine(context.Workspace.Temporary, $"{name}.password");
+        await File.WriteAllTextAsync(passwordFile, password, cancellationToken);
+        var data = await InitializeAsync(context, name, ["-A", "scram-sha-256", $"--pwfile={passwordFile}"], cancellationToken);
+        await File.WriteAllTextAsync(Path.Combine(data, "pg_hba.conf"), "hostssl all all all scram-sha-256\n", cancellationToken);
+        // PostgreSQL refuses a key that others can read.
+        await PlainUser.RunAsync(Tool.Find("install"), ["-m", "600", credentials.Key, Path.Combine(data, "server.key")], cancellationToken);
+        return Start(context, data, [$"port={context.ServicePort}", "listen_addresses=0.0.0.0", "ssl=on", $"ssl_cert_file={credentials.Certificate}"]);
     }
 
     /// <summary>Waits until a query is answered through <paramref name="way"/>.</summary>
@@ -48,7 +57,22 @@ internal static class Postgres
 
     private static string Address(int port) => $"host=127.0.0.1 port={port} user=postgres dbname=postgres sslmode=disable gssencmode=disable";
 
-    private static string Find(string program)
+    private static async Task<string> InitializeAsync(TargetContext context, string folder, string[] options, CancellationToken cancellationToken)
+    {
+        var data = await PlainUser.CreateFolderAsync(context.Workspace, folder, cancellationToken);
+        await PlainUser.RunAsync(Find("initdb"), ["-D", data, "-U", "postgres", "--no-sync", "--locale=C", .. options], cancellationToken);
+        return data;
+    }
+
+    private static ManagedProcess Start(TargetContext context, string data, string[] more)
+    {
+        // The disk and the server's housekeeping must not decide a rate.
+        string[] settings = [.. more, "unix_socket_directories=", "fsync=off", "autovacuum=off"];
+        return PlainUser.Start("postgres", context.Line?.Site, Find("postgres"), ["-D", data, .. settings.Select(setting => $"--{setting}")], context.Time);
+    }
+
+    /// <summary>The path of one of PostgreSQL's programs.</summary>
+    public static string Find(string program)
     {
         var versions = Directory.Exists(Versions) ? Directory.GetDirectories(Versions) : [];
         return versions.OrderDescending(StringComparer.Ordinal).Select(version => Path.Combine(version, "bin", program)).FirstOrDefault(File.Exists)

@@ -10,31 +10,33 @@ internal static class SshWay
     public static async Task<RunningTarget> StartAsync(string name, TargetContext context, CancellationToken cancellationToken)
     {
         var (sshd, ssh) = (Tool.Find("sshd"), Tool.Find("ssh"));
-        var folder = await PlainUser.CreateFolderAsync(context.Workspace, "ssh", cancellationToken);
+        var folder = await PlainUser.CreateFolderAsync(context.Workspace, context.Line is { } line ? $"ssh-{line.Site.Name}" : "ssh", cancellationToken);
         var (hostKey, userKey) = (Path.Combine(folder, "host"), Path.Combine(folder, "user"));
-        foreach (var key in new[] { hostKey, userKey })
+        foreach (var key in new[] { hostKey, userKey }.Where(key => !File.Exists(key)))
             await PlainUser.RunAsync(Tool.Find("ssh-keygen"), ["-q", "-t", "ed25519", "-N", "", "-f", key], cancellationToken);
 
         var ports = FreePort.Take(3);
         var (local, bastion, remote) = (ports[0], ports[1], ports[2]);
         string[] server =
         [
-            "-D", "-e", "-f", "/dev/null", "-h", hostKey, $"-oListenAddress=127.0.0.1:{bastion}", "-oPidFile=none", "-oMaxSessions=0",
+            "-D", "-e", "-f", "/dev/null", "-h", hostKey, $"-oListenAddress={context.CloudHost}:{bastion}", "-oPidFile=none", "-oMaxSessions=1",
             $"-oAuthorizedKeysFile={userKey}.pub", "-oAuthenticationMethods=publickey", "-oStrictModes=no", "-oUsePAM=no",
         ];
+        // sshd turns Nagle's algorithm off only for a client that runs a command. With -N, small messages would wait for a round trip of the line.
+        var session = context.Line is null ? "-N" : "exec tail --pid=$PPID -f /dev/null";
         // AES-GCM is what Pico's TLS uses. OpenSSH's default, ChaCha20, costs more on a processor that has instructions for AES.
         string[] client =
         [
-            "-n", "-N", "-F", "/dev/null", "-c", "aes128-gcm@openssh.com", "-i", userKey, "-oIdentityAgent=none", "-oBatchMode=yes",
+            "-n", "-F", "/dev/null", "-c", "aes128-gcm@openssh.com", "-i", userKey, "-oIdentityAgent=none", "-oBatchMode=yes",
             "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", "-oConnectionAttempts=30", "-oExitOnForwardFailure=yes",
-            $"-oPort={bastion}", $"{PlainUser.Name}@127.0.0.1",
+            $"-oPort={bastion}", $"{PlainUser.Name}@{context.CloudHost}", session,
         ];
-        var listening = PlainUser.Start("sshd", sshd, server, context.Time);
+        var listening = PlainUser.Start("sshd", context.Line?.Cloud, sshd, server, context.Time);
         // The clients stop first, which ends sshd's children.
         return new(name, local,
         [
-            PlainUser.Start("ssh -L", ssh, ["-L", $"127.0.0.1:{local}:127.0.0.1:{remote}", .. client], context.Time),
-            PlainUser.Start("ssh -R", ssh, ["-R", $"127.0.0.1:{remote}:127.0.0.1:{context.ServicePort}", .. client], context.Time),
+            PlainUser.Start("ssh -L", context.Line?.Cloud, ssh, ["-L", $"127.0.0.1:{local}:127.0.0.1:{remote}", .. client], context.Time),
+            PlainUser.Start("ssh -R", context.Line?.Site, ssh, ["-R", $"127.0.0.1:{remote}:127.0.0.1:{context.ServicePort}", .. client], context.Time),
             listening,
         ]);
     }

@@ -113,7 +113,7 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
         Start("HAProxy", line.Cloud, [Tool.Find("haproxy"), "-db", "-f", path]);
     }
 
-    private void Start(string name, NetworkSpace space, string[] command) => _processes.Push(new(name, Tool.Find("ip"), space.Exec(command), time));
+    private void Start(string name, NetworkSpace space, string[] command) => _processes.Push(ManagedProcess.Start(name, space, command, time));
 
     private async Task WaitForAsync(NetworkSpace space, int port, string path, Func<string, bool> isRight, CancellationToken cancellationToken)
     {

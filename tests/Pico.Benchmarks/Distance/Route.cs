@@ -24,7 +24,7 @@ internal sealed class Route : IAsyncDisposable
     /// <summary>Makes a route through Pico, or a direct one if <paramref name="setup"/> is null.</summary>
     public static async Task<Route> StartAsync(LineShape shape, PicoSetup? setup, TimeProvider time, CancellationToken cancellationToken)
     {
-        var route = new Route(await Line.CreateAsync(shape, time, onlyCubic: setup?.WithoutBbr ?? true), setup, time);
+        var route = new Route(await Line.CreateAsync(shape, time, setup is { WithoutBbr: false } ? null : Line.Cubic), setup, time);
         try
         {
             await route.Service.StartAsync(cancellationToken);

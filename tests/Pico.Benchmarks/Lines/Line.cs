@@ -16,6 +16,9 @@ internal sealed class Line : IAsyncDisposable
     /// <summary>Where the cloud reaches the site's forwarded ports, until <see cref="RenumberAsync"/>.</summary>
     public const string PublicHost = "198.18.0.2";
 
+    /// <summary>The kernel's names of two congestion controls.</summary>
+    public const string Cubic = "cubic", Bbr = "bbr";
+
     private const string Prefix = "pico-line-";
 
     private static readonly Lazy<Task> LeftoversRemoved = new(RemoveLeftoversAsync);
@@ -39,14 +42,14 @@ internal sealed class Line : IAsyncDisposable
     /// <summary>Makes a line.</summary>
     /// <param name="shape">What it does to packets.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="onlyCubic">The kernel refuses every program that asks for another congestion control.</param>
-    public static async Task<Line> CreateAsync(LineShape shape, TimeProvider time, bool onlyCubic = false)
+    /// <param name="congestionControl">The only one that the kernel allows on the line; null lets programs choose.</param>
+    public static async Task<Line> CreateAsync(LineShape shape, TimeProvider time, string? congestionControl = null)
     {
         await LeftoversRemoved.Value;
         var line = new Line($"{Prefix}{Environment.ProcessId}-{Interlocked.Increment(ref _count)}");
         try
         {
-            await line.BuildAsync(shape, time, onlyCubic ? "congctl lock cubic" : "congctl cubic");
+            await line.BuildAsync(shape, time, congestionControl is null ? $"congctl {Cubic}" : $"congctl lock {congestionControl}");
             return line;
         }
         catch

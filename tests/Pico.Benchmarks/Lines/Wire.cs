@@ -21,12 +21,15 @@ internal sealed class Wire : IDisposable
     private volatile bool _isDisposed;
     private long _packets;
     private long _latePackets;
+    private long _earlierPackets;
+    private long _earlierLatePackets;
 
     /// <summary>Starts to carry packets, and owns both devices.</summary>
     public Wire(SafeFileHandle one, SafeFileHandle other, LineShape shape, TimeProvider time)
     {
         (_time, _start) = (time, time.GetTimestamp());
-        _directions = [new(one, other, new(shape, Random.Shared)), new(other, one, new(shape, Random.Shared))];
+        _directions = [new(one, other), new(other, one)];
+        Reshape(shape);
         _thread = new(Run) { IsBackground = true, Name = "wire" };
         _thread.Start();
     }
@@ -44,9 +47,17 @@ internal sealed class Wire : IDisposable
     public long BytesBack => Volatile.Read(ref _directions[1].Bytes);
 
     /// <summary>The share of packets that the machine delivered over 5 ms late. It tells whether a measurement can be trusted.</summary>
-    public double LateShare => (double)Volatile.Read(ref _latePackets) / Math.Max(1, Volatile.Read(ref _packets));
+    public double LateShare => (double)(Volatile.Read(ref _latePackets) - _earlierLatePackets) / Math.Max(1, Volatile.Read(ref _packets) - _earlierPackets);
 
     private TimeSpan Now => _time.GetElapsedTime(_start);
+
+    /// <summary>Applies <paramref name="shape"/> to the packets that enter from now on, and resets <see cref="LateShare"/>.</summary>
+    public void Reshape(LineShape shape)
+    {
+        foreach (var direction in _directions)
+            direction.Bottleneck = new(shape, Random.Shared);
+        (_earlierPackets, _earlierLatePackets) = (Volatile.Read(ref _packets), Volatile.Read(ref _latePackets));
+    }
 
     public void Dispose()
     {
@@ -122,8 +133,11 @@ internal sealed class Wire : IDisposable
 
     private readonly record struct Packet(TimeSpan Arrival, byte[] Buffer, int Size);
 
-    private sealed record Direction(SafeFileHandle From, SafeFileHandle To, Bottleneck Bottleneck)
+    private sealed record Direction(SafeFileHandle From, SafeFileHandle To)
     {
+        /// <summary>Any thread may replace it.</summary>
+        public volatile Bottleneck Bottleneck = null!;
+
         /// <summary>What has arrived. Only the wire's thread adds to it.</summary>
         public long Bytes;
 

@@ -45,6 +45,14 @@ internal sealed class ManagedProcess : IAsyncDisposable
 
     public int Id => _process.Id;
 
+    /// <summary>Starts <paramref name="command"/> in a network namespace, or in the machine's own network if <paramref name="space"/> is null.</summary>
+    public static ManagedProcess Start(
+        string name, NetworkSpace? space, string[] command, TimeProvider time,
+        IReadOnlyDictionary<string, string>? environment = null, Action<string>? onLine = null) =>
+        space is null
+            ? new(name, command[0], command[1..], time, environment, onLine)
+            : new(name, Tool.Find("ip"), space.Exec(command), time, environment, onLine);
+
     /// <summary>Throws, with the process's last words, if it is not running any more.</summary>
     public void ThrowIfExited()
     {

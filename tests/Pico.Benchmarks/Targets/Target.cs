@@ -117,13 +117,14 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
     public static ManagedProcess Server(string name, TargetContext context, int proxy, int upstream, int admin, params string[] more) =>
         Server(name, context, environment: null, proxy, upstream, admin, more);
 
-    private static ManagedProcess Server(
-        string name, TargetContext context, IReadOnlyDictionary<string, string>? environment, int proxy, int upstream, int admin, params string[] more) => new(
-        name, context.Pico!.Server,
+    /// <summary>Starts a server with more variables in its environment.</summary>
+    public static ManagedProcess Server(
+        string name, TargetContext context, IReadOnlyDictionary<string, string>? environment, int proxy, int upstream, int admin, params string[] more) =>
+        ManagedProcess.Start(name, context.Line?.Cloud,
         [
-            "server",
+            context.Pico!.Server, "server",
             "--proxy.bind-addr", $"127.0.0.1:{proxy}",
-            "--upstream.bind-addr", $"127.0.0.1:{upstream}",
+            "--upstream.bind-addr", $"{context.CloudHost}:{upstream}",
             "--admin.bind-addr", $"127.0.0.1:{admin}",
             .. context.SecuresTunnels ? context.Workspace.Credentials.ServerArguments : [],
             .. more,

@@ -30,6 +30,18 @@ internal static class CommonOptions
     public static PicoExecutables? BaselineOf(ParseResult parsed) =>
         parsed.GetValue(Baseline) is [var server, var agent] ? new(server.FullName, agent.FullName) : null;
 
+    /// <summary>The number of rounds.</summary>
+    public static Option<int?> Rounds(string description)
+    {
+        var rounds = new Option<int?>("--rounds") { Description = description };
+        rounds.Validators.Add(result =>
+        {
+            if (result.Tokens.Any(token => int.TryParse(token.Value, out var value) && value is < 1 or > 10_000))
+                result.AddError("--rounds must be between 1 and 10000.");
+        });
+        return rounds;
+    }
+
     /// <summary>A list of names out of a table, separated by commas. <paramref name="byDefault"/> tells what runs without it.</summary>
     public static Option<string[]> Names(string option, string description, IEnumerable<string> allowed, string byDefault = "all")
     {

@@ -11,7 +11,7 @@ namespace Pico.Benchmarks.Verbs;
 internal static class DatabaseVerb
 {
     private static readonly Option<bool> Quick = new("--quick") { Description = "One round with little work, to see that it works." };
-    private static readonly Option<int?> Rounds = new("--rounds") { Description = "How often each load takes each way. Default: 15." };
+    private static readonly Option<int?> Rounds = CommonOptions.Rounds("How often each load takes each way. Default: 15.");
     private static readonly Option<int?> Seed = new("--seed") { Description = "Repeats the order of an earlier run." };
     private static readonly Option<bool> WriteDocs = new("--write-docs")
     {
@@ -20,11 +20,6 @@ internal static class DatabaseVerb
 
     public static Command Create()
     {
-        Rounds.Validators.Add(result =>
-        {
-            if (result.Tokens.Any(token => int.TryParse(token.Value, out var value) && value is < 1 or > 10_000))
-                result.AddError("--rounds must be between 1 and 10000.");
-        });
         var command = new Command(DatabaseRun.Name, "PostgreSQL through `forward`, beside a reverse SSH tunnel: rate and CPU. Takes about six minutes.")
         {
             Quick, Rounds, Seed, WriteDocs, CommonOptions.Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent,

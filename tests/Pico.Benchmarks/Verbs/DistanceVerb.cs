@@ -1,32 +1,41 @@
 using System.CommandLine;
+using Pico.Benchmarks.Customer;
 using Pico.Benchmarks.Distance;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Verbs;
 
-/// <summary>Pico beside direct connections on long, thin and lossy lines: `make bench-distance`.</summary>
+/// <summary>Pico beside SSH and direct connections on long, thin and lossy lines: `make bench-distance`.</summary>
 internal static class DistanceVerb
 {
     private static readonly Option<string[]> Only = CommonOptions.Names(
-        "--only", "Groups or cases", [.. DistanceCase.All.Select(c => c.Group).Distinct(), .. DistanceCase.All.Select(c => c.Name)]);
+        "--only", "Groups or cases",
+        [.. CustomerNames, .. DistanceCase.All.Select(c => c.Group).Distinct(), .. DistanceCase.All.Select(c => c.Name)]);
 
+    private static readonly Option<int?> Rounds = CommonOptions.Rounds("How often the group `customer` measures each row. Default: 3.");
+    private static readonly Option<bool> Quick = new("--quick") { Description = "The group `customer` has one round with little work, to see that it works." };
     private static readonly Option<bool> WithoutBbr = new("--without-bbr") { Description = "The kernel refuses BBR in every case." };
     private static readonly Option<bool> HAProxy = new("--haproxy") { Description = "HAProxy stands in front of the nodes, as a TCP proxy." };
     private static readonly Option<bool> Relayed = new("--relayed") { Description = "The tunnels end at one node, and the clients use the other." };
-    private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write its section of docs/benchmarks.md." };
+    private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write its sections of docs/benchmarks.md." };
+
+    private static IEnumerable<string> CustomerNames => CustomerCase.CreateAll(isQuick: false).Select(c => c.Name).Prepend(CustomerRun.Name);
 
     public static Command Create()
     {
-        var command = new Command("distance", "Pico beside direct connections on long, thin and lossy lines. Needs root.")
+        var command = new Command("distance", "Pico beside SSH and direct connections on long, thin and lossy lines. Needs root.")
         {
-            Only, WithoutBbr, HAProxy, Relayed, WriteDocs, CommonOptions.PicoServer, CommonOptions.PicoAgent,
+            Only, Rounds, Quick, WithoutBbr, HAProxy, Relayed, WriteDocs, CommonOptions.Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent,
         };
         command.Validators.Add(result =>
         {
-            var isChanged = new Option[] { Only, WithoutBbr, HAProxy, Relayed }.Any(option => result.GetResult(option) is { Implicit: false });
-            if (result.GetValue(WriteDocs) && isChanged)
-                result.AddError("--write-docs needs the whole run, without --only, --without-bbr, --haproxy and --relayed.");
+            string[] only = [.. result.GetResult(Only)?.Tokens.SelectMany(token => token.Value.Split(',')) ?? []];
+            var isChanged = result.GetValue(WithoutBbr) || result.GetValue(HAProxy) || result.GetValue(Relayed);
+            if (result.GetValue(WriteDocs) && (isChanged || only is not ([] or [CustomerRun.Name])))
+                result.AddError("--write-docs needs the whole run or --only customer, without --without-bbr, --haproxy and --relayed.");
+            if (result.GetValue(HAProxy) && only.Intersect(CustomerNames).Any())
+                result.AddError("The group `customer` has no HAProxy. Leave out --haproxy, or choose other cases.");
         });
         command.SetAction(RunAsync);
         return command;
@@ -51,10 +60,23 @@ internal static class DistanceVerb
             Relayed = parsed.GetValue(Relayed),
         };
         var only = parsed.GetValue(Only) ?? [];
-        var cases = DistanceCase.All.Where(c => only.Length == 0 || only.Contains(c.Group) || only.Contains(c.Name));
-
         var start = time.GetTimestamp();
-        using var run = new DistanceRun(setup, time, text => Console.WriteLine($"{time.GetElapsedTime(start):mm\\:ss}  {text}"));
+        CustomerCase[] rows = [.. CustomerCase.CreateAll(parsed.GetValue(Quick)).Where(c => IsChosen(CustomerRun.Name, c.Name))];
+        if (rows.Length > 0 && !setup.BehindHAProxy)
+        {
+            var ways = CustomerWay.CreateAll(setup, CommonOptions.BaselineOf(parsed));
+            var rounds = parsed.GetValue(Rounds) ?? (parsed.GetValue(Quick) ? 1 : 3);
+            await using var customer = new CustomerRun(workspace, ways, time, Say);
+            var report = await customer.RunAsync(rows, rounds, cancellationToken);
+            Console.WriteLine($"\n{report.FormatDetails()}\n{report.Summarize()}");
+            if (parsed.GetValue(WriteDocs))
+                PageSections.Write(workspace, CustomerRun.Name, report.Summarize(), parsed, time);
+        }
+
+        DistanceCase[] cases = [.. DistanceCase.All.Where(c => IsChosen(c.Group, c.Name))];
+        if (cases.Length == 0)
+            return 0;
+        using var run = new DistanceRun(setup, time, Say);
         var results = await run.RunAsync(cases, cancellationToken);
         Console.WriteLine($"\n{MarkdownTable.Of(["line", .. Figure.Columns], results.SelectMany(result => result.Rows()))}");
         Console.WriteLine($"On the worst line, the machine delivered {results.Max(result => result.LateShare):P1} of the packets over 5 ms late.");
@@ -63,5 +85,9 @@ internal static class DistanceVerb
 
         var missed = results.Where(result => result.Figures.Any(figure => !figure.IsMet)).Select(result => result.Case.Name).ToArray();
         return missed.Length == 0 ? 0 : throw new BenchmarkException($"Missed: {string.Join(',', missed)}");
+
+        bool IsChosen(string group, string name) => only.Length == 0 || only.Contains(group) || only.Contains(name);
+
+        void Say(string text) => Console.WriteLine($"{time.GetElapsedTime(start):mm\\:ss}  {text}");
     }
 }
