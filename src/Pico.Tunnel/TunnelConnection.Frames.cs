@@ -89,7 +89,7 @@ public sealed partial class TunnelConnection
             return false;
         }
 
-        if (stream.TryReceive(bytes))
+        if (stream.Granted.TryReceive(bytes))
             return true;
         TunnelLog.WindowExceeded(_logger, Remote.Name, RemoteAddress, stream.Id);
         Streams.Abort(stream, StreamError.FlowControl);

@@ -33,15 +33,11 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     private ReceiveWindow _receiveWindow;
     private StreamError _error;
     private string _errorMessage = "";
-    private long _granted;
     private long _written;
     private long? _delivered;
     private TunnelStream? _asked;
     private Action<object?>? _onBroken;
     private object? _onBrokenState;
-
-    // Owned by the tunnel's reader.
-    private long _received;
 
     internal TunnelStream(TunnelConnection tunnel, uint id, StreamPhase phase, TunnelOptions windows, ReceiveBudget budget)
     {
@@ -50,7 +46,7 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
         Phase = phase;
         _windows = windows;
         _receiveWindow = new ReceiveWindow(budget.TakeInitial(windows));
-        _granted = _receiveWindow.Size;
+        Granted = new GrantedCredit(_receiveWindow.Size);
         _input = new StreamInput(this);
     }
 
@@ -130,7 +126,9 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     internal StreamInput Received => _input;
 
     /// <summary>True once the peer has sent a byte.</summary>
-    public bool HasReceived => Volatile.Read(ref _received) > 0;
+    public bool HasReceived => Granted.Received > 0;
+
+    internal GrantedCredit Granted;
 
     // Guarded by the gate; InputClosed is read without it.
     internal bool InputClosed;
@@ -142,6 +140,7 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     internal bool KeepsShare; // it has ended, and its window still counts against the budget
     internal TunnelStream? NextQueued;
     internal IdleCredit IdleCredit;
+    internal FormerWindow FormerWindow;
     internal long LastSent; // the timestamp of its last frame
     internal int Lead;      // how many more bytes it may send ahead of other streams
 
@@ -178,6 +177,8 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
             ThrowIfUnwritable();
             if (data.IsEmpty)
                 return taken;
+            if (FormerWindow.IsDue && !InputClosed)
+                Tunnel.Credit.SendWindow(this, _receiveWindow.Restore(FormerWindow.Take(), _windows, Tunnel.Credit.Budget));
             Pending = data;
             Volatile.Write(ref _written, _written + data.Length);
             sendsHere = sender.WriteHere(this);
@@ -330,13 +331,6 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
         TellBroken();
     }
 
-    /// <summary>On the tunnel's reader: counts received payload; false when it is more than was granted.</summary>
-    internal bool TryReceive(int bytes)
-    {
-        _received += bytes;
-        return _received <= Volatile.Read(ref _granted);
-    }
-
     /// <summary>The consumer (or, once it completed its input, the tunnel's reader) took <paramref name="bytes"/> of what was received, and left <paramref name="unread"/>.</summary>
     internal void OnTaken(int bytes, long unread)
     {
@@ -349,19 +343,14 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     internal int UpdateReceiveWindow(WindowUse use, ReceiveBudget budget)
     {
         var isSlow = _receiveWindow.IsOverdue(use.Unread, Tunnel.Time);
-        var credit = _receiveWindow.Update(use with { IsSlow = isSlow }, _windows, budget, Leg?.MaxWindow ?? int.MaxValue);
-        Volatile.Write(ref _granted, _granted + credit);
-        return credit;
+        return _receiveWindow.Update(use with { IsSlow = isSlow }, _windows, budget, Leg?.MaxWindow ?? int.MaxValue);
     }
 
-    /// <summary>On the tunnel's reader: what the peer may still send.</summary>
-    internal int UnusedCredit => (int)(Volatile.Read(ref _granted) - _received);
-
-    /// <summary>With the gate held: the peer will not use <paramref name="credit"/>, which is at most <see cref="UnusedCredit"/>.</summary>
+    /// <summary>With the gate held: the peer will not use <paramref name="credit"/>, which is at most <see cref="GrantedCredit.Unused"/>.</summary>
     internal void ReleaseCredit(int credit, ReceiveBudget budget)
     {
         _receiveWindow.Release(credit, _windows, budget);
-        Volatile.Write(ref _granted, _granted - credit);
+        Granted.Add(-credit);
     }
 
     private void ThrowIfUnwritable()

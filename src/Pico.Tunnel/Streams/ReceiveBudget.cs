@@ -21,6 +21,9 @@ public sealed class ReceiveBudget(long total)
     /// <summary>True when more than half is used. Idle streams are then asked for their credit.</summary>
     internal bool IsShort => Free < _total / 2;
 
+    /// <summary>The bytes that may be granted for data that is only expected. An eighth of the budget then remains until it <see cref="IsShort"/>.</summary>
+    internal long Spare => Math.Max(0, Free - (_total / 8 * 5));
+
     /// <summary>True when so little is left that windows shrink as they are used.</summary>
     internal bool IsPressed => Free < _total / 16;
 

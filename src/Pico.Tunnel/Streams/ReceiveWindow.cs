@@ -96,6 +96,13 @@ internal struct ReceiveWindow(int size)
         Shrink(credit + Interlocked.Exchange(ref _taken, 0), least: 0, options, budget);
 
     /// <summary>
+    /// Grows towards <paramref name="formerSize"/> before any data arrives, as far as the budget has bytes to spare. Returns the credit for the peer.
+    /// Called with the tunnel's gate held.
+    /// </summary>
+    public int Restore(int formerSize, TunnelOptions options, ReceiveBudget budget) =>
+        formerSize > Size ? Grow((int)Math.Min(formerSize - Size, budget.Spare), options, budget) : 0;
+
+    /// <summary>
     /// For a paced reader, the window settles at what it reads in two round trips. It changes by no more than the credit, since the line
     /// gets each growth as a burst above the rate.
     /// </summary>

@@ -291,7 +291,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             if (stream.OutputClosed)
                 Forget(stream);
             else
-                stream.ReleaseCredit(stream.UnusedCredit, Budget);
+                stream.ReleaseCredit(stream.Granted.Unused, Budget);
         }
     }
 

@@ -7,12 +7,14 @@ namespace Pico.Tunnel.Streams;
 /// Manages a tunnel's flow-control credit. All windows share a budget, so an idle stream's sender returns credit beyond its initial window (RETURN).
 /// A receiver that is short of budget sends RECLAIM. Idle streams then keep only their minimum window, which lies outside the budget.
 /// The receiver cannot revoke credit itself, because data may be in flight.
+/// On a long path, a stream that wakes gets its <see cref="FormerWindow"/> back.
 /// </summary>
 /// <param name="tunnel">The tunnel that owns the streams.</param>
 /// <param name="budget">The budget for this side's receive windows.</param>
 internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan LongRoundTrip = TimeSpan.FromMilliseconds(5);
 
     // Guarded by the lock Sender.Gate. Both exist only while a stream has credit that it may have to return.
     private List<TunnelStream>? _holders;
@@ -22,6 +24,9 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
     public ReceiveBudget Budget => budget;
 
     private TunnelSender Sender => tunnel.Sender;
+
+    /// <summary>On a short path, a window grows again in no time. Under a bandwidth limit, a restored window would arrive as one burst.</summary>
+    private bool RestoresWindows => tunnel.Options.PacedGrant is null && tunnel.KeepAlive.PathRoundTrip >= tunnel.Time.TicksOf(LongRoundTrip);
 
     /// <summary>Sends WINDOW after the reader of <paramref name="stream"/> has consumed enough. <paramref name="unread"/> bytes are still buffered.</summary>
     public void Grant(TunnelStream stream, long unread)
@@ -37,13 +42,20 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
 
             var (now, keepAlive) = (tunnel.Time.GetTimestamp(), tunnel.KeepAlive);
             var use = new WindowUse(now, keepAlive.RoundTrip, keepAlive.PathRoundTrip, unread, LeastGap: tunnel.Time.TicksOf(ReceiveWindow.LeastGap));
-            var credit = stream.UpdateReceiveWindow(use, budget);
-            if (credit > 0)
-                Sender.AppendNumber(FrameType.Window, stream.Id, credit);
+            SendWindow(stream, stream.UpdateReceiveWindow(use, budget));
             ReclaimIfShort();
             if (keepAlive.IsSampleDue(now))
                 Sender.AppendPing(keepAlive.BeginPing(now));
         }
+    }
+
+    /// <summary>Sends WINDOW, unless <paramref name="credit"/> is 0. The caller holds the lock <c>Sender.Gate</c>.</summary>
+    public void SendWindow(TunnelStream stream, int credit)
+    {
+        if (credit == 0)
+            return;
+        stream.Granted.Add(credit);
+        Sender.AppendNumber(FrameType.Window, stream.Id, credit);
     }
 
     /// <summary>Asks peers to return their idle streams' credit if the budget is short. Called whenever credit is granted.</summary>
@@ -105,8 +117,10 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
         {
             if (stream.InputClosed)
                 return;
-            if (credit <= stream.UnusedCredit)
+            if (credit <= stream.Granted.Unused)
             {
+                if (RestoresWindows)
+                    stream.FormerWindow.RecordReturn(stream.ReceiveWindowSize, stream.Granted.Received, tunnel.Options.InitialWindow);
                 stream.ReleaseCredit((int)credit, budget);
                 return;
             }

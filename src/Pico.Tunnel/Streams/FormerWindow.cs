@@ -1,0 +1,45 @@
+namespace Pico.Tunnel.Streams;
+
+/// <summary>
+/// Remembers how large a receive window was when its idle sender returned the credit. It holds no budget, and has no clock and no lock.
+/// A window needs several round trips to grow again, which a pooled connection would pay for each large result.
+/// So the receiver grants the former window together with its next write, which usually is the query.
+/// </summary>
+internal struct FormerWindow
+{
+    /// <summary>The largest window that is granted in advance, in bytes. The next reader may be slow, and the window is then only memory.</summary>
+    public const int MaxSize = 4 * 1024 * 1024;
+
+    /// <summary>
+    /// How many grants in a row may go unused before the window is forgotten. Small queries often come between large ones.
+    /// But each unused grant costs a RETURN, which a pool's keep-alive queries must not cause for ever.
+    /// </summary>
+    public const int MaxUnusedGrants = 8;
+
+    private long _receivedAtReturn;
+    private int _size;
+    private byte _grantsLeft;
+
+    /// <summary>True if the stream's next write should grant the window again.</summary>
+    public bool IsDue { get; private set; }
+
+    /// <summary>Records a RETURN.</summary>
+    /// <param name="size">The window before the RETURN.</param>
+    /// <param name="received">All bytes that the stream has received so far.</param>
+    /// <param name="initialWindow">The window that an idle stream keeps anyway.</param>
+    public void RecordReturn(int size, long received, int initialWindow)
+    {
+        var wasNeeded = size > initialWindow && received - _receivedAtReturn > initialWindow;
+        if (wasNeeded)
+            (_size, _grantsLeft) = (Math.Min(size, MaxSize), MaxUnusedGrants);
+        (_receivedAtReturn, IsDue) = (received, _grantsLeft > 0);
+    }
+
+    /// <summary>Returns the size to which the window should grow now. Call it only while <see cref="IsDue"/>.</summary>
+    public int Take()
+    {
+        IsDue = false;
+        _grantsLeft--;
+        return _size;
+    }
+}
