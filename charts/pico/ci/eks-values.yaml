@@ -1,8 +1,9 @@
 # EKS with the VPC CNI: an internal load balancer of the AWS Load Balancer Controller. The nodes' security group must let the control plane reach port 8443.
 # With an overlay CNI, add controller: {hostNetwork: true}.
-# Label the namespace first, so that a server is ready only when the balancer uses it. Otherwise a roll can stop the old servers too early:
+# Create and label the namespace first, so that a server is ready only when the balancer uses it. Otherwise a roll can stop the old servers too early:
 #   kubectl label namespace pico elbv2.k8s.aws/pod-readiness-gate-inject=enabled
-# The health checks go to the admin port: with networkPolicy.enabled, put the balancer's subnets into adminFrom. With server.tls.adminSecret, they need https.
+# The health checks go to the admin port: with networkPolicy.enabled, put the balancer's subnets into adminFrom, as in [{ipBlock: {cidr: 10.0.0.0/20}}].
+# With server.tls.adminSecret, they need https.
 # With server.sessionGracePeriod, stay well below 15m, as with 5m: the update of a managed node group fails if a pod takes 15 minutes to leave.
 server:
   # The balancer needs a while to start using a server, and to stop.
@@ -11,7 +12,7 @@ server:
   gracePeriod: 90s
   terminationGracePeriodSeconds: 105
   services:
-    # To publish the agents' port too, give upstream the same type and annotations.
+    # To publish the agents' port too, give upstream the same type and annotations, but the scheme internet-facing.
     proxy:
       type: LoadBalancer
       annotations:
