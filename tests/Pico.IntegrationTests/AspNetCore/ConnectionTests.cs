@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Pico.AspNetCore;
-using Pico.Benchmarks.Soak;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.AspNetCore;

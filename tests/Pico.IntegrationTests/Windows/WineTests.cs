@@ -2,7 +2,6 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Pico.Benchmarks.Soak;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Pico.Benchmarks.Soak;
+namespace Pico.IntegrationTests.Fixtures;
 
 /// <summary>A network between an agent and its server that loses every connection now and then.</summary>
 internal sealed class CuttingRelay : IAsyncDisposable
