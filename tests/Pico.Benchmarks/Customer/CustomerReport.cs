@@ -32,5 +32,6 @@ internal sealed class CustomerReport(CustomerCase[] cases, string[] ways, ILooku
 
     private string Pair(CustomerCase row, string cubic, string bbr) => $"{Format(MedianOf(row, cubic))} ({Format(MedianOf(row, bbr))})";
 
-    private string Spread(CustomerCase row, string way) => $"{Format(MedianOf(row, way))} ({Format(times[(row, way)].Min())}–{Format(times[(row, way)].Max())})";
+    private string Spread(CustomerCase row, string way) =>
+        $"{Format(MedianOf(row, way))} ({Format(times[(row, way)].Min())}–{Format(times[(row, way)].Max())})";
 }

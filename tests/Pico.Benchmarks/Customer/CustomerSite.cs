@@ -53,13 +53,12 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
     public async Task DisconnectAsync()
     {
         CloseSessions();
-        // sshd ends before its clients, while it still has all of its children.
-        foreach (var process in _target?.Processes.Reverse() ?? [])
-        {
-            await process.KillAsync();
-            await process.DisposeAsync();
-        }
-
+        if (_target is null)
+            return;
+        // Only sshd has children. It ends before its clients, while it still has all of them.
+        foreach (var process in _target.Processes.Reverse())
+            await process.KillAsync(entireProcessTree: process.Name == SshWay.Bastion);
+        await _target.DisposeAsync();
         _target = null;
     }
 

@@ -6,6 +6,9 @@ namespace Pico.Benchmarks.Database;
 /// <summary>What vendors use instead of Pico: <c>ssh -R</c> from the customer's network to a bastion, and <c>ssh -L</c> from the pod to it.</summary>
 internal static class SshWay
 {
+    /// <summary>The name of the bastion's process.</summary>
+    public const string Bastion = "sshd";
+
     /// <summary>Starts the bastion and both clients, with keys of their own and none of the machine's configuration.</summary>
     public static async Task<RunningTarget> StartAsync(string name, TargetContext context, CancellationToken cancellationToken)
     {
@@ -31,7 +34,7 @@ internal static class SshWay
             "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", "-oConnectionAttempts=30", "-oExitOnForwardFailure=yes",
             $"-oPort={bastion}", $"{PlainUser.Name}@{context.CloudHost}", session,
         ];
-        var listening = PlainUser.Start("sshd", context.Line?.Cloud, sshd, server, context.Time);
+        var listening = PlainUser.Start(Bastion, context.Line?.Cloud, sshd, server, context.Time);
         // The clients stop first, which ends sshd's children.
         return new(name, local,
         [

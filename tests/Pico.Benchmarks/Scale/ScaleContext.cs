@@ -16,6 +16,12 @@ internal sealed record ScaleContext(Workspace Workspace, PicoExecutables Pico, S
 
     /// <summary>The programs of another build, which the fleets are compared with.</summary>
     public PicoExecutables? Baseline { get; init; }
+
+    /// <summary>Keeps nodes and agents on different cores; null if they share all.</summary>
+    public CoreSplit? Cores { get; init; }
+
+    /// <summary>Takes a node's name and each line that it logs.</summary>
+    public Action<string, string>? OnNodeLine { get; init; }
 }
 
 /// <summary>How much of everything.</summary>

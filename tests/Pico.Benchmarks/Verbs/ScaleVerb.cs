@@ -27,6 +27,9 @@ internal static class ScaleVerb
 
     private static async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellation)
     {
+        // Threads that spin for work would take CPU from the agents, which share this process's cores.
+        AppContext.SetData("System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "0");
+
         var time = TimeProvider.System;
         using var workspace = new Workspace();
         var pico = await Publisher.PublishAsync(workspace, parsed.GetValue(CommonOptions.PicoServer), parsed.GetValue(CommonOptions.PicoAgent), Console.WriteLine, cancellation);

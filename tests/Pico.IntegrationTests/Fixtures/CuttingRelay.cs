@@ -23,9 +23,6 @@ internal sealed class CuttingRelay : IAsyncDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
-    /// <summary>How often it was cut.</summary>
-    public int Cuts { get; private set; }
-
     /// <summary>Resets every connection.</summary>
     public void Cut()
     {
@@ -34,7 +31,6 @@ internal sealed class CuttingRelay : IAsyncDisposable
             sockets = [.. _sockets];
         foreach (var socket in sockets)
             Reset(socket);
-        Cuts++;
     }
 
     public async ValueTask DisposeAsync()

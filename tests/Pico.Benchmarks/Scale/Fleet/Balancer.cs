@@ -42,7 +42,8 @@ internal sealed class Balancer(ScaleContext context, IReadOnlyList<PicoNode> nod
               {string.Join("\n  ", nodes.Select(node => $"server {node.Name} 127.0.0.1:{node.Ports.Upstream}"))}
 
             """);
-        return new ManagedProcess("HAProxy", Tool.Find("haproxy"), ["-db", "-f", path], context.Time, onLine: Count);
+        string[] command = [.. context.Cores?.NodeLauncher ?? [], Tool.Find("haproxy"), "-db", "-f", path];
+        return ManagedProcess.Start("HAProxy", space: null, command, context.Time, onLine: Count);
     }
 
     private void Count(string line)

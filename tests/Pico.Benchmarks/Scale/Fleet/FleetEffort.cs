@@ -13,6 +13,8 @@ internal sealed class FleetEffort(StandingFleet fleet)
 
     private const int MaxCalmWaits = 20;
 
+    private readonly long _start = fleet.Context.Time.GetTimestamp();
+    private readonly (double Nodes, double Agents)? _idle = fleet.Context.Cores?.ReadIdleSeconds();
     private readonly int _dials = fleet.Balancer.Dials;
     private readonly double _agents = SumCpu(fleet.Agents.Select(agent => agent.Id));
     private int _handshakes = fleet.Balancer.Handshakes;
@@ -28,6 +30,16 @@ internal sealed class FleetEffort(StandingFleet fleet)
         // The kernel closes a killed node's port last, so the quickest dials still connect. Nobody shakes hands with them.
         await Task.Delay(LogDelay, fleet.Context.Time, cancellationToken);
         (_handshakes, _nodes) = (fleet.Balancer.Handshakes, 0);
+    }
+
+    /// <summary>How busy the cores of each side have been, which shows who waited for whom. It is empty if they share their cores.</summary>
+    public ScaleFigure[] ReadCores(string what)
+    {
+        if (_idle is not { } before)
+            return [];
+        var (now, seconds) = (fleet.Context.Cores!.ReadIdleSeconds(), fleet.Context.Time.GetElapsedTime(_start).TotalSeconds);
+        var (nodes, agents) = (1 - ((now.Nodes - before.Nodes) / seconds), 1 - ((now.Agents - before.Agents) / seconds));
+        return [new($"{what}: use of the nodes' cores, and of the agents'", $"{100 * nodes:0} %, {100 * agents:0} %") { IsPublished = true }];
     }
 
     /// <summary>The CPU of the nodes and of an agent so far.</summary>

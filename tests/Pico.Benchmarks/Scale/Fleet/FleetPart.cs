@@ -1,3 +1,4 @@
+using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Reports;
 
 namespace Pico.Benchmarks.Scale.Fleet;
@@ -25,9 +26,27 @@ internal static class FleetPart
     {
         var sizes = context.Sizes.Fleet;
         FleetCase[] chosen = [.. Cases.Where(one => context.Chosen.Contains(Name) || context.Chosen.Contains(one.Name))];
-        return ScaleResult.WithTable(
-            $"{sizes.Agents:N0} agents with {sizes.SessionsEach} idle sessions each, and one with {sizes.Pool:N0}, at three nodes behind HAProxy.",
-            await FleetCase.RunAllAsync(context, sizes, chosen, cancellationToken),
-            FleetCase.Note(context));
+        await using var cores = await CoreSplit.CreateAsync();
+        var figures = await FleetCase.RunAllAsync(context with { Cores = cores }, sizes, chosen, cancellationToken);
+        var ran = $"{sizes.Agents:N0} agents with {sizes.SessionsEach} idle sessions each, and one with {sizes.Pool:N0}, at three nodes behind HAProxy.";
+        return new(ran, figures) { Summary = string.Join('\n', Summarize(figures).Append(FleetCase.Note(context))) };
+    }
+
+    /// <summary>The manual's tables: one with a column for each outage of the balancer, and one for the rest. They show every goal that was missed.</summary>
+    private static IEnumerable<string> Summarize(IEnumerable<ScaleFigure> figures)
+    {
+        var byIsOutage = figures.Where(figure => figure.IsPublished || figure.IsMissed)
+            .ToLookup(figure => figure.What.StartsWith(OutageCases.BalancerAway, StringComparison.Ordinal));
+        var cells = (from figure in byIsOutage[true]
+                     let name = figure.What[OutageCases.BalancerAway.Length..].Split(':', 2, StringSplitOptions.TrimEntries)
+                     select (Column: name[0], Row: name[1], figure.Value)).ToList();
+        if (cells.Count > 0)
+        {
+            var rows = cells.GroupBy(cell => cell.Row, cell => cell.Value).Select(row => row.Prepend(row.Key).ToArray());
+            yield return MarkdownTable.Of([OutageCases.BalancerAway, .. cells.Select(cell => cell.Column).Distinct()], rows);
+        }
+
+        if (byIsOutage.Contains(false))
+            yield return MarkdownTable.Of(["what", "measured"], byIsOutage[false].Select(figure => new[] { figure.What, figure.Value }));
     }
 }

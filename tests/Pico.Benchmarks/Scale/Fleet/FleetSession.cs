@@ -16,10 +16,16 @@ internal sealed class FleetSession : IDisposable
     private readonly NetworkStream _stream;
     private long _flooded;
 
-    private FleetSession(Socket socket) => _stream = new(socket, ownsSocket: true);
+    private FleetSession(Socket socket, int port) => (_stream, Port) = (new(socket, ownsSocket: true), port);
+
+    /// <summary>The node's port, which names the endpoint.</summary>
+    public int Port { get; }
+
+    /// <summary>What the client saw when a check failed; null until then.</summary>
+    public string? Failure { get; private set; }
 
     /// <summary>True once a check has failed.</summary>
-    public bool HasEnded { get; private set; }
+    public bool HasEnded => Failure is not null;
 
     /// <summary>True if the kernel says so. It needs no read or write.</summary>
     public bool IsReset => TcpState.IsOver(_stream.Socket);
@@ -72,7 +78,7 @@ internal sealed class FleetSession : IDisposable
         return sessions.Count(session => session.HasEnded);
     }
 
-    /// <summary>Sends random bytes, and sets <see cref="HasEnded"/> unless the same come back.</summary>
+    /// <summary>Sends random bytes, and sets <see cref="Failure"/> unless the same come back.</summary>
     public async Task CheckAsync(int bytes, CancellationToken cancellationToken)
     {
         if (HasEnded)
@@ -81,11 +87,11 @@ internal sealed class FleetSession : IDisposable
         try
         {
             await Task.WhenAll(_stream.WriteAsync(sent, cancellationToken).AsTask(), _stream.ReadExactlyAsync(received, cancellationToken).AsTask());
-            HasEnded = !sent.AsSpan().SequenceEqual(received);
+            Failure = sent.AsSpan().SequenceEqual(received) ? null : "wrong bytes";
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            HasEnded = true;
+            Failure = Describe(e);
         }
     }
 
@@ -99,11 +105,18 @@ internal sealed class FleetSession : IDisposable
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            HasEnded = true;
+            Failure = Describe(e);
         }
     }
 
     public void Dispose() => _stream.Dispose();
+
+    private static string Describe(Exception failure) => failure switch
+    {
+        OperationCanceledException => "no answer in time",
+        EndOfStreamException => "a close",
+        _ => failure.GetBaseException().Message,
+    };
 
     private static async Task<FleetSession?> TryOpenAsync(IPEndPoint address, CancellationToken cancellationToken)
     {
@@ -114,7 +127,7 @@ internal sealed class FleetSession : IDisposable
         {
             await socket.ConnectAsync(address, deadline.Token);
             await socket.SendAsync(new[] { DatabaseService.Echo }, deadline.Token);
-            var session = new FleetSession(socket);
+            var session = new FleetSession(socket, address.Port);
             await session.CheckAsync(8, deadline.Token);
             if (!session.HasEnded)
                 return session;

@@ -6,6 +6,9 @@ namespace Pico.Benchmarks.Scale.Fleet;
 /// <summary>What happens to all agents at once: the balancer crashes, or all nodes do.</summary>
 internal static class OutageCases
 {
+    /// <summary>The start of the names of the balancer's outages.</summary>
+    public const string BalancerAway = "HAProxy is away for";
+
     private const int BusyAgents = 10;
     private const int RequestsPerSecond = 100;
     private const int PieceOfTransfer = 32 * 1024;
@@ -26,10 +29,10 @@ internal static class OutageCases
         List<ScaleFigure> figures = [];
         foreach (var seconds in outages)
         {
-            var what = $"HAProxy away for {seconds} s{Held(isHeld)}";
+            var what = $"{BalancerAway} {seconds} s{Held(isHeld)}";
             fleet.Context.Say(what);
-            var endedBefore = idle.Count(session => session.HasEnded);
             var busy = await fleet.OpenAsync([.. Enumerable.Range(0, BusyAgents).Select(AgentsVerb.DatabaseId)], each: 1, cancellationToken);
+            var ended = new EndedSessions(fleet, what, [.. idle, .. busy]);
             var over = new TaskCompletionSource();
             var transfers = Task.WhenAll(busy.Select(session => TransferAsync(session, over.Task, time, cancellationToken)));
             var effort = new FleetEffort(fleet);
@@ -43,9 +46,9 @@ internal static class OutageCases
                 await fleet.KillBalancerAsync();
                 await Task.Delay(TimeSpan.FromSeconds(seconds), time, cancellationToken);
                 fleet.StartBalancer();
-                var start = time.GetTimestamp();
-                await fleet.WaitForAsync("pico_tunnels_resuming", waiting => waiting == 0, cancellationToken);
-                (resumed, cpu) = (time.GetElapsedTime(start).TotalSeconds, effort.ReadCpu(what));
+                var (start, recovery) = (time.GetTimestamp(), new FleetEffort(fleet));
+                await fleet.WaitForAsync("pico_tunnels_resuming", waiting => waiting == 0, isLikely: () => !fleet.Log.SeemsResuming, cancellationToken);
+                (resumed, cpu) = (time.GetElapsedTime(start).TotalSeconds, [.. recovery.ReadCores(what), .. effort.ReadCpu(what)]);
             }
 
             over.SetResult();
@@ -54,12 +57,13 @@ internal static class OutageCases
             if (fleet.Sizes.IsWhole)
                 await Task.Delay(LatestReplacement, time, cancellationToken);
             var counts = await effort.CountAsync(what, maxHandshakes: null, cancellationToken);
-            var ended = await FleetSession.CountEndedAsync([.. idle, .. busy], cancellationToken) - endedBefore;
+            await FleetSession.CountEndedAsync([.. idle, .. busy], cancellationToken);
+            figures.Add(ended.Report());
             Array.ForEach(busy, session => session.Dispose());
-            figures.Add(ScaleFigure.AtMost($"{what}: sessions that ended, of {idle.Length + busy.Length - endedBefore:N0}", ended, 0, null, "N0", ""));
             double? share = seconds == ShortOutage ? MaxShare : null;
-            figures.Add(new($"{what}: from its return until no tunnel waits", $"{resumed:N1} s") { Number = resumed, MaxShare = share });
-            figures.Add(new($"{what}: requests that failed", $"{requests.Failed:N0} of {requests.Sent:N0}") { Number = requests.Failed, MaxShare = share });
+            figures.Add(new($"{what}: from its return until no tunnel waits", $"{resumed:N1} s") { Number = resumed, MaxShare = share, IsPublished = true });
+            var failed = $"{requests.Failed:N0} of {requests.Sent:N0}";
+            figures.Add(new($"{what}: requests that failed", failed) { Number = requests.Failed, MaxShare = share, IsPublished = true });
             figures.AddRange([.. cpu, .. counts]);
         }
 
@@ -76,19 +80,20 @@ internal static class OutageCases
             var what = $"all nodes killed{Held(isHeld)}";
             fleet.Context.Say(what);
             var effort = new FleetEffort(fleet);
+            fleet.Log.Begin(what);
             await effort.KillNodesAsync(cancellationToken);
             fleet.CloseSessions();
             var start = time.GetTimestamp();
             var starting = Task.WhenAll(fleet.Nodes.Select(node => node.RestartAsync(cancellationToken)));
             using var limit = Hold(fleet, isHeld);
             await starting;
-            var tunnels = await fleet.WaitForAsync("pico_tunnels", count => count >= fleet.Tunnels, cancellationToken);
+            var tunnels = await fleet.WaitForAsync("pico_tunnels", count => count >= fleet.Tunnels, isLikely: () => fleet.IsRegistered, cancellationToken);
             figures.Add(ScaleFigure.AtMost($"{what}: missing tunnels, of {fleet.Tunnels:N0}", Math.Max(0, fleet.Tunnels - tunnels), 0, null, "N0", ""));
             if (tunnels < fleet.Tunnels)
                 continue;
             FleetSession[] sessions =
                 [.. await fleet.OpenToEachAgentAsync(each: 1, cancellationToken), .. await fleet.OpenAsync([StandingFleet.Pool], each: 1, cancellationToken)];
-            figures.Add(new($"{what}: until every agent has served a session", $"{time.GetElapsedTime(start).TotalSeconds:N0} s"));
+            figures.Add(new($"{what}: until every agent has served a session", $"{time.GetElapsedTime(start).TotalSeconds:N0} s") { IsPublished = true });
             figures.AddRange([.. effort.ReadCpu(what), .. await effort.CountAsync(what, maxHandshakes: null, cancellationToken)]);
             Array.ForEach(sessions, session => session.Dispose());
         }
@@ -96,7 +101,7 @@ internal static class OutageCases
         return figures;
     }
 
-    private static string Held(bool isHeld) => isHeld ? $", one node at {StandingFleet.HeldCores} cores" : "";
+    private static string Held(bool isHeld) => isHeld ? ", slow node" : "";
 
     private static CpuLimit? Hold(StandingFleet fleet, bool isHeld) => isHeld ? new(fleet.Nodes[0].ProcessId, StandingFleet.HeldCores, fleet.Context.Time) : null;
 

@@ -23,11 +23,15 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
 
     private const int FirstPort = 20_000;
 
+    /// <summary>The endpoints of the agents with one tunnel come first.</summary>
+    private const int NamedAgents = 3;
+
     /// <summary>More handshakes at once would starve one another on a small machine.</summary>
     private const int StartedAtOnce = 20;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan MetricsInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ScrapeInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan LogInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly Stack<IAsyncDisposable> _parts = [];
@@ -43,6 +47,13 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
 
     public Balancer Balancer => field ??= new Balancer(context, Nodes);
 
+    /// <summary>What its nodes and agents have logged.</summary>
+    public FleetLog Log { get; } = new(Path.Combine(
+        Directory.CreateDirectory(Path.Combine(context.Workspace.Artifacts, "fleet")).FullName, $"{context.Time.GetUtcNow():yyyyMMdd-HHmmss}.log"));
+
+    /// <summary>True if the nodes have logged both endpoints of each agent with two tunnels twice since their start.</summary>
+    public bool IsRegistered => Nodes.Sum(node => node.Registered) >= WantedRegistrations;
+
     /// <summary>The standing agents.</summary>
     public List<ManagedProcess> Agents { get; } = [];
 
@@ -54,6 +65,15 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
 
     /// <summary>How many tunnels the standing agents have together.</summary>
     public int Tunnels => (2 * Sizes.Agents) + (Sizes.Pool > 0 ? 1 : 0);
+
+    private int WantedRegistrations => 2 * 2 * Math.Min(Agents.Count, Sizes.Agents);
+
+    /// <summary>The name of the agent that serves <paramref name="session"/>.</summary>
+    public string AgentOf(FleetSession session)
+    {
+        var index = session.Port - FirstPort;
+        return index < NamedAgents ? _endpoints[index] : AgentsVerb.EndpointId(index - NamedAgents);
+    }
 
     /// <summary>Where the node with that index takes the clients of <paramref name="endpoint"/>. Its address depends on this process, so runs do not collide.</summary>
     public IPEndPoint AddressOf(int node, string endpoint) => new(
@@ -73,7 +93,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
             string[] cluster = Sizes.Nodes == 1 ? [] : ["--cluster.key", key, "--cluster.join", join];
             string[] sessionPorts = Sizes.SessionsEach == 0 ? [] : ["--proxy.ports", string.Join(',', _endpoints.Select(id => $"{id}={AddressOf(i, id)}"))];
             string[] options = ["--cluster.bind-addr", $"127.0.0.1:{ports[i].Gossip}", .. cluster, .. sessionPorts];
-            Nodes.Add(await PicoNode.StartAsync($"node-{i + 1}", context, ports[i], options, cancellationToken));
+            Nodes.Add(await PicoNode.StartAsync($"node-{i + 1}", context with { OnNodeLine = Log.RecordNode }, ports[i], options, cancellationToken));
             _parts.Push(Nodes[i]);
         }
 
@@ -103,7 +123,8 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
     }
 
     /// <summary>Opens sessions to each agent with two tunnels.</summary>
-    public Task<FleetSession[]> OpenToEachAgentAsync(int each, CancellationToken cancellationToken) => OpenAsync(_endpoints[3..], each, cancellationToken);
+    public Task<FleetSession[]> OpenToEachAgentAsync(int each, CancellationToken cancellationToken) =>
+        OpenAsync(_endpoints[NamedAgents..], each, cancellationToken);
 
     /// <summary>Opens sessions to each endpoint, through all nodes in turn.</summary>
     public Task<FleetSession[]> OpenAsync(string[] endpoints, int each, CancellationToken cancellationToken) => FleetSession.OpenAsync(
@@ -129,15 +150,15 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         _balancer = null;
     }
 
-    /// <summary>Waits until the nodes have logged both endpoints of each agent with two tunnels twice since their start. Gives how long that took.</summary>
+    /// <summary>Waits for <see cref="IsRegistered"/>. Gives how long that took.</summary>
     public async Task<TimeSpan> WaitUntilRegisteredAsync(CancellationToken cancellationToken)
     {
-        var (start, wanted) = (context.Time.GetTimestamp(), 2 * 2 * Math.Min(Agents.Count, Sizes.Agents));
-        while (Nodes.Sum(node => node.Registered) is var found && found < wanted)
+        var start = context.Time.GetTimestamp();
+        while (!IsRegistered)
         {
             Nodes.ForEach(node => node.ThrowIfExited());
             if (context.Time.GetElapsedTime(start) > Patience)
-                throw new BenchmarkException($"The nodes have {found} of {wanted} registrations.\n{Agents[^1].LastLines()}");
+                throw new BenchmarkException($"Only {Nodes.Sum(node => node.Registered)} of {WantedRegistrations} are registered.\n{Agents[^1].LastLines()}");
             await Task.Delay(LogInterval, context.Time, cancellationToken);
         }
 
@@ -145,10 +166,16 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
     }
 
     /// <summary>Waits until the sum of a metric over all nodes is right, but not for ever. Gives the last sum.</summary>
-    public async Task<double> WaitForAsync(string metric, Predicate<double> isRight, CancellationToken cancellationToken)
+    public Task<double> WaitForAsync(string metric, Predicate<double> isRight, CancellationToken cancellationToken) =>
+        WaitForAsync(metric, isRight, isLikely: () => true, cancellationToken);
+
+    /// <summary>The same, but reads the metrics only as often as Prometheus would until <paramref name="isLikely"/>. Each page costs a busy node CPU.</summary>
+    public async Task<double> WaitForAsync(string metric, Predicate<double> isRight, Func<bool> isLikely, CancellationToken cancellationToken)
     {
         for (var start = context.Time.GetTimestamp(); ; await Task.Delay(MetricsInterval, context.Time, cancellationToken))
         {
+            for (var last = context.Time.GetTimestamp(); !isLikely() && context.Time.GetElapsedTime(last) < ScrapeInterval;)
+                await Task.Delay(LogInterval, context.Time, cancellationToken);
             Nodes.ForEach(node => node.ThrowIfExited());
             var sum = (await Task.WhenAll(Nodes.Select(node => node.ReadMetricAsync(metric, cancellationToken)))).Sum();
             if (isRight(sum) || context.Time.GetElapsedTime(start) > Patience)
@@ -175,6 +202,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         await KillBalancerAsync();
         foreach (var part in _parts)
             await part.DisposeAsync();
+        Log.Dispose();
     }
 
     private ManagedProcess StartAgent(string name, string[] options, string balancerHost, NetworkSpace? space)
@@ -182,12 +210,14 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         var credentials = context.Workspace.Credentials;
         var token = Path.Combine(credentials.Folder, $"{name}.token");
         File.WriteAllText(token, credentials.Mint(name, context.Time.GetUtcNow()));
+        // The clients and the reader of the nodes' logs share the agents' cores, and must not wait behind hundreds of them.
+        string[] nice = context.Cores is not null && Sizes.IsWhole ? [Tool.Find("nice"), "-n", "19"] : [];
         string[] command =
         [
-            context.Pico.Agent, "agent", "--name", name, .. options,
+            .. nice, context.Pico.Agent, "agent", "--name", name, .. options,
             "--server", $"wss://{balancerHost}:{_balancerPort}", "--server-tls.ca-file", credentials.Certificate,
             "--server-tls.server-name", Credentials.ServerName, "--token-file", token, "--http-proxy", "none", "--grace-period", "1s",
         ];
-        return space is null ? new(name, command[0], command[1..], context.Time) : new(name, Tool.Find("ip"), space.Exec(command), context.Time);
+        return ManagedProcess.Start(name, space, command, context.Time, onLine: line => Log.RecordAgent(name, line));
     }
 }

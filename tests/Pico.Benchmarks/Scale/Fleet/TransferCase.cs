@@ -41,21 +41,26 @@ internal static class TransferCase
 
         fleet.Context.Say($"transfers beside {sizes.Pool:N0} idle sessions");
         var pool = await fleet.OpenAsync([StandingFleet.FarPool], sizes.Pool, cancellationToken);
+        var ended = new EndedSessions(fleet, "the pool beside the transfers", pool);
         List<ScaleFigure> figures = [];
+        List<double> rates = [];
         foreach (var ((what, address, mode), before) in transfers.Zip(alone))
         {
             // The machine can only make a transfer slower, so the best try counts.
             var beside = 0.0;
             for (var tries = 0; tries < MaxTries && beside < sizes.SpeedShare * Math.Max(before, sizes.Megabits / 2); tries++)
                 beside = Math.Max(beside, await MeasureAsync(address, mode));
+            rates.Add(beside);
             // Two equally slow transfers show nothing.
             var isMet = beside >= sizes.SpeedShare * Math.Max(before, sizes.Megabits / 2);
             var goal = $"at least {100 * sizes.SpeedShare:N0} %: {(isMet ? "met" : "missed")}";
             figures.Add(new($"{what}: Mbit/s beside the pool, and alone", $"{beside:N1} of {before:N1}", goal) { IsMissed = !isMet });
         }
 
-        var ended = await FleetSession.CountEndedAsync(pool, cancellationToken);
-        figures.Add(ScaleFigure.AtMost("sessions of that pool that ended", ended, 0, null, "N0", ""));
+        var range = $"{rates.Min():N0} to {rates.Max():N0} Mbit/s, and alone {alone.Min():N0} to {alone.Max():N0}";
+        figures.Add(new($"{rates.Count} transfers beside the pool", range) { IsPublished = true });
+        await FleetSession.CountEndedAsync(pool, cancellationToken);
+        figures.Add(ended.Report() with { IsPublished = false });
         Array.ForEach(pool, session => session.Dispose());
         return figures;
 

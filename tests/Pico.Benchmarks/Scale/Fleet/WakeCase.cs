@@ -29,7 +29,7 @@ internal static class WakeCase
         var before = Array.ConvertAll(processes, id => ProcessUsage.Read(id).ResidentBytes);
         var grown = new double[processes.Length];
         var (pool, all, links) = (fleet.PoolSessions.Count, fleet.PoolSessions.Count + fleet.OtherSessions.Count, fleet.Nodes.Count - 1);
-        var endedBefore = CountEnded();
+        var ended = new EndedSessions(fleet, $"all {all:N0} sessions wake", [.. fleet.PoolSessions, .. fleet.OtherSessions]);
 
         fleet.Context.Say("the large pool wakes");
         var waitsBefore = await ReadWaitsAsync();
@@ -44,13 +44,11 @@ internal static class WakeCase
             Growth($"{pool:N0} sessions wake: growth of their agent", grown[0], AgentMiB + (pool * AgentKiBPerStream / KiB)),
             Growth($"{pool:N0} sessions wake: most growth of a node", besidePool, TunnelMiB + (links * LinkMiB) + ResumingMiB + (pool * NodeKiBPerStream / KiB)),
             // The bounds of hundreds of tunnels add up to more than the sessions send, so this is no goal.
-            new($"all {all:N0} sessions wake: most growth of a node", $"{grown[1..].Max():N0} MiB"),
-            ScaleFigure.AtMost($"all {all:N0} sessions wake: sessions that ended", CountEnded() - endedBefore, 0, null, "N0", ""),
+            new($"all {all:N0} sessions wake: most growth of a node", $"{grown[1..].Max():N0} MiB") { IsPublished = true },
+            ended.Report(),
         ];
 
         Task<double> ReadWaitsAsync() => fleet.WaitForAsync("pico_tunnel_window_waits_total", _ => true, cancellationToken);
-
-        int CountEnded() => fleet.PoolSessions.Concat(fleet.OtherSessions).Count(session => session.HasEnded || session.IsReset);
 
         // Ends when no session has sent anything for two seconds.
         async Task FloodAsync(IReadOnlyList<FleetSession> sessions, int bytesEach)
@@ -72,5 +70,6 @@ internal static class WakeCase
         }
     }
 
-    private static ScaleFigure Growth(string what, double value, double bound) => ScaleFigure.AtMost(what, value, bound, null, "N0", " MiB");
+    private static ScaleFigure Growth(string what, double value, double bound) =>
+        ScaleFigure.AtMost(what, value, bound, null, "N0", " MiB") with { IsPublished = true };
 }

@@ -13,22 +13,26 @@ internal sealed class PicoNode : IAsyncDisposable
     private ManagedProcess _process;
     private int _registered;
 
-    private PicoNode(string name, string executable, NodePorts ports, IEnumerable<string> more, TimeProvider time)
+    private PicoNode(string name, ScaleContext context, NodePorts ports, IEnumerable<string> more)
     {
         Name = name;
         Ports = ports;
-        _time = time;
+        _time = context.Time;
         _client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{ports.Admin}"), Timeout = TimeSpan.FromSeconds(60) };
-        string[] arguments =
+        string[] command =
         [
-            "server",
+            .. context.Cores?.NodeLauncher ?? [], context.Pico.Server, "server",
             "--proxy.bind-addr", $"127.0.0.1:{ports.Proxy}",
             "--upstream.bind-addr", $"127.0.0.1:{ports.Upstream}",
             "--admin.bind-addr", $"127.0.0.1:{ports.Admin}",
             "--node-id", name,
             .. more,
         ];
-        _start = () => new ManagedProcess(name, executable, arguments, time, onLine: CountRegistered);
+        _start = () => ManagedProcess.Start(name, space: null, command, _time, onLine: line =>
+        {
+            CountRegistered(line);
+            context.OnNodeLine?.Invoke(name, line);
+        });
         _process = _start();
     }
 
@@ -48,7 +52,7 @@ internal sealed class PicoNode : IAsyncDisposable
     /// <summary>Starts it and waits until it is ready. The caller ends it.</summary>
     public static async Task<PicoNode> StartAsync(string name, ScaleContext context, NodePorts ports, IEnumerable<string> more, CancellationToken cancellation)
     {
-        var node = new PicoNode(name, context.Pico.Server, ports, [.. context.Workspace.Credentials.ServerArguments, .. more], context.Time);
+        var node = new PicoNode(name, context, ports, [.. context.Workspace.Credentials.ServerArguments, .. more]);
         try
         {
             await node.WaitUntilReadyAsync(cancellation);

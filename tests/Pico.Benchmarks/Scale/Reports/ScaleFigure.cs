@@ -11,6 +11,9 @@ internal sealed record ScaleFigure(string What, string Value, string Goal = "")
     /// <summary>True if it is not what it has to be.</summary>
     public bool IsMissed { get; init; }
 
+    /// <summary>True if the manual shows it, where that has only some of a part's figures.</summary>
+    public bool IsPublished { get; init; }
+
     /// <summary>The figure as a number, if it has a <see cref="MaxShare"/>.</summary>
     public double Number { get; init; }
 

@@ -1,0 +1,58 @@
+using System.Diagnostics;
+using System.Globalization;
+using Pico.Benchmarks.Processes;
+
+namespace Pico.Benchmarks.Scale.Fleet;
+
+/// <summary>
+/// Gives half of the cores to the nodes and their balancer, and the others to this process, whose agents and services inherit them.
+/// The kernel shares a core among threads, so hundreds of dialing agents would otherwise leave the nodes almost nothing.
+/// </summary>
+internal sealed class CoreSplit : IAsyncDisposable
+{
+    private readonly int[] _all;
+
+    private CoreSplit(int[] all) => _all = all;
+
+    /// <summary>The words in front of a command that make it run on the nodes' cores.</summary>
+    public string[] NodeLauncher => [Tool.Find("taskset"), "--cpu-list", string.Join(',', OfNodes)];
+
+    private int[] OfNodes => _all[..(_all.Length / 2)];
+
+    private int[] OfAgents => _all[(_all.Length / 2)..];
+
+    /// <summary>Moves this process to the agents' cores until the result is disposed. Returns null if there is only one core.</summary>
+    public static async Task<CoreSplit?> CreateAsync()
+    {
+        using var own = Process.GetCurrentProcess();
+        var mask = (long)own.ProcessorAffinity;
+        var split = new CoreSplit([.. Enumerable.Range(0, 64).Where(core => (mask & (1L << core)) != 0)]);
+        if (split.OfNodes.Length == 0)
+            return null;
+        await MoveAsync(split.OfAgents);
+        return split;
+    }
+
+    /// <summary>How many seconds the average core of each side has been idle since the machine's start.</summary>
+    public (double Nodes, double Agents) ReadIdleSeconds()
+    {
+        const int IdleField = 4, DiskWaitField = 5;
+        const double TicksPerSecond = 100;
+        var lines = File.ReadLines("/proc/stat").Select(line => line.Split(' ')).ToDictionary(fields => fields[0]);
+        return (OfNodes.Average(IdleOf), OfAgents.Average(IdleOf));
+
+        double IdleOf(int core) => lines[$"cpu{core}"][IdleField..(DiskWaitField + 1)].Sum(ticks => long.Parse(ticks, CultureInfo.InvariantCulture))
+            / TicksPerSecond;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync() => await MoveAsync(_all);
+
+    private static async Task MoveAsync(int[] cores)
+    {
+        string[] arguments = ["--all-tasks", "--cpu-list", "--pid", string.Join(',', cores), $"{Environment.ProcessId}"];
+        // taskset fails if a thread ends while it runs.
+        if ((await Tool.RunAsync(Tool.Find("taskset"), arguments, CancellationToken.None)).ExitCode != 0)
+            await Tool.RunOrThrowAsync(Tool.Find("taskset"), arguments, CancellationToken.None);
+    }
+}
