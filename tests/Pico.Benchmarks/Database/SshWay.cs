@@ -9,6 +9,11 @@ internal static class SshWay
     /// <summary>The name of the bastion's process.</summary>
     public const string Bastion = "sshd";
 
+    /// <summary>
+    /// Waits until its connection ends. sshd turns Nagle's algorithm off only for a client that runs a command, so <c>-N</c> would make SSH slower.
+    /// </summary>
+    private const string IdleCommand = "exec sh -c 'exec tail --pid=$PPID -f /dev/null'";
+
     /// <summary>Starts the bastion and both clients, with keys of their own and none of the machine's configuration.</summary>
     public static async Task<RunningTarget> StartAsync(string name, TargetContext context, CancellationToken cancellationToken)
     {
@@ -25,14 +30,12 @@ internal static class SshWay
             "-D", "-e", "-f", "/dev/null", "-h", hostKey, $"-oListenAddress={context.CloudHost}:{bastion}", "-oPidFile=none", "-oMaxSessions=1",
             $"-oAuthorizedKeysFile={userKey}.pub", "-oAuthenticationMethods=publickey", "-oStrictModes=no", "-oUsePAM=no",
         ];
-        // sshd turns Nagle's algorithm off only for a client that runs a command. With -N, small messages would wait for a round trip of the line.
-        var session = context.Line is null ? "-N" : "exec tail --pid=$PPID -f /dev/null";
         // AES-GCM is what Pico's TLS uses. OpenSSH's default, ChaCha20, costs more on a processor that has instructions for AES.
         string[] client =
         [
             "-n", "-F", "/dev/null", "-c", "aes128-gcm@openssh.com", "-i", userKey, "-oIdentityAgent=none", "-oBatchMode=yes",
             "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", "-oConnectionAttempts=30", "-oExitOnForwardFailure=yes",
-            $"-oPort={bastion}", $"{PlainUser.Name}@{context.CloudHost}", session,
+            $"-oPort={bastion}", $"{PlainUser.Name}@{context.CloudHost}", IdleCommand,
         ];
         var listening = PlainUser.Start(Bastion, context.Line?.Cloud, sshd, server, context.Time);
         // The clients stop first, which ends sshd's children.
