@@ -5,6 +5,7 @@ namespace Pico.Tests;
 /// <summary>
 /// The clock of the tests. It stands still until a test advances it, and it knows which timers are armed.
 /// A test waits until the product has armed its timer, and then advances once. So the clock never outruns a socket or a thread.
+/// It names the timer by its <see cref="TimerOwner"/>, because unrelated timers can have the same length.
 /// </summary>
 internal sealed class TestClock : TimeProvider
 {
@@ -15,6 +16,7 @@ internal sealed class TestClock : TimeProvider
     private readonly Lock _lock = new();
     private readonly Dictionary<KnownTimer, Setting> _armed = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _lastNumber;
 
     /// <summary>A clock that shows the first midnight of the year 2000.</summary>
     public TestClock() => _time = new FakeTimeProvider();
@@ -25,15 +27,8 @@ internal sealed class TestClock : TimeProvider
     /// <summary>What the clock showed when it was made.</summary>
     public DateTimeOffset Start => _time.Start;
 
-    /// <summary>The time that is left for each armed timer, shortest first.</summary>
-    public IReadOnlyList<TimeSpan> Timers
-    {
-        get
-        {
-            lock (_lock)
-                return [.. _armed.Values.Where(timer => timer.IsReady).Select(Left).Order()];
-        }
-    }
+    /// <summary>The owner of each armed timer.</summary>
+    public IReadOnlyList<TimerOwner> Timers => [.. Armed().Select(timer => timer.Owner)];
 
     public override TimeZoneInfo LocalTimeZone => _time.LocalTimeZone;
 
@@ -50,7 +45,7 @@ internal sealed class TestClock : TimeProvider
     public void Pass(TimeSpan delta)
     {
         var end = GetUtcNow() + delta;
-        while (Timers.FirstOrDefault(left => left > TimeSpan.Zero) is { Ticks: > 0 } next && GetUtcNow() + next < end)
+        while (Armed().Select(Left).Order().FirstOrDefault(left => left > TimeSpan.Zero) is { Ticks: > 0 } next && GetUtcNow() + next < end)
             Advance(next);
         Advance(end - GetUtcNow());
     }
@@ -68,31 +63,23 @@ internal sealed class TestClock : TimeProvider
     }
 #pragma warning restore RS0030
 
-    /// <summary>Completes once <paramref name="count"/> timers are armed that were set to <paramref name="due"/>, or have that much time left.</summary>
+    /// <summary>The time that is left for each armed timer of <paramref name="owner"/>, shortest first.</summary>
+    public IReadOnlyList<TimeSpan> TimeLeftOf(TimerOwner owner) => [.. Armed().Where(timer => owner.Includes(timer.Owner)).Select(Left).Order()];
+
+    /// <summary>Waits until <paramref name="owner"/> has <paramref name="count"/> armed timers, and gives the time left for the newest.</summary>
     /// <exception cref="TimeoutException">That did not happen within 30 s of the paced clock. The message names the timers that are armed.</exception>
-    public Task WhenTimerAsync(TimeSpan due, int count = 1) =>
-        WhenAsync(timers => timers.Count(timer => timer.Delay == due || Left(timer) == due) >= count, $"{count} timer(s) of {due}");
+    public Task<TimeSpan> WhenTimerAsync(TimerOwner owner, int count = 1) => WhenAsync(owner, count, afterNumber: 0);
 
-    /// <summary>For a delay with jitter: completes once a timer is armed whose time left is within the bounds, and returns the shortest such time.</summary>
-    /// <exception cref="TimeoutException">That did not happen within 30 s of the paced clock. The message names the timers that are armed.</exception>
-    public async Task<TimeSpan> WhenTimerAsync(TimeSpan atLeast, TimeSpan atMost)
+    /// <summary>As <see cref="WhenTimerAsync"/>, but ignores the timers that are armed already. Call it before the step that replaces a timer.</summary>
+    public Task<TimeSpan> WhenNextTimerAsync(TimerOwner owner) => WhenAsync(owner, count: 1, Interlocked.Read(ref _lastNumber));
+
+    /// <summary>Waits for a timer of <paramref name="owner"/>, advances until it fires, and gives the time that has passed.</summary>
+    public async Task<TimeSpan> ElapseAsync(TimerOwner owner)
     {
-        TimeSpan? found = null;
-        await WhenAsync(
-            timers => (found = timers.Select(Left).Where(left => left >= atLeast && left <= atMost).Min(left => (TimeSpan?)left)) is not null,
-            $"a timer between {atLeast} and {atMost}");
-        return found.GetValueOrDefault();
+        var left = await WhenTimerAsync(owner);
+        Advance(left);
+        return left;
     }
-
-    /// <summary>Waits for a timer of <paramref name="due"/>, and advances by that much.</summary>
-    public async Task ElapseAsync(TimeSpan due)
-    {
-        await WhenTimerAsync(due);
-        Advance(due);
-    }
-
-    /// <summary>Waits for a timer within the bounds, and advances until it fires.</summary>
-    public async Task ElapseAsync(TimeSpan atLeast, TimeSpan atMost) => Advance(await WhenTimerAsync(atLeast, atMost));
 
     /// <summary>Lets this clock follow the <see cref="PacedClock"/> until <paramref name="end"/> has completed, for a wait that has several timers.</summary>
     /// <param name="end">What the test waits for.</param>
@@ -116,7 +103,13 @@ internal sealed class TestClock : TimeProvider
 
     private TimeSpan Left(Setting timer) => timer.FiresAt - GetUtcNow();
 
-    private async Task WhenAsync(Func<IEnumerable<Setting>, bool> condition, string expected)
+    private Setting[] Armed()
+    {
+        lock (_lock)
+            return [.. _armed.Where(timer => timer.Value.IsReady && !timer.Key.IsObsolete).Select(timer => timer.Value)];
+    }
+
+    private async Task<TimeSpan> WhenAsync(TimerOwner owner, int count, long afterNumber)
     {
         using var deadline = new CancellationTokenSource(Patience, PacedClock.Shared);
         while (true)
@@ -124,14 +117,15 @@ internal sealed class TestClock : TimeProvider
             Task changed;
             lock (_lock)
             {
-                if (condition(_armed.Values.Where(timer => timer.IsReady)))
-                    return;
+                var found = Array.FindAll(Armed(), timer => timer.Number > afterNumber && owner.Includes(timer.Owner));
+                if (found.Length >= count)
+                    return Left(found.MaxBy(timer => timer.Number)!);
                 changed = _changed.Task;
             }
 
             await changed.WaitAsync(deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (deadline.IsCancellationRequested)
-                throw new TimeoutException($"The test waited for {expected}. The armed timers fire in: [{string.Join(", ", Timers)}].");
+                throw new TimeoutException($"The test waited for {count} timer(s) of {owner}. These have armed timers: [{string.Join(", ", Timers)}].");
         }
     }
 
@@ -145,9 +139,12 @@ internal sealed class TestClock : TimeProvider
         }
     }
 
-    private sealed class Setting(TimeSpan delay, TimeSpan period, DateTimeOffset now)
+    private sealed class Setting(TimerOwner owner, long number, TimeSpan delay, TimeSpan period, DateTimeOffset now)
     {
-        public TimeSpan Delay { get; set; } = delay;
+        public TimerOwner Owner { get; } = owner;
+
+        /// <summary>A timer that was armed later has a higher number.</summary>
+        public long Number { get; } = number;
 
         public TimeSpan Period { get; } = period;
 
@@ -161,10 +158,12 @@ internal sealed class TestClock : TimeProvider
     {
         private readonly TestClock _clock;
         private readonly ITimer _timer;
+        private readonly TimerOwner _owner;
+        private readonly Task? _wait;
 
         public KnownTimer(TestClock clock, TimerCallback callback, object? state)
         {
-            _clock = clock;
+            (_clock, _owner, _wait) = (clock, TimerOwner.Find(callback), state as Task);
             TimeProvider time = clock._time;
             _timer = time.CreateTimer(
                 _ =>
@@ -177,9 +176,12 @@ internal sealed class TestClock : TimeProvider
                 Timeout.InfiniteTimeSpan);
         }
 
+        /// <summary>True if the timer limits a wait that has ended. The runtime disposes of it only after the continuations have run.</summary>
+        public bool IsObsolete => _wait is { IsCompleted: true };
+
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            var setting = new Setting(dueTime, period, _clock.GetUtcNow());
+            var setting = new Setting(_owner, Interlocked.Increment(ref _clock._lastNumber), dueTime, period, _clock.GetUtcNow());
             lock (_clock._lock)
                 _clock._armed[this] = setting;
 
@@ -209,7 +211,7 @@ internal sealed class TestClock : TimeProvider
         private void RecordFiring()
         {
             if (_clock._armed.GetValueOrDefault(this) is { } setting && setting.Period > TimeSpan.Zero)
-                (setting.Delay, setting.FiresAt) = (setting.Period, setting.FiresAt + setting.Period);
+                setting.FiresAt += setting.Period;
             else
                 _clock._armed.Remove(this);
         }

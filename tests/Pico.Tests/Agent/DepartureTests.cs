@@ -1,3 +1,4 @@
+using Pico.Agent.Tunnels;
 using Pico.Tests.Server.Policies;
 
 namespace Pico.Tests.Agent;
@@ -22,7 +23,7 @@ public sealed class DepartureTests
         await arrived.Task.WaitAsync(Site.Patience, PacedClock.Shared, cancel);
 
         var stopped = agent.StopAsync();
-        await time.WhenTimerAsync(Pico.Tunnel.DrainTimes.LongStreamGrace);
+        Assert.Equal(Pico.Tunnel.DrainTimes.LongStreamGrace, await time.WhenTimerAsync(typeof(Departure)));
         Assert.False(stopped.IsCompleted);
         release.SetResult();
 

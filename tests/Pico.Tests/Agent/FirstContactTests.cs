@@ -4,6 +4,7 @@ using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
+using Pico.Agent.Tunnels;
 using Pico.Options.Customers;
 using Pico.Tunnel.Protocol;
 
@@ -52,7 +53,7 @@ public sealed class FirstContactTests : IDisposable
         using var table = new EndpointTable(_time);
         table.Update([Spec]);
         var running = Start(table, CustomerSecret.Create());
-        await _time.WhenTimerAsync(FirstContact.FirstPause);
+        Assert.Equal(FirstContact.FirstPause, await _time.WhenTimerAsync(typeof(FirstContact)));
         _service.Listen();
         _time.Advance(FirstContact.FirstPause);
         await Eventually.TrueAsync(() => !table.Endpoints["acme-db"].IsUnreachable);
@@ -87,7 +88,7 @@ public sealed class FirstContactTests : IDisposable
         _service.Listen();
         await using var agent = new RunningAgent(Options(node), _logger, _time);
         await _logger.WaitForAsync("rejected", TimeSpan.FromSeconds(20));
-        await _time.WhenTimerAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
+        Assert.InRange((await _time.WhenTimerAsync(typeof(TunnelSlot))).TotalSeconds, 8, 13);
         node.Answer = "101 Switching Protocols";
 
         _time.Advance(TimeSpan.FromSeconds(14));

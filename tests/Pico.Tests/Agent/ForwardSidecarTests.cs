@@ -151,8 +151,8 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
 
         running.Begin();
         running.End();
-        await clock.ElapseAsync(SidecarPages.QuietTime);
-        await clock.WhenTimerAsync(SidecarPages.QuietTime);
+        Assert.Equal(SidecarPages.QuietTime, await clock.ElapseAsync(typeof(SidecarPages)));
+        Assert.Equal(SidecarPages.QuietTime, await clock.WhenTimerAsync(typeof(SidecarPages)));
         Assert.False(drain.IsCompleted);
         clock.Advance(SidecarPages.QuietTime);
 

@@ -121,7 +121,7 @@ public sealed class HealthCheckTests
         Assert.False(agent.Agent.WhenReady.IsCompleted);
 
         Volatile.Write(ref status, "200 OK");
-        await time.ElapseAsync(spec.Health.Interval);
+        Assert.Equal(spec.Health.Interval, await time.ElapseAsync(typeof(HealthMonitor)));
 
         await agent.Agent.WhenReady.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
     }

@@ -1,5 +1,8 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Agent;
+using Pico.Agent.Local;
+using Pico.Agent.Tunnels;
 using Pico.AgentCommands.Endpoints;
 using Pico.Tests.Cli;
 
@@ -88,7 +91,7 @@ public sealed class InjectedAgentTests : IDisposable
         using var http = Client(agent);
 
         var hook = http.GetStringAsync($"/drain/{Key}?for=container", Cancellation);
-        await _clock.ElapseAsync(TimeSpan.FromSeconds(2));
+        Assert.Equal(TimeSpan.FromSeconds(2), await _clock.ElapseAsync(typeof(AgentPages)));
 
         Assert.Equal("not draining\n", await hook);
         Assert.Equal("ready\n", await http.GetStringAsync("/ready", Cancellation));
@@ -102,11 +105,11 @@ public sealed class InjectedAgentTests : IDisposable
         await agent.Agent.WhenReady.WaitAsync(TestContext.Current.CancellationToken);
         using var http = Client(agent);
         var hook = http.GetStringAsync($"/drain/{Key}?for=container", Cancellation);
-        await _clock.WhenTimerAsync(TimeSpan.FromSeconds(2));
+        await _clock.WhenTimerAsync(typeof(AgentPages));
 
         Assert.Equal("drained\n", await http.GetStringAsync($"/drain/{Key}?for=agent", Cancellation));
         Assert.Equal("drained\n", await hook);
-        await _clock.ElapseAsync(TimeSpan.FromSeconds(5));
+        Assert.Equal(TimeSpan.FromSeconds(5), await _clock.ElapseAsync(new(typeof(PicoAgent), "RunAsync")));
 
         var address = $"localhost:{agent.Agent.LocalAddress!.Port}";
         Assert.Equal(0, (await CommandLine.RunAsync("probe", "--bind-addr", address)).ExitCode);
@@ -125,10 +128,11 @@ public sealed class InjectedAgentTests : IDisposable
         await using var agent = Start(node);
         var (_, handler) = await node.NextTunnelAsync(TestContext.Current.CancellationToken);
         await handler.Registered.Reader.ReadAsync(Cancellation);
-        var retry = await _clock.WhenTimerAsync(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1.5));
+        var retry = await _clock.WhenTimerAsync(typeof(Registrar));
+        Assert.InRange(retry, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1.5));
 
         var probe = CommandLine.RunAsync("probe", "--ready", "--bind-addr", $"localhost:{agent.Agent.LocalAddress!.Port}");
-        await _clock.WhenTimerAsync(TimeSpan.FromSeconds(4));
+        Assert.Equal(TimeSpan.FromSeconds(4), await _clock.WhenTimerAsync(typeof(AgentPages)));
         Volatile.Write(ref refuses, !registers);
         _clock.Advance(registers ? retry + TimeSpan.FromMilliseconds(1) : TimeSpan.FromSeconds(4));
 

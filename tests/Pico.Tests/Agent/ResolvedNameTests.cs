@@ -41,7 +41,7 @@ public sealed class ResolvedNameTests
         _time.Advance(Lifetime);
 
         var first = GetAsync();
-        await _time.ElapseAsync(ConnectTimeout / 4);
+        Assert.Equal(ConnectTimeout / 4, await _time.ElapseAsync(typeof(ResolvedName)));
 
         Assert.Equal(Old, await first);
         Assert.Equal(Old, await GetAsync());

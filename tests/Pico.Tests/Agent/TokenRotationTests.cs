@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Text;
 using Pico.Agent;
 using Pico.Agent.Dialing;
+using Pico.Agent.Tunnels;
 using Pico.AgentCommands.Status;
 using Pico.Tunnel.Protocol;
 
@@ -46,12 +47,12 @@ public sealed class TokenRotationTests : IDisposable
         var (replacement, newHandler) = await node.NextTunnelAsync(Soon);
         await newHandler.Registered.Reader.ReadAsync(Soon);
         Assert.False(handler.Deregistered.Reader.TryRead(out _));
-        await _time.ElapseAsync(NoticeTime);
+        Assert.Equal(NoticeTime, await _time.ElapseAsync(new(typeof(TunnelSlot), "LeaveAsync")));
         await handler.Deregistered.Reader.ReadAsync(Soon);
 
         Assert.Contains(second, await node.Requests.Reader.ReadAsync(Soon), StringComparison.Ordinal);
         // A stream that is open may go on until the old token expires, far beyond the grace period.
-        await _time.WhenTimerAsync(TimeSpan.FromMinutes(59), TimeSpan.FromMinutes(60));
+        Assert.InRange(await _time.WhenTimerAsync(new(typeof(TunnelSet), "FinishAsync")), TimeSpan.FromMinutes(59), TimeSpan.FromMinutes(60));
         _time.Advance(2 * Grace);
 
         await stream.WriteAsync("still here"u8.ToArray(), Soon);
@@ -74,15 +75,13 @@ public sealed class TokenRotationTests : IDisposable
         await _logger.WaitForAsync("does not contain 'pico'", TimeSpan.FromSeconds(20));
         Assert.Contains(_logger.Messages, m => m.Level == Microsoft.Extensions.Logging.LogLevel.Error && m.Message.Contains("rejected", StringComparison.Ordinal));
 
-        // The other timer in this range is the one that makes the agent ready.
-        await Eventually.TrueAsync(() => _time.Timers.Count(left => left >= TimeSpan.FromSeconds(30)) == 2);
-        Assert.InRange(_time.Timers[^1], TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(60));
+        var pause = await _time.WhenTimerAsync(typeof(TunnelSlot));
+        Assert.InRange(pause, TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(60));
         Assert.False(node.Requests.Reader.TryRead(out _));
-        _time.Advance(_time.Timers[^1]);
+        _time.Advance(pause);
         await node.Requests.Reader.ReadAsync(Soon);
-        // A dial that waits for its answer has a timer in this range too.
         await Eventually.TrueAsync(() => _logger.Messages.Count(m => m.Message.Contains("does not contain 'pico'", StringComparison.Ordinal)) == 2);
-        await _time.WhenTimerAsync(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(60));
+        Assert.InRange(await _time.WhenTimerAsync(typeof(TunnelSlot)), TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(60));
 
         node.Answer = "101 Switching Protocols";
         _folder.Write("token", "good");

@@ -19,7 +19,7 @@ public sealed class RelayedStandstillTests
         await service.WriteAsync(new byte[TunnelOptions.Default.InitialWindow + 1000], cancellationToken);
         service.Abort(StreamError.ServiceReset);
 
-        await time.WhenTimerAsync(TimeSpan.FromMinutes(5));
+        Assert.Equal(TimeSpan.FromMinutes(5), await time.WhenTimerAsync(new(typeof(EndPair), "WhenWritesStopAsync")));
         Assert.False(splice.IsCompleted);
         // The last write that fits may come late, and begins the wait anew.
         await Eventually.TrueAsync(() =>

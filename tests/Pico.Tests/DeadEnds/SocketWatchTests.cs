@@ -166,6 +166,6 @@ public sealed class SocketWatchTests : IDisposable
     private Task PollAsync(int times) => Task.Run(async () =>
     {
         for (var i = 0; i < times; i++)
-            await _time.ElapseAsync(SocketWatcher.Interval);
+            Assert.Equal(SocketWatcher.Interval, await _time.ElapseAsync(typeof(SocketWatcher)));
     });
 }

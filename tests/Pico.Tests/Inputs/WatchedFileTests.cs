@@ -72,7 +72,7 @@ public sealed class WatchedFileTests : IDisposable
             Assert.Equal("no such folder", watcher.WatchFolderOf(_folder.File("nowhere/file")));
 
             Directory.CreateDirectory(_folder.File("..data"));
-            await _clock.ElapseAsync(FileWatcher.SettleTime);
+            Assert.Equal(FileWatcher.SettleTime, await _clock.ElapseAsync(new(typeof(FileWatcher), "WatchFolderOf")));
             Assert.Equal(1, polls);
             _clock.Advance(Interval);
             Assert.Equal(2, polls);

@@ -69,6 +69,6 @@ public sealed class CertificateSourceTests : IDisposable
     {
         using var client = _api.Connect(PacedClock.Shared);
         var keeper = new CertificateKeeper(client, "pico", new(), _clock, NullLogger.Instance);
-        await _clock.SkipPausesAsync(keeper.PrepareAsync(TestContext.Current.CancellationToken), TimeSpan.FromSeconds(3));
+        await _clock.SkipPausesAsync(keeper.PrepareAsync(TestContext.Current.CancellationToken), TimeSpan.FromSeconds(3), typeof(CertificateKeeper));
     }
 }

@@ -141,7 +141,7 @@ public sealed class CleanupTests
         Assert.NotNull(api.Get("/api/v1/namespaces/shop/configmaps/pico-agent-endpoints"));
 
         api.Remove("/api/v1/namespaces/pico/pods/pico-controller-1");
-        await time.SkipPausesAsync(running, TimeSpan.FromSeconds(1));
+        await time.SkipPausesAsync(running, TimeSpan.FromSeconds(1), typeof(ControllerCleanup));
 
         Assert.Equal(1, await running);
         Assert.NotNull(api.Get("/apis/apps/v1/namespaces/pico/deployments/pico-controller"));
@@ -166,7 +166,7 @@ public sealed class CleanupTests
         using var cleanup = new ControllerCleanup(
             new ControllerOptions { Namespace = "pico", WatchNamespaces = namespaces }, "pico-controller", api.Connect(time), time, NullLogger.Instance);
         var running = cleanup.RunAsync(TestContext.Current.CancellationToken);
-        await time.SkipPausesAsync(running, TimeSpan.FromSeconds(5));
+        await time.SkipPausesAsync(running, TimeSpan.FromSeconds(5), typeof(ControllerCleanup), typeof(KubeClient));
         return await running;
     }
 }

@@ -70,7 +70,7 @@ public sealed class ControllerStopTests : IDisposable
         using (var client = new TcpClient())
             await client.ConnectAsync(address, TestContext.Current.CancellationToken);
         Assert.False(running.IsCompleted);
-        await time.ElapseAsync(TimeSpan.FromSeconds(3));
+        Assert.Equal(TimeSpan.FromSeconds(3), await time.ElapseAsync(new(typeof(PicoController), "DrainAsync")));
         await running.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         await controller.DisposeAsync();
         using var late = new TcpClient();

@@ -2,6 +2,7 @@ using System.Net;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Discovery;
+using Pico.Kubernetes.Watching;
 
 namespace Pico.Tests.Kubernetes;
 
@@ -252,7 +253,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _api.Intercept = static _ => FakeApiServer.Fail(HttpStatusCode.NotFound, "NotFound");
         var before = _api.Requests.Count;
         _api.CutWatches();
-        await time.SkipPausesAsync(_api.WaitAsync(a => a.Requests.Count >= before + 6, "it tries again"), TimeSpan.FromSeconds(30));
+        await time.SkipPausesAsync(_api.WaitAsync(a => a.Requests.Count >= before + 6, "it tries again"), TimeSpan.FromSeconds(30), typeof(Informer<,>));
 
         Assert.Equal("shop", claims.OwnerOf("orders"));
         Assert.Equal(namespaces.Length == 0, claims.Known.IsCompleted);

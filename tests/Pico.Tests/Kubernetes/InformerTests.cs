@@ -43,11 +43,11 @@ public sealed class InformerTests : IDisposable
         for (var failures = 0; failures < 20; failures++)
         {
             await failed.WaitAsync(TestContext.Current.CancellationToken);
-            await time.ElapseAsync(TimeSpan.Zero, TimeSpan.MaxValue);
+            await time.ElapseAsync(typeof(Informer<,>));
         }
 
         await failed.WaitAsync(TestContext.Current.CancellationToken);
-        var pause = await time.WhenTimerAsync(TimeSpan.Zero, TimeSpan.MaxValue);
+        var pause = await time.WhenTimerAsync(typeof(Informer<,>));
         _api.Intercept = static _ => null;
         time.Advance(pause);
 

@@ -28,7 +28,7 @@ public sealed class KubeClientTests : IDisposable
         using var client = _api.Connect(_clock);
 
         var version = client.GetVersionAsync(TestContext.Current.CancellationToken);
-        await _clock.ElapseAsync(TimeSpan.FromSeconds(7));
+        Assert.Equal(TimeSpan.FromSeconds(7), await _clock.ElapseAsync(new(typeof(KubeClient), "OpenAsync")));
 
         Assert.Equal(new(1, 20), await version);
     }

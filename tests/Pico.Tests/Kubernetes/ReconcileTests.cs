@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Watching;
 
 namespace Pico.Tests.Kubernetes;
 
@@ -269,11 +270,12 @@ public sealed class ReconcileTests : IAsyncDisposable
         Assert.Equal("NameTaken", Condition("orders", "Programmed").Reason);
 
         _api.Remove(ServiceAccount);
-        await time.SkipPausesAsync(WaitForAsync("orders", "Programmed", "True"), TimeSpan.FromSeconds(5));
+        await time.SkipPausesAsync(WaitForAsync("orders", "Programmed", "True"), TimeSpan.FromSeconds(5), typeof(WorkQueue<>));
         _api.Remove(ServiceAccount);
 
-        await time.ElapseAsync(TimeSpan.FromMinutes(10));
-        await time.SkipPausesAsync(_api.WaitAsync(a => a.Get(ServiceAccount) is not null, "it is made anew"), TimeSpan.FromSeconds(5));
+        await time.WhenTimerAsync(typeof(LeaderTerm));
+        time.Advance(TimeSpan.FromMinutes(10));
+        await time.SkipPausesAsync(_api.WaitAsync(a => a.Get(ServiceAccount) is not null, "it is made anew"), TimeSpan.FromSeconds(5), typeof(WorkQueue<>));
     }
 
     /// <summary>The test feeds the cache: one that lags makes a running leader repeat a touch.</summary>

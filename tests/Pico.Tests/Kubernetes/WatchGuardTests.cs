@@ -26,7 +26,7 @@ public sealed class WatchGuardTests : IDisposable
 
         var failing = _guard.WhenFailingAsync(_time, TestContext.Current.CancellationToken);
         await UntilWatchesAsync(2);
-        await _time.WhenTimerAsync(WatchGuard.Limit);
+        Assert.Equal(WatchGuard.Limit, await _time.WhenTimerAsync(typeof(WatchGuard)));
         _time.Advance(WatchGuard.Limit - TimeSpan.FromSeconds(1));
         Assert.False(failing.IsCompleted);
         _time.Advance(TimeSpan.FromSeconds(1));

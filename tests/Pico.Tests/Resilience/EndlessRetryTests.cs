@@ -41,8 +41,8 @@ public sealed class EndlessRetryTests
                     };
                 },
                 TestContext.Current.CancellationToken).AsTask();
-            await _time.ElapseAsync(Retry.First / 2, Retry.First);
-            await _time.ElapseAsync(Retry.First, 2 * Retry.First);
+            Assert.InRange(await _time.ElapseAsync(typeof(EndlessRetry)), Retry.First / 2, Retry.First);
+            Assert.InRange(await _time.ElapseAsync(typeof(EndlessRetry)), Retry.First, 2 * Retry.First);
             await running;
 
             Assert.True(tries[1] - tries[0] >= Retry.First / 2);

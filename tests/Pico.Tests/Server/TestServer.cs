@@ -58,11 +58,15 @@ internal sealed class TestServer : IAsyncDisposable
     /// <summary>Ends a node of a cluster, with its links first. Other nodes then get no reset of a stream, just as from a node that is killed.</summary>
     public async Task KillAsync()
     {
-        var links = AppOf(Server).Services.GetRequiredService<PeerLinks>();
+        var links = Get<PeerLinks>();
         links.Dispose();
         await links.CloseAsync(TestContext.Current.CancellationToken).WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared);
         await Server.DisposeAsync();
     }
+
+    /// <summary>Gives one of the server's services.</summary>
+    public T Get<T>()
+        where T : notnull => AppOf(Server).Services.GetRequiredService<T>();
 
     public async ValueTask DisposeAsync()
     {

@@ -119,7 +119,7 @@ public sealed class QuietTunnelTests
         tunnel.Start();
         byte[] frames = [.. Frames.Open(isAgent ? 1u : 2u), .. Frames.Data(isAgent ? 1u : 2u, 1)];
         await far.SendAsync(Frames.Record(frames, position: 0));
-        await clock.WhenTimerAsync(TimeSpan.FromSeconds(seconds));
+        Assert.Equal(TimeSpan.FromSeconds(seconds), await clock.WhenTimerAsync(typeof(SilenceWatch)));
 
         for (var round = 0; round < 8; round++)
         {

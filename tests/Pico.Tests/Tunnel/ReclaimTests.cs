@@ -211,7 +211,7 @@ public sealed class ReclaimTests
     /// <summary>Waits until both ends of each tunnel were asked, and lets them look at their streams twice.</summary>
     private static async Task ReclaimAsync(TestClock clock, params TunnelPair[] pairs)
     {
-        await clock.WhenTimerAsync(Poll, count: 2 * pairs.Length);
+        await clock.WhenTimerAsync(typeof(TunnelCredit), count: 2 * pairs.Length);
         clock.Advance(Poll);
         clock.Advance(Poll);
     }

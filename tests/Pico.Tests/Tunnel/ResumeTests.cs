@@ -113,7 +113,7 @@ public sealed class ResumeTests
         wire.Silence();
 
         for (var second = 0; second < 3; second++)
-            await pair.Clock.ElapseAsync(TimeSpan.FromSeconds(1));
+            Assert.Equal(TimeSpan.FromSeconds(1), await pair.Clock.ElapseAsync(typeof(SilenceWatch)));
 
         await pair.ClientOwner.Silent.Task.WaitAsync(Cancel);
         Assert.True(pair.Client is { IsSilent: true, IsResuming: false });

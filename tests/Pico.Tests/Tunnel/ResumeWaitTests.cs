@@ -210,9 +210,10 @@ public sealed class ResumeWaitTests
         await using var pair = await CreateIdleAsync(wire);
         wire.Silence();
 
-        await pair.Clock.ElapseAsync(Seconds(5));
-        await pair.Clock.ElapseAsync(Seconds(1));
-        await pair.Clock.ElapseAsync(Seconds(1));
+        await pair.Clock.WhenTimerAsync(typeof(TunnelConnection), count: 2);
+        pair.Clock.Advance(Seconds(5));
+        Assert.Equal(Seconds(1), await pair.Clock.ElapseAsync(typeof(SilenceWatch)));
+        Assert.Equal(Seconds(1), await pair.Clock.ElapseAsync(typeof(SilenceWatch)));
 
         await pair.ClientOwner.Silent.Task.WaitAsync(Cancel);
     }

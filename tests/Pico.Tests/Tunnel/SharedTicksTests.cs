@@ -20,7 +20,7 @@ public sealed class SharedTicksTests
         foreach (var (number, name) in names.Index())
             Start(name, Second + TimeSpan.FromMilliseconds((number % 40) - 20));
 
-        Assert.Equal([Second], _clock.Timers);
+        Assert.Equal([Second], _clock.TimeLeftOf(typeof(SharedTicks)));
         _clock.Advance(Second - TimeSpan.FromMilliseconds(1));
         Assert.Empty(_fired);
         _clock.Advance(10 * Second);
@@ -65,7 +65,7 @@ public sealed class SharedTicksTests
         _clock.Advance(Second);
 
         Assert.Equal(1, calls);
-        Assert.Equal([SharedTicks.Step], _clock.Timers);
+        Assert.Equal([SharedTicks.Step], _clock.TimeLeftOf(typeof(SharedTicks)));
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class SharedTicksTests
         Start("periodic", Second, period: Second);
 
         _clock.Advance(Second + TimeSpan.FromMilliseconds(300));
-        Assert.Equal([TimeSpan.FromMilliseconds(700)], _clock.Timers);
+        Assert.Equal([TimeSpan.FromMilliseconds(700)], _clock.TimeLeftOf(typeof(SharedTicks)));
         _clock.Advance(60 * Second);
 
         Assert.Equal(2, _fired.Count);

@@ -43,14 +43,14 @@ public sealed class SilenceProbeTests
         var cancel = TestContext.Current.CancellationToken;
         await using var pair = await ResumablePair.CreateAsync(new Wire());
         var (server, client) = await pair.OpenAsync(cancel);
-        await pair.Clock.WhenTimerAsync(TimeSpan.FromSeconds(1));
+        Assert.Equal(TimeSpan.FromSeconds(1), await pair.Clock.WhenTimerAsync(typeof(SilenceWatch)));
         pair.Clock.Advance(TimeSpan.FromMilliseconds(300));
         await server.WriteAsync(new byte[1000], cancel);
         await client.Input.ReadAtLeastAsync(1000, cancel);
 
         pair.Clock.Advance(TimeSpan.FromMilliseconds(700));
 
-        await pair.Clock.ElapseAsync(TimeSpan.FromMilliseconds(300));
+        Assert.Equal(TimeSpan.FromMilliseconds(300), await pair.Clock.ElapseAsync(typeof(SilenceWatch)));
         await Eventually.TrueAsync(() => pair.Options.ReplayBudget.Held == 0); // the probe and its answer acknowledge everything
     }
 

@@ -55,9 +55,10 @@ public sealed class ConnectionLogTests
 
         for (var i = 1; i <= 3; i++)
         {
+            // The refusal comes before the attempt is recorded. Until then, the timer is that of the last attempt.
+            var recorded = clock.WhenNextTimerAsync(new(typeof(ConnectionLog), "QueueDue"));
             await Assert.ThrowsAsync<StreamException>(agent.OpenAsync);
-            // The refusal comes before the attempt is recorded. Until then, the timer is that of the last attempt, with less time left.
-            await clock.WhenTimerAsync(atLeast: FailedAttempts.Pause, atMost: FailedAttempts.Pause);
+            Assert.Equal(FailedAttempts.Pause, await recorded);
             clock.Advance(i < 3 ? TimeSpan.FromMilliseconds(100) : FailedAttempts.Pause);
         }
 
@@ -91,7 +92,7 @@ public sealed class ConnectionLogTests
         for (; log.Begin(spec, null) is { } entry; count++)
             log.End(entry, new Outcome(ConnectionResult.Closed, $"{count}"));
         logs.Create();
-        await clock.ElapseAsync(TimeSpan.FromSeconds(1));
+        await clock.ElapseAsync(new(typeof(ConnectionLog), "WriteAllAsync"));
 
         Assert.Equal(ConnectionLog.MaxWaiting + 1, count);
         var path = folder.File("logs/connections.log");

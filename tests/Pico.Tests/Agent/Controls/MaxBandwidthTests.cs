@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Pico.Agent;
 using Pico.Agent.Dialing;
+using Pico.Agent.Forwarding;
 using Pico.AgentCommands;
 using Pico.Configuration.Loading;
 using Pico.Options;
@@ -79,7 +80,7 @@ public sealed class MaxBandwidthTests(ITestOutputHelper output)
         await to.ReadExactlyAsync(received.AsMemory(0, 512), Soon);
         for (var at = 512; at < data.Length; at += 512)
         {
-            await clock.ElapseAsync(TimeSpan.FromMilliseconds(30), TimeSpan.FromMilliseconds(73));
+            Assert.InRange(await clock.ElapseAsync(typeof(Pacer)), TimeSpan.FromMilliseconds(30), TimeSpan.FromMilliseconds(73));
             Assert.Equal(Math.Min(512, data.Length - at), await to.ReadAsync(received.AsMemory(at), Soon));
         }
 

@@ -95,7 +95,7 @@ public sealed class CredentialPolicyTests : IAsyncDisposable
         var warning = new ExpiryWarning(ReadAsync, () => open, _time, _log);
 
         warning.Watch(first, Stop);
-        await _time.ElapseAsync(TimeSpan.FromHours(1) - CredentialSource.WarnBefore);
+        Assert.Equal(TimeSpan.FromHours(1) - CredentialSource.WarnBefore, await _time.ElapseAsync(typeof(ExpiryWarning)));
 
         await Eventually.TrueAsync(() => hasRead && _log.Messages.Length == (warns ? 1 : 0));
         Assert.All(_log.Messages, line => Assert.Contains("the open connections (2) end with their server", line.Message, StringComparison.Ordinal));

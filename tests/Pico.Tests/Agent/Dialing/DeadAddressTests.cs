@@ -37,7 +37,7 @@ public sealed class DeadAddressTests : IDisposable
 
         var connecting = TcpConnector.ConnectAsync([Dead, IPAddress.Loopback], service.Port, ConnectTimeout, _clock, Cancel, sockets.Add);
         Assert.Single(sockets);
-        await _clock.ElapseAsync(Delay);
+        Assert.Equal(Delay, await _clock.ElapseAsync(typeof(DialRace<>)));
 
         using var winner = await connecting;
         Assert.Same(sockets[1], winner);
@@ -54,7 +54,7 @@ public sealed class DeadAddressTests : IDisposable
         var destination = Destination.Parse("sql.corp", service.Port)!;
 
         var connecting = connector.ConnectAsync(allow, destination, ConnectTimeout, Cancel);
-        await _clock.ElapseAsync(Delay);
+        Assert.Equal(Delay, await _clock.ElapseAsync(typeof(DialRace<>)));
         using var first = await connecting;
         using var second = await connector.ConnectAsync(allow, destination, ConnectTimeout, Cancel);
 
@@ -73,7 +73,8 @@ public sealed class DeadAddressTests : IDisposable
         var dialer = new TunnelDialer([new Uri($"ws://{Dead}:{node.Port}"), node.Url], "/pico/v1/tunnel", connector, credentials, _clock);
 
         var dialing = dialer.RedialAsync(new Credential(""), new DialWay(0, Dead), skipped: 0, DialMode.Resume, Cancel);
-        await _clock.ElapseAsync(Delay);
+        await _clock.WhenTimerAsync(typeof(DialRace<>), count: 2); // the race of the addresses runs inside the race of the dials
+        _clock.Advance(Delay);
         var dialed = await dialing;
         await using var first = dialed.Transport;
         await using var second = (await dialer.RedialAsync(dialed.Credential, dialed.Way, skipped: 0, DialMode.Resume, Cancel)).Transport;

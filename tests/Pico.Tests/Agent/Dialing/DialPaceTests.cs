@@ -71,7 +71,8 @@ public sealed class DialPaceTests
         var waits = Enumerable.Range(0, 4).Select(_ => WaitAsync(dialer, isHurried: false)).ToList();
 
         _clock.Advance(MinDelay);
-        await _clock.WhenTimerAsync(MinDelay, count: 3);
+        await _clock.WhenTimerAsync(typeof(DialTurns), count: 3);
+        Assert.Equal([MinDelay, MinDelay, MinDelay], _clock.TimeLeftOf(typeof(DialTurns)));
         waits.Remove(await Task.WhenAny(waits));
         Assert.DoesNotContain(waits, wait => wait.IsCompleted);
 

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Pico.Agent.Dialing;
+using Pico.Agent.Net;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -23,11 +24,11 @@ public sealed class DialRoundTests
         List<Dial> dials = [await NextAsync()];
         foreach (var seconds in new[] { 1, 2.5, 6.25 })
         {
-            await _clock.ElapseAsync(Second * seconds);
+            Assert.Equal(Second * seconds, await _clock.ElapseAsync(typeof(DialRace<>)));
             dials.Add(await NextAsync());
         }
 
-        await _clock.WhenTimerAsync(10 * Second);
+        Assert.Equal(10 * Second, await _clock.WhenTimerAsync(typeof(DialRace<>)));
         _clock.Advance(9.25 * Second);
         Assert.DoesNotContain(dials, dial => dial.Cancelled.IsCancellationRequested);
 
@@ -41,12 +42,12 @@ public sealed class DialRoundTests
     {
         var round = RunAsync("a", DialMode.Resume);
         var dial = await NextAsync();
-        await _clock.WhenTimerAsync(Second);
+        Assert.Equal(Second, await _clock.WhenTimerAsync(typeof(DialRace<>)));
         _clock.Advance(0.75 * Second);
 
         dial.Attempt.RecordProgress();
         _clock.Advance(0.25 * Second);
-        await _clock.WhenTimerAsync(0.75 * Second);
+        Assert.Equal(0.75 * Second, await _clock.WhenTimerAsync(typeof(DialRace<>)));
 
         Assert.Equal(dial.Upgrade(), await round);
         Assert.Equal(0, _dials.Reader.Count);
@@ -57,12 +58,16 @@ public sealed class DialRoundTests
     {
         var round = RunAsync("a", DialMode.Resume);
         await NextAsync();
-        await _clock.ElapseAsync(Second);
+        Assert.Equal(Second, await _clock.ElapseAsync(typeof(DialRace<>)));
 
         for (var refusals = 0; refusals < 5; refusals++)
         {
-            (await NextAsync()).Result.SetException(new TunnelException(TunnelError.Draining, "HTTP 503"));
-            await _clock.ElapseAsync(0.5 * Second);
+            var dial = await NextAsync();
+            await _clock.WhenTimerAsync(typeof(DialRace<>));
+            var pause = _clock.WhenNextTimerAsync(typeof(DialRace<>));
+            dial.Result.SetException(new TunnelException(TunnelError.Draining, "HTTP 503"));
+            Assert.Equal(0.5 * Second, await pause);
+            _clock.Advance(await pause);
         }
 
         Assert.Equal((await NextAsync()).Upgrade(), await round);
@@ -74,9 +79,9 @@ public sealed class DialRoundTests
         var round = RunAsync("ab", DialMode.Patient);
         Assert.Equal("ab", (await NextAsync()).Addresses);
 
-        await _clock.ElapseAsync(Second);
+        Assert.Equal(Second, await _clock.ElapseAsync(typeof(DialRace<>)));
         Assert.Equal("b", (await NextAsync()).Addresses);
-        await _clock.ElapseAsync(5 * Second);
+        Assert.Equal(5 * Second, await _clock.ElapseAsync(typeof(DialRace<>)));
         var third = await NextAsync();
 
         Assert.Equal("ab", third.Addresses);

@@ -45,8 +45,9 @@ public sealed class TokenTrialTests : IAsyncDisposable
     public async Task Secret_ThatTheServerLearnsLater_TakesOverThen()
     {
         var (first, second) = (await BeginRefusedAsync("first"), File.ReadAllText(_folder.File("token")));
-        await _time.ElapseAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
-        var pause = await _time.WhenTimerAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
+        Assert.InRange(await _time.ElapseAsync(typeof(TokenTrial)), TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
+        var pause = await _time.WhenTimerAsync(typeof(TokenTrial));
+        Assert.InRange(pause, TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
         Assert.Same(first, await _source.ReadAsync(Soon));
 
         _node.Refuses = _ => false;
@@ -65,7 +66,8 @@ public sealed class TokenTrialTests : IAsyncDisposable
         _node.Judge = _ => "Not yours.";
 
         await ChangeAsync("second");
-        var pause = await _time.WhenTimerAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
+        var pause = await _time.WhenTimerAsync(typeof(TokenTrial));
+        Assert.InRange(pause, TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
 
         Assert.Same(first, await _source.ReadAsync(Soon));
         Assert.Contains("may register none of this agent's endpoints (orders: Not yours)", _source.Problem, StringComparison.Ordinal);
@@ -150,7 +152,8 @@ public sealed class TokenTrialTests : IAsyncDisposable
         _node.Answer = "503 Service Unavailable";
 
         Assert.Same(first, await ChangeAsync("second"));
-        var pause = await _time.WhenTimerAsync(TimeSpan.Zero, TimeSpan.FromSeconds(15));
+        var pause = await _time.WhenTimerAsync(typeof(TokenTrial));
+        Assert.InRange(pause, TimeSpan.Zero, TimeSpan.FromSeconds(15));
 
         Assert.Equal((null, first), (_source.Problem, _source.Current));
         _node.Answer = "101 Switching Protocols";
@@ -193,7 +196,7 @@ public sealed class TokenTrialTests : IAsyncDisposable
         var credential = await BeginAsync(token);
         _node.Refuses = head => head.Contains(CustomerSecret.Prefix, StringComparison.Ordinal);
         Assert.Same(credential, await ChangeAsync(CustomerSecret.Create()));
-        await _time.WhenTimerAsync(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
+        Assert.InRange(await _time.WhenTimerAsync(typeof(TokenTrial)), TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
         Assert.Contains("refuses the credential (HTTP 401)", _source.Problem, StringComparison.Ordinal);
         return credential;
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
@@ -46,7 +45,7 @@ public sealed class TwoRegionsTests
         Assert.Single(log.Messages, line => line.Level >= Microsoft.Extensions.Logging.LogLevel.Warning && line.Message.Contains("502", StringComparison.Ordinal));
         Assert.False(away.Completion.IsCompleted);
 
-        await _clock.WhenTimerAsync(TimeSpan.FromSeconds(45), TimeSpan.FromSeconds(75));
+        Assert.InRange(await _clock.WhenTimerAsync(typeof(TunnelSearch)), TimeSpan.FromSeconds(45), TimeSpan.FromSeconds(75));
         west.Answer = "101 Switching Protocols";
         await LookAsync();
         await west.NextTunnelAsync(Cancel);
@@ -125,7 +124,7 @@ public sealed class TwoRegionsTests
         var dials = balancer.Passed;
 
         Assert.InRange(await LookAsync(), 3, 7);
-        await _clock.WhenTimerAsync(TimeSpan.FromSeconds(7), TimeSpan.FromSeconds(13));
+        Assert.InRange(await _clock.WhenTimerAsync(typeof(TunnelSearch)), TimeSpan.FromSeconds(7), TimeSpan.FromSeconds(13));
         Assert.Equal(dials + 3, balancer.Passed);
         balancer.Target = new IPEndPoint(IPAddress.Loopback, second.Port);
         await LookAsync();
@@ -145,8 +144,8 @@ public sealed class TwoRegionsTests
     /// <summary>Lets the pause before the next look pass, and gives its seconds.</summary>
     private async Task<double> LookAsync()
     {
-        var pause = await _clock.WhenTimerAsync(TimeSpan.Zero, TimeSpan.FromMinutes(2));
-        _clock.Advance(pause);
+        var pause = await _clock.ElapseAsync(typeof(TunnelSearch));
+        Assert.InRange(pause, TimeSpan.Zero, TimeSpan.FromMinutes(2));
         return pause.TotalSeconds;
     }
 
@@ -158,9 +157,7 @@ public sealed class TwoRegionsTests
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
-            var callers = new StackTrace().GetFrames().Select(frame => frame.GetMethod()?.DeclaringType);
-            var owner = callers.FirstOrDefault(type => type?.Namespace == typeof(TunnelSearch).Namespace);
-            var isLook = owner?.Name.Contains("LookWhileMisplaced", StringComparison.Ordinal) == true;
+            var isLook = TimerOwner.Find(callback).Type == typeof(TunnelSearch);
             return (isLook ? looks : PacedClock.Shared).CreateTimer(callback, state, dueTime, period);
         }
     }

@@ -47,9 +47,9 @@ public sealed class BenchRunTests
         await pace.NextAsync(Cancel);
 
         var second = pace.NextAsync(Cancel);
-        await _time.ElapseAsync(due - EarlyTimers.Lead);
+        Assert.Equal(due - EarlyTimers.Lead, await _time.ElapseAsync(typeof(Pace)));
         Assert.False(second.IsCompleted);
-        await _time.ElapseAsync(EarlyTimers.Lead);
+        Assert.Equal(EarlyTimers.Lead, await _time.ElapseAsync(typeof(Pace)));
 
         Assert.Equal(due, await second);
     }

@@ -53,7 +53,7 @@ public sealed class ServerMessagesTests
         var reading = ReadAsync();
         await _answers.Reader.ReadAsync(TestContext.Current.CancellationToken);
 
-        await _time.ElapseAsync(TimeSpan.FromSeconds(7));
+        Assert.Equal(TimeSpan.FromSeconds(7), await _time.ElapseAsync(typeof(ServerMessages)));
 
         await Assert.ThrowsAsync<TimeoutException>(() => reading);
     }

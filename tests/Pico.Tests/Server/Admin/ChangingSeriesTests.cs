@@ -1,11 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Net;
-using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.Extensions.DependencyInjection;
 using Pico.Server.Errors;
-using Pico.Server.Hosting;
 using Pico.Server.Node;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams.Metrics;
@@ -67,7 +63,7 @@ public sealed class ChangingSeriesTests
     {
         const string Label = "a\"b\\c\nü";
         await using var server = await TestServer.StartAsync(time: _clock);
-        var meter = ServerMeter.Of(AppOf(server.Server).Services.GetRequiredService<IMeterFactory>());
+        var meter = ServerMeter.Of(server.Get<IMeterFactory>());
         var requests = meter.CreateCounter<long>("twin.requests", "{request}", "Finished client requests.");
         var heads = meter.CreateHistogram<double>(
             "twin.request.time_to_head", "s", "Time from request head to response head.", tags: null,
@@ -103,12 +99,9 @@ public sealed class ChangingSeriesTests
         return await http.GetStringAsync($"http://{server.Server.AdminAddress}/metrics", TestContext.Current.CancellationToken);
     }
 
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_app")]
-    private static extern ref WebApplication AppOf(PicoServer server);
-
     private void Use(TestServer server, string endpoint, TimeSpan duration)
     {
-        var (metrics, now) = (AppOf(server.Server).Services.GetRequiredService<ServerMetrics>(), _clock.GetTimestamp());
+        var (metrics, now) = (server.Get<ServerMetrics>(), _clock.GetTimestamp());
         metrics.RequestStarted();
         metrics.RequestEnded(new RequestOutcome(endpoint, 200, ProxyError.None, now - (long)(duration.TotalSeconds * _clock.TimestampFrequency), HeadAt: now));
         metrics.Ejected(endpoint, StreamError.ServiceUnreachable);

@@ -17,18 +17,21 @@ public sealed class StreamPacerTests
         for (var round = 0; round < 2; round++)
         {
             for (var i = 0; i < StreamPacer.MaxEarly; i++)
-                await AssertWaitsAsync(pacer, StreamPacer.Coalescing, hasChange: true);
-            await AssertWaitsAsync(pacer, Pause, hasChange: true);
-            await AssertWaitsAsync(pacer, Pause, hasChange: false);
+                await AssertWaitsAsync(pacer, endsEarly: true, hasChange: true);
+            await AssertWaitsAsync(pacer, endsEarly: false, hasChange: true);
+            await AssertWaitsAsync(pacer, endsEarly: false, hasChange: false);
         }
     }
 
-    private async Task AssertWaitsAsync(StreamPacer pacer, TimeSpan expected, bool hasChange)
+    private async Task AssertWaitsAsync(StreamPacer pacer, bool endsEarly, bool hasChange)
     {
         var waiting = pacer.WaitAsync(Pause, TestContext.Current.CancellationToken);
+        var armed = endsEarly ? _clock.WhenNextTimerAsync(typeof(StreamPacer)) : _clock.WhenTimerAsync(typeof(StreamPacer));
+        var expected = endsEarly ? StreamPacer.Coalescing : Pause;
         if (hasChange)
             _changes.Raise();
-        await _clock.ElapseAsync(expected);
+        Assert.Equal(expected, await armed);
+        _clock.Advance(expected);
         await waiting.WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 }

@@ -1,6 +1,7 @@
 using System.Net.WebSockets;
 using System.Security.Cryptography;
 using Microsoft.IdentityModel.Tokens;
+using Pico.Options;
 using Pico.Tests.Cli;
 using Pico.Tunnel.Protocol;
 
@@ -56,7 +57,7 @@ public sealed class ExpiredTokenTests
         var (left, token) = (TimeSpan.FromSeconds(7), TokenMint.Create("HS256", clock.GetUtcNow() - Hour, lifetime: Hour - TimeSpan.FromSeconds(23)));
         await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: token);
 
-        await clock.WhenTimerAsync(left);
+        Assert.Equal(left, await clock.WhenTimerAsync(new(typeof(WallClock), "WaitUntilAsync")));
         Assert.Null(await agent.RegisterAsync("db"));
         Assert.False(agent.Handler.GoneAway.Task.IsCompleted);
         clock.Advance(left);

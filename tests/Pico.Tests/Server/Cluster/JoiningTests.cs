@@ -1,4 +1,5 @@
 using System.Net;
+using Pico.Server.Cluster;
 using Pico.Server.Cluster.Members;
 using Pico.Tests.Agent;
 using Pico.Tests.Gossip;
@@ -90,9 +91,10 @@ public sealed class JoiningTests
         await again.StatusAsync(s => s.Endpoints.Count == 1);
         for (var round = 0; round < 2; round++)
         {
-            await clock.WhenTimerAsync(GossipRound);
+            var pause = await clock.WhenTimerAsync(new(typeof(FirstNode), "WaitForFormerClusterAsync"));
+            Assert.Equal(GossipRound, pause);
             Assert.NotEqual("ready", (await again.StatusAsync()).Nodes[0].State);
-            clock.Advance(GossipRound);
+            clock.Advance(pause);
         }
 
         Assert.Single((await again.StatusAsync(s => s.Nodes[0].State == "ready")).Endpoints);

@@ -63,7 +63,7 @@ public sealed class SilentNodeTests
         var clock = new TestClock();
         var waiting = RuleNotices.WaitForAnswerAsync(new TaskCompletionSource().Task, hasLink: () => Elapsed() >= linkedAt, clock);
 
-        for (var step = TimeSpan.FromMilliseconds(pause); !waiting.IsCompleted; step = clock.Timers is [var next] ? next : default)
+        for (var step = TimeSpan.FromMilliseconds(pause); !waiting.IsCompleted; step = clock.TimeLeftOf(typeof(RuleNotices)).SingleOrDefault())
         {
             clock.Advance(step);
             await Eventually.TrueAsync(() => waiting.IsCompleted || clock.Timers.Count > 0);

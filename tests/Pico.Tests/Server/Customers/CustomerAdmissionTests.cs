@@ -1,4 +1,5 @@
 using Pico.Options.Customers;
+using Pico.Server.Tunnels;
 using Pico.Tests.Agent;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Auth.Issuers;
@@ -84,7 +85,7 @@ public sealed class CustomerAdmissionTests
         using var log = new RecordingLogger();
         var (clock, customers) = (new TestClock(), new TestCustomers(isListed: false));
         var starting = TestServer.StartAsync(o => o.Upstream.Auth.CustomerSource = customers, log, clock);
-        await clock.ElapseAsync(TimeSpan.FromSeconds(5));
+        Assert.Equal(TimeSpan.FromSeconds(5), await clock.ElapseAsync(typeof(RegistrationKeeper)));
         await using var server = await starting;
 
         Assert.StartsWith("503 ", await TestCustomers.RefusalAsync(server.Server.UpstreamAddress, CustomerSecret.Create()), StringComparison.Ordinal);

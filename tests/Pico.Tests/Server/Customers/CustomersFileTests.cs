@@ -129,7 +129,7 @@ public sealed class CustomersFileTests : IDisposable
 
         File.Delete(_folder.File("customers.yaml"));
         clock.Advance(2 * TokenKeys.RefreshInterval);
-        await clock.WhenTimerAsync(RereadDelay);
+        await clock.WhenTimerAsync(typeof(ListFile));
         Assert.Single(book.List.All);
         clock.Advance(TimeSpan.FromSeconds(5));
 
@@ -150,7 +150,7 @@ public sealed class CustomersFileTests : IDisposable
         File.SetLastWriteTimeUtc(_folder.Write("half", half), clock.GetUtcNow().UtcDateTime.AddSeconds(-secondsAgo));
         File.Move(_folder.File("half"), _folder.File("customers.yaml"), overwrite: true);
         var asking = book.VerifyAsync(CustomerSecret.Create(), TestContext.Current.CancellationToken).AsTask();
-        await clock.WhenTimerAsync(RereadDelay);
+        Assert.Equal(RereadDelay, await clock.WhenTimerAsync(typeof(ListFile)));
         _folder.Write("customers.yaml", Acme + Globex);
         clock.Advance(RereadDelay);
 

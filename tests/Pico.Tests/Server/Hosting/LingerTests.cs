@@ -153,7 +153,9 @@ public sealed class LingerTests : IDisposable
         var stopping = server.Server.StopAsync(Stop);
 
         await discovery.DeleteAsync("node-1", "own", deadline, gracePeriod); // the signal can come first
-        await _time.ElapseAsync((gracePeriod - DrainDeadline.TimeToExit) / 2);
+        await _time.WhenTimerAsync(new(typeof(Drain), "WhileStillChosenAsync"));
+        _time.Advance((gracePeriod - DrainDeadline.TimeToExit) / 2);
+        Assert.True(server.Get<NodeLifecycle>().Deadline.HalfOver.IsCancellationRequested);
         await _time.RunUntilAsync(database.Handler.GoneAway.Task);
         await session.EchoAsync();
         if (lingers)
@@ -257,7 +259,8 @@ public sealed class LingerTests : IDisposable
     {
         for (var passed = TimeSpan.Zero; passed < time; passed += Linger.LookInterval)
         {
-            await _time.ElapseAsync(Linger.LookInterval);
+            await _time.WhenTimerAsync(typeof(Linger));
+            _time.Advance(Linger.LookInterval);
             foreach (var session in inUse)
                 await session.EchoAsync();
         }

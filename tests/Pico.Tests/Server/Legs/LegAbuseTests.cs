@@ -104,7 +104,8 @@ public sealed class LegAbuseTests
             if (legs <= 3)
                 continue;
             var longest = TimeSpan.FromMilliseconds(100 << (legs - 4));
-            var pause = await clock.WhenTimerAsync(longest / 2 - TimeSpan.FromMilliseconds(1), longest);
+            var pause = await clock.WhenTimerAsync(new(typeof(SessionResumer), "PaceAsync"));
+            Assert.InRange(pause, longest / 2 - TimeSpan.FromMilliseconds(1), longest);
             Assert.Equal(0, agent.Handler.Opened.Reader.Count);
             clock.Advance(pause);
         }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Server.Hosting;
+using Pico.Server.Limits;
 using Pico.Tests.Server.Auth;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -113,7 +114,7 @@ public sealed class UpstreamLimitTests
         using var idle = await ConnectAsync(server.Server.UpstreamAddress);
         await idle.GetStream().WriteAsync("GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n"u8.ToArray(), Cancel);
 
-        await clock.WhenTimerAsync(timeout, count: 3);
+        Assert.Equal(timeout, await clock.WhenTimerAsync(typeof(AgentHandshake), count: 3));
         clock.Advance(timeout);
         await EndsAsync(silent);
         await EndsAsync(slow);

@@ -1,3 +1,4 @@
+using Pico.Server.Tcp.Forward;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
@@ -26,7 +27,7 @@ public sealed class AgentReturnTests
 
         if (waits)
         {
-            await clock.WhenTimerAsync(left, count: 2);
+            Assert.Equal(left, await clock.WhenTimerAsync(typeof(AgentReturn), count: 2));
             await using var agent = await server.ServeTcpAsync("db");
             await (await known).DisposeAsync();
             Assert.False(mistyped.IsCompleted);

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Pico.Server.Hosting;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -187,7 +188,8 @@ public sealed class ForwardTests
         var stream = await Open(client, "db");
 
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
-        await clock.ElapseAsync(DrainTimes.LongStreamGrace);
+        await clock.WhenTimerAsync(new(typeof(LoneDrain), "ServeOnAsync"), count: 2); // its own limit, and the grace for long streams
+        Assert.Equal(DrainTimes.LongStreamGrace, await clock.ElapseAsync(typeof(LoneDrain)));
         await clock.RunUntilAsync(client.Handler.GoneAway.Task); // the port closes
         Assert.Equal(TunnelError.Draining, (await client.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken)).Reason);
         Assert.Equal(TunnelError.Draining, (await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken)).Reason);

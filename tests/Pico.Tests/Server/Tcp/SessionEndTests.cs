@@ -6,6 +6,7 @@ using Pico.Agent.ClientPorts;
 using Pico.Tests.Tunnel.Relaying;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Tcp;
@@ -70,7 +71,7 @@ public sealed class SessionEndTests
         await using var tls = hasTls ? new SslStream(tcp, false, (_, shown, _, _) => certificate.Equals(shown)) : null;
         await (tls?.AuthenticateAsClientAsync("localhost") ?? Task.CompletedTask);
         var (offered, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
-        await clock.ElapseAsync(WaitingClientTests.FirstLook);
+        await clock.ElapseAsync(typeof(WaitingClient));
 
         offered.Accept();
         await offered.WriteAsync("hello"u8.ToArray(), Stop);

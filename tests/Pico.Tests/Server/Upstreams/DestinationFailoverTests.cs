@@ -88,7 +88,7 @@ public sealed class DestinationFailoverTests
         var good = Add(2, StreamError.None);
         good.OnOpen = _ => ValueTask.FromResult(accepted);
 
-        await _time.ElapseAsync(TimeSpan.FromSeconds(1));
+        Assert.Equal(TimeSpan.FromSeconds(1), await _time.ElapseAsync(typeof(OpenRace)));
 
         Assert.Same(good, (await connecting).Upstream);
     }
@@ -102,7 +102,7 @@ public sealed class DestinationFailoverTests
 
         var connecting = ConnectAsync();
         for (var second = 0; second < ways.Length; second++)
-            await _time.ElapseAsync(TimeSpan.FromSeconds(1));
+            Assert.Equal(TimeSpan.FromSeconds(1), await _time.ElapseAsync(typeof(OpenRace)));
         _time.Advance(UpstreamConnector.DefaultTimeout);
 
         Assert.Equal(ProxyError.UpstreamTimeout, (await connecting).Error);

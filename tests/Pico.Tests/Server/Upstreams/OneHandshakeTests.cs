@@ -3,8 +3,11 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Tunnels;
 using Pico.Gossip;
+using Pico.Server.Cluster;
 using Pico.Server.Hosting;
+using Pico.Server.Tunnels;
 using Pico.Tests.Agent;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Cluster;
@@ -87,8 +90,8 @@ public sealed class OneHandshakeTests : IAsyncLifetime
         await using var after = await StartServerAsync(options => JoinNobody(options, []), nodeClock);
 
         Move(balancer, after);
-        await nodeClock.WhenTimerAsync(TimeSpan.FromSeconds(2), count: 2);
-        await nodeClock.ElapseAsync(TimeSpan.FromMilliseconds(750));
+        Assert.Equal(TimeSpan.FromSeconds(2), await nodeClock.WhenTimerAsync(typeof(ResumeRouter), count: 2));
+        await nodeClock.ElapseAsync(new(typeof(FirstNode), "WaitForFormerClusterAsync"));
 
         await WhenRegisteredAsync(after, tunnels: 2);
         await Eventually.TrueAsync(() => Logged("node-1 closed (TransportLost: it cannot be resumed: The node node-1 is gone") == 2);
@@ -107,7 +110,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
 
         await MoveAsync(balancer, fresh);
         balancer.Target = own.Server.UpstreamAddress;
-        await _clock.ElapseAsync(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(100));
+        Assert.InRange(await _clock.ElapseAsync(new(typeof(TunnelResumer), "ResumeAsync")), TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(100));
         _released.SetResult();
 
         Assert.Equal(HttpStatusCode.OK, await posting);
@@ -126,7 +129,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
         await MoveAsync(balancer, stranger);
         AssertDials(2, balancer);
         balancer.Target = own.Server.UpstreamAddress;
-        await _clock.ElapseAsync(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(100));
+        Assert.InRange(await _clock.ElapseAsync(new(typeof(TunnelResumer), "ResumeAsync")), TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(100));
         _released.SetResult();
 
         Assert.Equal(HttpStatusCode.OK, await posting);

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Tunnels;
 using Pico.Gossip;
 using Pico.Server.Cluster.Routes;
 using Pico.Tests.Agent;
@@ -52,8 +53,8 @@ public sealed class QuietAgentsTests : IDisposable
         using var balancer = new TestBalancer(first.Server.UpstreamAddress, TestBalancer.Secluded);
         await using var agent = await StartAgentAsync(balancer.Url, "web/1", connections: 2, clock);
         await first.StatusAsync(status => status.Tunnels.Count(tunnel => tunnel.Endpoints.Count == 1) == 2);
-        Assert.DoesNotContain(TimeSpan.FromMinutes(1), clock.Timers);
-        var atRest = clock.Timers;
+        Assert.Empty(clock.TimeLeftOf(typeof(TunnelSearch)));
+        Assert.Empty(clock.TimeLeftOf(typeof(TunnelSlot)));
 
         await using var second = await TestServer.StartAsync(options =>
         {
@@ -61,8 +62,8 @@ public sealed class QuietAgentsTests : IDisposable
             options.Cluster.Join = [first.Server.ClusterAddress.ToString()];
         });
 
-        await Eventually.TrueAsync(() => clock.Timers.Except(atRest).Any());
-        var search = Assert.Single(clock.Timers.Except(atRest));
+        await clock.WhenTimerAsync(typeof(TunnelSearch));
+        var search = Assert.Single(clock.TimeLeftOf(typeof(TunnelSearch)));
         Assert.InRange(search, TimeSpan.Zero, TimeSpan.FromMinutes(1));
         Assert.Equal(2, balancer.Passed);
     }

@@ -56,14 +56,14 @@ public sealed class RestartWaitTests
         var waiting = Enumerable.Range(0, 100).Select(_ => ConnectAsync(leaving.Token)).ToArray();
         var opens = _refusing.Opens;
 
-        Assert.Single(_time.Timers, left => left <= Absence.ProbeInterval);
+        Assert.Equal(waiting.Length + 1, _time.TimeLeftOf(typeof(Absence)).Count); // each request has a time-out, and all share one probe
         _time.Advance(Absence.ProbeInterval);
 
         await Eventually.TrueAsync(() => _refusing.Opens == opens + 1);
         await leaving.CancelAsync();
         await Task.WhenAll(waiting);
         Assert.Equal(opens + 1, _refusing.Opens);
-        await Eventually.TrueAsync(() => _time.Timers.Count == 0); // a cancelled wait ends before it disposes of its timer
+        await Eventually.TrueAsync(() => _time.Timers.Count == 0);
     }
 
     [Fact]

@@ -4,6 +4,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
+using Pico.Options;
+using Pico.Server.Upstreams;
 using Pico.Tests.Agent;
 using Pico.Tests.Certificates;
 using Pico.Tests.Server.Auth;
@@ -118,7 +120,7 @@ public sealed class ResumingTests : IAsyncLifetime
         await KillAsync(balancer);
 
         var posting = PostAsync(server, "/");
-        await _clock.WhenTimerAsync(TimeSpan.FromMilliseconds(100));
+        Assert.Equal(TimeSpan.FromMilliseconds(100), await _clock.WhenTimerAsync(new(typeof(OpenRace), "NextAsync")));
         await using var successor = await StartAgentAsync(new Uri($"ws://{server.Server.UpstreamAddress}"));
         _clock.Advance(TimeSpan.FromMilliseconds(100));
 
@@ -133,8 +135,9 @@ public sealed class ResumingTests : IAsyncLifetime
         await using var killed = await StartAgentAsync(balancer.Url);
         await KillAsync(balancer);
         var posting = PostAsync(server, "/");
-        await _clock.ElapseAsync(TimeSpan.FromMilliseconds(100));
-        await _clock.WhenTimerAsync(TimeSpan.FromSeconds(3.3), TimeSpan.FromSeconds(3.4)); // its share of the connect time-out
+        await _clock.ElapseAsync(new(typeof(OpenRace), "NextAsync"));
+        var shareOfConnectTimeout = await _clock.WhenTimerAsync(new(typeof(OpenRace), "AwaitShareAsync"));
+        Assert.InRange(shareOfConnectTimeout.TotalSeconds, 3.3, 3.4);
 
         await using var successor = await StartAgentAsync(new Uri($"ws://{server.Server.UpstreamAddress}"));
 
@@ -151,7 +154,7 @@ public sealed class ResumingTests : IAsyncLifetime
         await KillAsync(balancer);
 
         var asking = _http.GetAsync(new Uri($"http://{server.Server.ProxyAddress}/"), Cancel);
-        await _clock.WhenTimerAsync(TimeSpan.FromMilliseconds(100));
+        await _clock.WhenTimerAsync(new(typeof(OpenRace), "NextAsync"));
         _clock.Advance(timeout);
 
         using var response = await asking;
@@ -179,7 +182,8 @@ public sealed class ResumingTests : IAsyncLifetime
         var token = TokenMint.Create("ES256", _clock.Start, new { endpoints = new[] { "web" } }, lifetime: TimeSpan.FromHours(1));
         using var agentLog = new RecordingLogger();
         await using var agent = await StartAgentAsync(balancer.Url, token, agentLog);
-        await _clock.WhenTimerAsync(TimeSpan.FromMinutes(59), TimeSpan.FromHours(1)); // the node looks at the expiry only after the tunnel's start
+        // The node looks at the expiry only after the tunnel's start.
+        Assert.InRange(await _clock.WhenTimerAsync(new(typeof(WallClock), "WaitUntilAsync")), TimeSpan.FromMinutes(59), TimeSpan.FromHours(1));
 
         _clock.AdjustTime(_clock.Start + TimeSpan.FromHours(2));
         balancer.Cut();

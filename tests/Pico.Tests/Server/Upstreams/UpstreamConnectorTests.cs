@@ -99,8 +99,8 @@ public sealed class UpstreamConnectorTests
         _connector = new UpstreamConnector(3 * share, TestMetrics.Create(_time), new EarlyTimers(_time));
 
         var connecting = Connect(TestContext.Current.CancellationToken);
-        await _time.ElapseAsync(share - EarlyTimers.Lead);
-        await Task.WhenAny(connecting, _time.ElapseAsync(EarlyTimers.Lead));
+        Assert.Equal(share - EarlyTimers.Lead, await _time.ElapseAsync(typeof(OpenRace)));
+        await Task.WhenAny(connecting, _time.ElapseAsync(typeof(OpenRace)));
 
         var connected = await connecting;
         Assert.True(upstreams.Single(u => u != connected.Upstream).IsEjected);
@@ -248,8 +248,9 @@ public sealed class UpstreamConnectorTests
         var connecting = Connect(TestContext.Current.CancellationToken);
         var spare = Add(1)[0];
         spare.OnOpen = _ => new(accepted);
-        await _time.ElapseAsync(TimeSpan.FromMilliseconds(100));
-        await _time.WhenTimerAsync(TimeSpan.FromSeconds(3.2), TimeSpan.FromSeconds(3.3)); // the rest of its share
+        Assert.Equal(TimeSpan.FromMilliseconds(100), await _time.ElapseAsync(typeof(OpenRace)));
+        var restOfShare = await _time.WhenTimerAsync(typeof(OpenRace));
+        Assert.InRange(restOfShare.TotalSeconds, 3.2, 3.3);
         Assert.Equal(0, spare.Opens);
 
         slow.Silent = fallsSilent;
@@ -270,7 +271,7 @@ public sealed class UpstreamConnectorTests
 
         var connecting = Connect(TestContext.Current.CancellationToken, agent: 1);
         for (var share = 0; share < 3; share++)
-            await _time.ElapseAsync(TimeSpan.FromMilliseconds(3334));
+            Assert.Equal(TimeSpan.FromMilliseconds(3334), await _time.ElapseAsync(typeof(OpenRace)));
         _time.Advance(Share);
 
         Assert.Equal(ProxyError.UpstreamTimeout, (await connecting).Error);

@@ -7,7 +7,7 @@ namespace Pico.Tests.Tunnel.Relaying;
 
 public sealed class WaitingClientTests
 {
-    internal static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly TestClock _clock = new();
@@ -20,13 +20,13 @@ public sealed class WaitingClientTests
     {
         using var pair = await ConnectAsync();
         var waiting = new WaitingClient(pair.Near, peek: null, _clock, Stop);
-        await _clock.ElapseAsync(FirstLook);
+        Assert.Equal(FirstLook, await _clock.ElapseAsync(typeof(WaitingClient)));
         _clock.Advance(TimeSpan.FromMilliseconds(milliseconds));
 
         await pair.Peer.SendAsync(new byte[bytes], Stop);
         pair.Peer.Shutdown(SocketShutdown.Send);
 
-        await (hasLeft ? Eventually.TrueAsync(() => waiting.Token.IsCancellationRequested) : _clock.WhenTimerAsync(PollInterval));
+        await (hasLeft ? Eventually.TrueAsync(() => waiting.Token.IsCancellationRequested) : _clock.WhenTimerAsync(typeof(WaitingClient)));
         await waiting.DisposeAsync();
         Assert.Equal(hasLeft, waiting.HasLeft);
         Assert.Equal(bytes, await CountToEndAsync(pair.Near));
@@ -42,7 +42,7 @@ public sealed class WaitingClientTests
 
         _clock.Advance(TimeSpan.FromSeconds(3));
 
-        await _clock.WhenTimerAsync(PollInterval);
+        Assert.Equal(PollInterval, await _clock.WhenTimerAsync(new(typeof(WaitingClient), "WatchAsync")));
         await waiting.DisposeAsync();
         Assert.False(waiting.HasLeft);
     }
@@ -58,7 +58,7 @@ public sealed class WaitingClientTests
         pair.Peer.Close(timeout: 0);
         await Eventually.TrueAsync(() => TcpState.IsOver(pair.Near));
 
-        await _clock.ElapseAsync(FirstLook);
+        await _clock.ElapseAsync(typeof(WaitingClient));
 
         await Eventually.TrueAsync(() => waiting.Token.IsCancellationRequested);
         Assert.True(waiting.HasLeft);

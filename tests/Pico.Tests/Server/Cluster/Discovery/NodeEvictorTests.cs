@@ -51,7 +51,10 @@ public sealed class NodeEvictorTests : IAsyncDisposable
         Fail(_silent.EndPoint);
 
         Assert.Equal("uid-b", await EvictionAsync());
-        await _time.ElapseAsync(TimeSpan.FromSeconds(0.5), TimeSpan.FromSeconds(1)); // the pause before the next try
+        // The first timer limits all tries, and the second is the pause before the next try.
+        var pause = await _time.WhenTimerAsync(new(typeof(NodeEvictor), "LookAfterAsync"), count: 2);
+        Assert.InRange(pause.TotalSeconds, 0.5, 1);
+        _time.Advance(pause);
         Assert.Equal("uid-b", await EvictionAsync());
     }
 
@@ -86,7 +89,7 @@ public sealed class NodeEvictorTests : IAsyncDisposable
         Know("node-b", "uid-b", "127.0.0.2"); // nobody listens there
 
         var settling = Evictor.IsSettledAsync(_discovery, peer, "uid-b", Cancel);
-        await Eventually.TrueAsync(() => _time.Timers.Count(left => left == MachineProbe.TimeToAnswer) == 1); // the refusal has ended the other probe
+        await Eventually.TrueAsync(() => _time.TimeLeftOf(typeof(MachineProbe)).Count == 1); // the refusal has ended the other probe
         _time.Advance(MachineProbe.TimeToAnswer);
 
         Assert.False(await settling.WaitAsync(RealPatience, PacedClock.Shared, Cancel));
@@ -173,7 +176,7 @@ public sealed class NodeEvictorTests : IAsyncDisposable
         var settling = Evictor.IsSettledAsync(_discovery, peer, "uid-b", Cancel);
         Assert.False(settling.IsCompleted);
         _a.Observer.OnMemberUp(_b!.Member);
-        await _time.ElapseAsync(MachineProbe.TimeToAnswer);
+        Assert.Equal(MachineProbe.TimeToAnswer, await _time.ElapseAsync(typeof(MachineProbe)));
 
         Assert.True(await settling.WaitAsync(RealPatience, PacedClock.Shared, Cancel));
         Assert.False(_discovery.Evictions.TryRead(out _));
@@ -208,7 +211,7 @@ public sealed class NodeEvictorTests : IAsyncDisposable
     /// <summary>Lets the probe of b's machine time out. The clock then stands still, so c's machine answers in time.</summary>
     private async Task<string> EvictionAsync()
     {
-        await _time.ElapseAsync(MachineProbe.TimeToAnswer);
+        Assert.Equal(MachineProbe.TimeToAnswer, await _time.ElapseAsync(typeof(MachineProbe)));
         return await _discovery.Evictions.ReadAsync(Cancel).AsTask().WaitAsync(RealPatience, PacedClock.Shared, Cancel);
     }
 
@@ -216,7 +219,7 @@ public sealed class NodeEvictorTests : IAsyncDisposable
     {
         var settling = Evictor.IsSettledAsync(_discovery, peer, "uid-b", Cancel);
         for (var i = 0; i < silentProbes; i++)
-            await _time.ElapseAsync(MachineProbe.TimeToAnswer);
+            Assert.Equal(MachineProbe.TimeToAnswer, await _time.ElapseAsync(typeof(MachineProbe)));
         return await settling.WaitAsync(RealPatience, PacedClock.Shared, Cancel);
     }
 

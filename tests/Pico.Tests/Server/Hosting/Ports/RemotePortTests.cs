@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
+using Pico.Kubernetes.Discovery;
 using Pico.Server.Admin;
 using Pico.Tests.Agent;
 using Pico.Tests.Kubernetes;
@@ -129,7 +130,7 @@ public sealed class RemotePortTests : IAsyncDisposable
             Assert.Contains("not known yet", await early.RegisterAsync("db"), StringComparison.Ordinal);
         Assert.NotEqual("ready", (await server.StatusAsync()).Nodes[0].State);
 
-        await time.ElapseAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal(TimeSpan.FromSeconds(30), await time.ElapseAsync(typeof(EndpointClaims)));
         await server.StatusAsync(s => s.Nodes[0].State == "ready");
 
         // A new tunnel: the clock has run faster than an agent answers pings.

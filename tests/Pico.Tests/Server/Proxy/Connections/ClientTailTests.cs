@@ -106,9 +106,8 @@ public sealed class ClientTailTests : IAsyncLifetime
 
         (await service.Task).Reset();
 
-        await _time.WhenTimerAsync(Step, count: 2); // the heartbeat has the other
-        _time.Advance(Step);
-        await _time.WhenTimerAsync(Step, count: 2);
+        Assert.Equal(Step, await _time.ElapseAsync(typeof(ClientTail)));
+        await _time.WhenTimerAsync(typeof(ClientTail));
         Assert.False(client.IsAborted);
         await _client.GetStream().ReadExactlyAsync(new byte[sent], Cancel);
         await _time.RunUntilAsync(client.Served, speed: 50);

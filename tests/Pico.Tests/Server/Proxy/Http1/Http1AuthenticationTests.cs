@@ -129,14 +129,16 @@ public sealed class Http1AuthenticationTests
                 await stream.ReadAsync(1);
                 bodyFlows.SetResult();
             },
-            time: time);
+            Http1Harness.WithoutExchangeTimeouts,
+            time);
         var alice = harness.Connect();
         await alice.SendAsync($"POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 10000000\r\nAuthorization: {WindowsLogin.Begin}\r\n\r\n");
         // In one piece: the node's write of it then waits for the service for good.
         var sending = alice.SendAsync(new string('x', 10_000_000));
         Assert.StartsWith("HTTP/1.1 401 ", await alice.ReadHeadAsync(), StringComparison.Ordinal);
         await bodyFlows.Task.WaitAsync(TestContext.Current.CancellationToken);
-        await harness.ElapseAsync(Http1Timeouts.LingerTicks * Heartbeat.Tick);
+        await harness.WhenDeadlineIsSetAsync();
+        harness.AssertAndPassDeadline(Http1Timeouts.LingerTicks * Heartbeat.Tick);
         await sending;
 
         await alice.SendAsync(Request(WindowsLogin.Finish("alice")));
@@ -170,22 +172,25 @@ public sealed class Http1AuthenticationTests
     public async Task HandshakeLostWhileTheBodyIsAwaited_ClientsConnectionClosesSoon()
     {
         var time = new TestClock();
-        var options = new ProxyOptions { IdleTimeout = TimeSpan.Zero, ResponseHeadTimeout = TimeSpan.Zero };
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var harness = await Http1Harness.StartAsync(
             async stream =>
             {
                 await stream.WriteAsync(new WindowsLogin().Answer(await stream.ReadHeadAsync()));
                 await stream.ReadHeadAsync();
+                asked.SetResult();
                 stream.End();
             },
-            options,
+            Http1Harness.WithoutExchangeTimeouts,
             time);
         var alice = harness.Connect();
         await AskAsync(alice, WindowsLogin.Begin);
 
         await alice.SendAsync(Post(WindowsLogin.Finish("alice")));
         var end = alice.ReadToEndAsync();
-        await harness.ElapseAsync(Http1Timeouts.LingerTicks * Heartbeat.Tick);
+        await asked.Task.WaitAsync(TestContext.Current.CancellationToken);
+        await harness.WhenDeadlineIsSetAsync();
+        harness.AssertAndPassDeadline(Http1Timeouts.LingerTicks * Heartbeat.Tick);
 
         Assert.Equal("", await end);
     }

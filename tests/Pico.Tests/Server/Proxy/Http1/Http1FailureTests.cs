@@ -275,7 +275,7 @@ public sealed class Http1FailureTests
         await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
         client.EndSending();
-        await harness.WhenWaitingAsync(TimeSpan.FromSeconds(5)); // the node has seen the half-close
+        harness.AssertDeadlineIn(TimeSpan.FromSeconds(5)); // the node has seen the half-close
         for (var i = 0; i < 20; i++)
             time.Advance(TimeSpan.FromSeconds(1));
         Assert.False(await harness.HasResetServiceAsync());

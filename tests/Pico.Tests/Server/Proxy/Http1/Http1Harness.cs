@@ -53,6 +53,12 @@ internal sealed class Http1Harness : IAsyncDisposable
             new UpstreamConnector(options.ConnectTimeout, Metrics, time), options, observer, _heartbeat, Lifecycle, _faults);
     }
 
+    /// <summary>With these options, a connection has no deadline from a request's head to the end of its response.</summary>
+    public static ProxyOptions WithoutExchangeTimeouts => new() { IdleTimeout = TimeSpan.Zero, ResponseHeadTimeout = TimeSpan.Zero };
+
+    /// <summary>The tick of the connections' earliest deadline. These deadlines are no timers of the clock.</summary>
+    public int Deadline => _heartbeat.NextDeadline;
+
     public NodeLifecycle Lifecycle { get; }
 
     public LocalUpstream Upstream { get; }
@@ -125,13 +131,16 @@ internal sealed class Http1Harness : IAsyncDisposable
         return connection;
     }
 
-    /// <summary>Completes once a connection has begun a wait of <paramref name="timeout"/> in the present tick. The clock's timers do not show these.</summary>
-    public Task WhenWaitingAsync(TimeSpan timeout) => Eventually.TrueAsync(() => _heartbeat.NextDeadline == _heartbeat.After(Heartbeat.Ticks(timeout)));
+    /// <summary>Completes once a connection has any deadline. The test switches off the time-outs of the waits that come before.</summary>
+    public Task WhenDeadlineIsSetAsync() => Eventually.TrueAsync(() => Deadline != int.MaxValue);
 
-    /// <summary>Waits until a connection has begun a wait of <paramref name="timeout"/>, and lets it expire.</summary>
-    public async Task ElapseAsync(TimeSpan timeout)
+    /// <summary>Asserts that the earliest deadline is <paramref name="timeout"/> away.</summary>
+    public void AssertDeadlineIn(TimeSpan timeout) => Assert.Equal(_heartbeat.After(Heartbeat.Ticks(timeout)), Deadline);
+
+    /// <summary>Asserts that the earliest deadline is <paramref name="timeout"/> away, and advances the clock beyond it.</summary>
+    public void AssertAndPassDeadline(TimeSpan timeout)
     {
-        await WhenWaitingAsync(timeout);
+        AssertDeadlineIn(timeout);
         ((TestClock)_heartbeat.Time).Advance(timeout + Heartbeat.Tick);
     }
 

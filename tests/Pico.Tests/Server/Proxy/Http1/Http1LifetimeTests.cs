@@ -70,7 +70,7 @@ public sealed class Http1LifetimeTests
             await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
             await client.WhenFullAsync();
-            await harness.ElapseAsync(options.IdleTimeout);
+            harness.AssertAndPassDeadline(options.IdleTimeout);
             time.Advance(Linger + Slack);
 
             await client.Served.WaitAsync(Patience, PacedClock.Shared);
@@ -125,14 +125,16 @@ public sealed class Http1LifetimeTests
                 bodyFlows.SetResult();
                 await end.Task;
             },
-            time: time);
+            Http1Harness.WithoutExchangeTimeouts,
+            time);
         var client = harness.Connect();
         await client.SendAsync("POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 40000000\r\n\r\n");
 
         // In one piece, so the node's write of it waits for the service for good.
         var sending = client.SendAsync(new string('x', 20_000_000));
         await bodyFlows.Task.WaitAsync(Patience, PacedClock.Shared);
-        await harness.ElapseAsync(Linger);
+        await harness.WhenDeadlineIsSetAsync();
+        harness.AssertAndPassDeadline(Linger);
         await sending.WaitAsync(Patience, PacedClock.Shared);
         for (var i = 0; i < 200; i++)
             await client.SendAsync(new string('x', 100_000)).WaitAsync(Patience, PacedClock.Shared);
@@ -151,11 +153,13 @@ public sealed class Http1LifetimeTests
         var options = new ProxyOptions { RequestHeadTimeout = TimeSpan.FromSeconds(10) };
         await using var harness = await Http1Harness.StartAsync(_ => Ok, options, time);
         var client = harness.Connect();
+        var forFirstByte = harness.Deadline;
         time.Advance(Heartbeat.Tick); // so that the wait for the head's rest differs from that for its first byte
         await client.SendAsync("GET / HTTP/1.1\r\n");
 
         var end = client.ReadToEndAsync();
-        await harness.ElapseAsync(options.RequestHeadTimeout);
+        await Eventually.TrueAsync(() => harness.Deadline != forFirstByte);
+        harness.AssertAndPassDeadline(options.RequestHeadTimeout);
 
         Assert.StartsWith("HTTP/1.1 408 ", await end, StringComparison.Ordinal);
     }
@@ -171,7 +175,8 @@ public sealed class Http1LifetimeTests
         Assert.Equal(Ok + Ok, await client.ReadAsync(2 * Ok.Length));
 
         var end = client.ReadToEndAsync();
-        await harness.ElapseAsync(options.KeepAliveTimeout);
+        await harness.WhenDeadlineIsSetAsync();
+        harness.AssertAndPassDeadline(options.KeepAliveTimeout);
 
         Assert.Equal("", await end);
     }
@@ -180,15 +185,16 @@ public sealed class Http1LifetimeTests
     public async Task Drain_IdleConnection_IsClosedInAMoment()
     {
         var time = new TestClock();
-        await using var harness = await Http1Harness.StartAsync(_ => Ok, time: time);
+        await using var harness = await Http1Harness.StartAsync(_ => Ok, Http1Harness.WithoutExchangeTimeouts, time);
         var client = harness.Connect();
         await client.SendAsync(Get);
         await client.ReadAsync(Ok.Length);
+        await harness.WhenDeadlineIsSetAsync();
 
         client.RequestClose();
         var end = client.ReadToEndAsync();
         Assert.False(end.IsCompleted);
-        await harness.ElapseAsync(Heartbeat.Tick);
+        harness.AssertAndPassDeadline(Heartbeat.Tick);
 
         Assert.Equal("", await end);
     }
@@ -262,16 +268,19 @@ public sealed class Http1LifetimeTests
                 await go.Task;
                 await stream.WriteAsync("lf");
             },
-            time: time);
+            new ProxyOptions { IdleTimeout = TimeSpan.FromMinutes(1), KeepAliveTimeout = TimeSpan.FromMinutes(2) },
+            time);
         var client = harness.Connect();
         await client.SendAsync(Get);
         await client.ReadToAsync("ha");
+        var forResponse = harness.Deadline;
 
         client.RequestClose();
         go.SetResult();
         await client.ReadToAsync("lf");
         var end = client.ReadToEndAsync();
-        await harness.ElapseAsync(Heartbeat.Tick);
+        await Eventually.TrueAsync(() => harness.Deadline < forResponse);
+        harness.AssertAndPassDeadline(Heartbeat.Tick);
 
         Assert.Equal("", await end);
     }
