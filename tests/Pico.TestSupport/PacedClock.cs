@@ -17,6 +17,7 @@ public sealed class PacedClock : TimeProvider
 
     private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan LongestStep = 3 * Beat;
+    private static readonly TimeSpan LookAhead = 100 * Beat;
     private static readonly Lazy<PacedClock> OfProcess = new(Start);
 
     private readonly TimeProvider _real;
@@ -24,6 +25,8 @@ public sealed class PacedClock : TimeProvider
     // The lock guards the other fields, and those of the timers.
     private readonly Lock _lock = new();
     private readonly HashSet<PacedTimer> _armed = [];
+    private readonly HashSet<PacedTimer> _dueSoon = []; // a beat checks only these; they include all that are due by _horizon
+    private TimeSpan _horizon;
     private TimeSpan _atBeat;
     private long _realAtBeat;
     private double _speed = 1;
@@ -60,7 +63,9 @@ public sealed class PacedClock : TimeProvider
         {
             var real = _real.GetTimestamp();
             (_atBeat, _realAtBeat, _speed) = (TimeAt(real), real, Math.Min(1, share / EnoughShare));
-            foreach (var timer in _armed)
+            if (_atBeat > _horizon)
+                MoveHorizon();
+            foreach (var timer in _dueSoon)
                 timer.FireIfDue(_atBeat);
         }
     }
@@ -88,6 +93,20 @@ public sealed class PacedClock : TimeProvider
         }
     }
 
+    private void MoveHorizon()
+    {
+        _horizon = _atBeat + LookAhead;
+        _dueSoon.Clear();
+        foreach (var timer in _armed)
+            timer.ListIfDueSoon();
+    }
+
+    private void Remove(PacedTimer timer)
+    {
+        _armed.Remove(timer);
+        _dueSoon.Remove(timer);
+    }
+
     private TimeSpan TimeAt(long real)
     {
         var elapsed = _real.GetElapsedTime(_realAtBeat, real);
@@ -107,16 +126,24 @@ public sealed class PacedClock : TimeProvider
             ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((long)dueTime.TotalMilliseconds, uint.MaxValue, nameof(dueTime));
             lock (clock._lock)
             {
-                clock._armed.Remove(this);
+                clock.Remove(this);
                 var isAlive = runner.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
                 if (!isAlive || dueTime == Timeout.InfiniteTimeSpan)
                     return isAlive;
                 var now = clock.TimeAt(clock._real.GetTimestamp());
                 (_due, _period) = (now + dueTime, period);
                 clock._armed.Add(this);
+                ListIfDueSoon();
                 FireIfDue(now);
                 return true;
             }
+        }
+
+        /// <summary>The caller holds the clock's lock.</summary>
+        public void ListIfDueSoon()
+        {
+            if (_due <= clock._horizon)
+                clock._dueSoon.Add(this);
         }
 
         /// <summary>The caller holds the clock's lock.</summary>
@@ -127,7 +154,7 @@ public sealed class PacedClock : TimeProvider
             if (_period > TimeSpan.Zero)
                 _due = _due + _period > now ? _due + _period : now + _period;
             else
-                clock._armed.Remove(this);
+                clock.Remove(this);
             runner.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
         }
 
@@ -147,7 +174,7 @@ public sealed class PacedClock : TimeProvider
         private void Disarm()
         {
             lock (clock._lock)
-                clock._armed.Remove(this);
+                clock.Remove(this);
         }
     }
 }

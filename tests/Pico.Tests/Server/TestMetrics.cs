@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Microsoft.Extensions.DependencyInjection;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 
@@ -10,5 +9,23 @@ internal static class TestMetrics
 {
     public static ServerMetrics Create(TimeProvider? time = null) => new(Meters(), new RouteTable(), time ?? PacedClock.Shared);
 
-    public static IMeterFactory Meters() => new ServiceCollection().AddMetrics().BuildServiceProvider().GetRequiredService<IMeterFactory>();
+    public static IMeterFactory Meters() => new UnpublishedMeters();
+
+    /// <summary>
+    /// Gives meters that are disposed of already, so their instruments are not published.
+    /// A published instrument would stay in the process, and each server that starts later would have to examine it.
+    /// </summary>
+    private sealed class UnpublishedMeters : IMeterFactory
+    {
+        public Meter Create(MeterOptions options)
+        {
+            var meter = new Meter(options);
+            meter.Dispose();
+            return meter;
+        }
+
+        public void Dispose()
+        {
+        }
+    }
 }

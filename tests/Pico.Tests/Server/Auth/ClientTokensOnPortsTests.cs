@@ -115,7 +115,7 @@ public sealed class ClientTokensOnPortsTests
     private static Task<TestServer> StartAsync(Action<ServerOptions>? configure = null, TimeProvider? time = null) => TestServer.StartAsync(
         o =>
         {
-            o.Proxy.Auth.PublicKey = TokenMint.PublicKeys;
+            o.Proxy.Auth.PublicKey = TokenMint.Es256Key;
             configure?.Invoke(o);
         },
         time: time);

@@ -43,7 +43,7 @@ public sealed class CutOffTests
     public async Task ForwardClient_LosesItsConnection_AndOneWithoutTheClaimKeepsIts()
     {
         using var log = new RecordingLogger();
-        await using var server = await TestServer.StartAsync(o => o.Proxy.Auth.PublicKey = TokenMint.PublicKeys, log, _date);
+        await using var server = await TestServer.StartAsync(o => o.Proxy.Auth.PublicKey = TokenMint.Es256Key, log, _date);
         await using var agent = await server.ServeTcpAsync("db");
         await using var strict = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward", token: Token(cutOff: true));
         await using var lenient = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward", token: Token(cutOff: false));
@@ -69,7 +69,7 @@ public sealed class CutOffTests
     public async Task RunningResponse_Ends_AndOneOfALaterTokenOnAKeptConnectionDoesNot(int major, int minor)
     {
         var finish = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var server = await TestServer.StartAsync(o => o.Proxy.Auth.PublicKey = TokenMint.PublicKeys, time: _date);
+        await using var server = await TestServer.StartAsync(o => o.Proxy.Auth.PublicKey = TokenMint.Es256Key, time: _date);
         await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: AnswerAsync);
         Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
@@ -108,7 +108,7 @@ public sealed class CutOffTests
 
     private async Task<TokenGate> StartGateAsync()
     {
-        var gate = new TokenGate(new() { PublicKey = TokenMint.PublicKeys }, "proxy.auth", _date, NullLogger.Instance);
+        var gate = new TokenGate(new() { PublicKey = TokenMint.Es256Key }, "proxy.auth", _date, NullLogger.Instance);
         await gate.StartAsync(Stop);
         return gate;
     }

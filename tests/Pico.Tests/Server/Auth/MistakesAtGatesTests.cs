@@ -200,7 +200,7 @@ public sealed class MistakesAtGatesTests : IDisposable
         await using var server = await TestServer.StartAsync(
             o =>
             {
-                (o.Upstream.Auth.PublicKey, o.Upstream.Auth.Audience) = (TokenMint.PublicKeys, ofAgents);
+                (o.Upstream.Auth.PublicKey, o.Upstream.Auth.Audience) = (TokenMint.Es256Key, ofAgents);
                 (o.Proxy.Auth.JwksFile, o.Proxy.Auth.Audience) = (_folder.Write("jwks", jwks), ofClients);
             },
             _log);

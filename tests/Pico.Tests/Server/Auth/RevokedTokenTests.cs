@@ -147,7 +147,7 @@ public sealed class RevokedTokenTests : IDisposable
 
     private TokenAuthOptions Guard(TokenAuthOptions options)
     {
-        (options.PublicKey, options.RevokedFile, _feed) = (TokenMint.PublicKeys, _folder.Write("revoked", ""), options.RevokedFeed);
+        (options.PublicKey, options.RevokedFile, _feed) = (TokenMint.Es256Key, _folder.Write("revoked", ""), options.RevokedFeed);
         return options;
     }
 }

@@ -18,6 +18,9 @@ internal static class TokenMint
         ["ES512"] = ECDsa.Create(ECCurve.NamedCurves.nistP521),
     };
 
+    /// <summary>The public key for ES256 alone. OpenSSL checks each key that a server imports, and the larger keys make that slow.</summary>
+    public static readonly string Es256Key = Curves["ES256"].ExportSubjectPublicKeyInfoPem();
+
     public static string PublicKeys => Rsa.ExportSubjectPublicKeyInfoPem() + "\n" + string.Join("\n", Curves.Values.Select(c => c.ExportSubjectPublicKeyInfoPem()));
 
     public static SecurityKey SigningKey(string algorithm) => algorithm[..2] switch

@@ -119,7 +119,7 @@ public sealed class CustomerAdmissionTests
     {
         var token = permits is null ? null : TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { permits } });
         await using var server = await TestServer.StartAsync(
-            o => (o.Upstream.Auth.CustomerSource, o.Upstream.Auth.PublicKey) = (_customers, token is null ? "" : TokenMint.PublicKeys));
+            o => (o.Upstream.Auth.CustomerSource, o.Upstream.Auth.PublicKey) = (_customers, token is null ? "" : TokenMint.Es256Key));
         await using var agent = await server.ServeTcpAsync("acme-db", token);
 
         _customers.Add("acme", "{name: db}");

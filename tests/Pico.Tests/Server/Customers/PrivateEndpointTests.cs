@@ -22,7 +22,7 @@ public sealed class PrivateEndpointTests
         await using var site = await Site.StartAsync(way, nodes: 2, o =>
         {
             o.Upstream.Auth.CustomerSource = o.NodeId == "node-0" ? _customers : null;
-            (o.Proxy.Auth.PublicKey, o.Proxy.OpenEndpoints) = (TokenMint.PublicKeys, ["acme-*"]);
+            (o.Proxy.Auth.PublicKey, o.Proxy.OpenEndpoints) = (TokenMint.Es256Key, ["acme-*"]);
         });
         await using var agent = Agent(site.Cluster[0], $"acme-web/{(way.EndsWith('2') ? "h2c" : "http")}://127.0.0.1:{await site.AddServiceAsync()}", secret);
         await site.Cluster.KnowAsync("acme-web", 1);
@@ -54,7 +54,7 @@ public sealed class PrivateEndpointTests
     {
         var secret = _customers.Add("acme", "{name: db, access: {networks: [127.0.0.0/8]}}");
         await using var server = await TestServer.StartAsync(
-            o => (o.Upstream.Auth.CustomerSource, o.Proxy.Auth.PublicKey) = (_customers, permits is null ? "" : TokenMint.PublicKeys));
+            o => (o.Upstream.Auth.CustomerSource, o.Proxy.Auth.PublicKey) = (_customers, permits is null ? "" : TokenMint.Es256Key));
         await using var agent = await server.ServeTcpAsync("acme-db", secret);
         await using var client = await TestAgent.ConnectAsync(
             server.Server.ProxyAddress, path: "/pico/v1/forward", token: permits is null ? null : Token(permits));
@@ -74,7 +74,7 @@ public sealed class PrivateEndpointTests
     {
         var secret = _customers.Add("acme", "{name: web, hostHeader: intranet}");
         await using var site = await Site.StartAsync(configure: o =>
-            (o.Upstream.Auth.CustomerSource, o.Upstream.Auth.PublicKey, o.Proxy.Ports) = (_customers, TokenMint.PublicKeys, [Port("acme-web")]));
+            (o.Upstream.Auth.CustomerSource, o.Upstream.Auth.PublicKey, o.Proxy.Ports) = (_customers, TokenMint.Es256Key, [Port("acme-web")]));
         var (server, endpoint) = (site.Cluster[0], $"acme-web/127.0.0.1:{await site.AddServiceAsync()}");
         await using var withJwt = Agent(server, endpoint, Token("acme-web"));
         await site.Cluster.KnowAsync("acme-web", 1);

@@ -93,7 +93,7 @@ public sealed class DoorLogTests
         using var folder = new TempFolder();
         var file = folder.File("access.log");
         await using var site = await Site.StartAsync(way, configure: o =>
-            (o.Proxy.Auth.PublicKey, o.Proxy.AccessLog.IsEnabled, o.Proxy.AccessLog.Output) = (TokenMint.PublicKeys, true, file));
+            (o.Proxy.Auth.PublicKey, o.Proxy.AccessLog.IsEnabled, o.Proxy.AccessLog.Output) = (TokenMint.Es256Key, true, file));
         await site.AddAgentAsync("web", await site.AddServiceAsync());
 
         await site.AskAsync("GET web/known", $"Authorization: Bearer {TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow())}");

@@ -47,7 +47,7 @@ public sealed class DoorProtocolTests
     [Fact(Timeout = 120_000)]
     public async Task Connect_TakesALongTokenAsBearer_AndAsksForALoginIfThereIsNone()
     {
-        await using var scene = await DoorScene.StartAsync();
+        await using var scene = await DoorScene.StartAsync(o => o.Proxy.Auth.PublicKey = TokenMint.PublicKeys);
         await scene.AddCustomerAsync("acme");
         var token = TokenMint.Create("RS256", scene.Date.GetUtcNow(), new { endpoints = new[] { "acme-net" } });
         await using var anonymous = await scene.DialAsync();

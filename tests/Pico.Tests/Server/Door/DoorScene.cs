@@ -63,7 +63,7 @@ internal sealed class DoorScene : IAsyncDisposable
         {
             scene.Options = options;
             options.Upstream.Auth.CustomerSource = scene.Customers;
-            (options.Proxy.Auth.PublicKey, options.Proxy.Auth.RevokedFile) = (TokenMint.PublicKeys, scene._folder.Write("revoked", ""));
+            (options.Proxy.Auth.PublicKey, options.Proxy.Auth.RevokedFile) = (TokenMint.Es256Key, scene._folder.Write("revoked", ""));
             (options.Proxy.AccessLog.IsEnabled, options.Proxy.AccessLog.Output) = (true, scene._folder.File(options.NodeId == "node-0" ? "relay.log" : "access.log"));
             options.Proxy.RestartWait = TimeSpan.Zero;
             configure?.Invoke(options);

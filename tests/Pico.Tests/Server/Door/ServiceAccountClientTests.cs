@@ -53,7 +53,7 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
     [InlineData(true)]
     public async Task OtherTokens_AreRefused_AtEveryWayIn(bool hasKeys)
     {
-        await StartAsync(isRelayed: true, o => o.Proxy.Auth.PublicKey = hasKeys ? TokenMint.PublicKeys : "");
+        await StartAsync(isRelayed: true, o => o.Proxy.Auth.PublicKey = hasKeys ? TokenMint.Es256Key : "");
         await using var wiki = await Wiki.StartAsync("wiki");
         await AddCustomerAsync("acme", $"http://{wiki.Address}", "jobs/sync");
         await AddCustomerAsync("globex", $"http://{wiki.Address}", "jobs/other", "{name: net, public: true}");
@@ -117,7 +117,7 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
     [Fact(Timeout = 120_000)]
     public async Task DefaultToken_AtAPortWithKeys_IsToldTheAudience()
     {
-        await StartAsync(configure: o => o.Proxy.Auth.PublicKey = TokenMint.PublicKeys);
+        await StartAsync(configure: o => o.Proxy.Auth.PublicKey = TokenMint.Es256Key);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         http.DefaultRequestHeaders.Authorization = new("Bearer", Token("jobs/sync", audience: "https://kubernetes.default.svc.cluster.local"));
 
@@ -145,7 +145,7 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
     [InlineData("tcp", true)]
     public async Task AgentWithAJwt_AtTheRecordsId_NeverServesAnAccount_AlsoBesideTheCustomersAgent(string scheme, bool isRelayed)
     {
-        await StartAsync(isRelayed, o => (o.Upstream.Auth.PublicKey, o.Proxy.Auth.PublicKey) = (TokenMint.PublicKeys, TokenMint.PublicKeys));
+        await StartAsync(isRelayed, o => (o.Upstream.Auth.PublicKey, o.Proxy.Auth.PublicKey) = (TokenMint.Es256Key, TokenMint.Es256Key));
         var protocols = scheme == "h2c" ? HttpProtocols.Http2 : HttpProtocols.Http1;
         await using var workload = await Wiki.StartAsync("workload", protocols);
         await using var customer = await Wiki.StartAsync("customer", protocols);

@@ -124,7 +124,7 @@ internal sealed class LegScene : IAsyncDisposable
         _records.Add(records);
         _options.Add(options);
         options.Upstream.Auth.CustomerSource = records;
-        (options.Proxy.Auth.PublicKey, options.Proxy.Auth.RevokedFile) = (TokenMint.PublicKeys, _folder.Write($"{options.NodeId}.revoked", ""));
+        (options.Proxy.Auth.PublicKey, options.Proxy.Auth.RevokedFile) = (TokenMint.Es256Key, _folder.Write($"{options.NodeId}.revoked", ""));
         (options.Proxy.AccessLog.IsEnabled, options.Proxy.AccessLog.Output) = (true, _folder.Write($"{options.NodeId}.log", ""));
         (options.Proxy.ClientAudience, options.Proxy.ConnectTimeout, options.GracePeriod) = (Audience, Patience, TimeSpan.FromMinutes(2));
         options.Upstream.PlatformKeys = _ => Task.FromResult(_accounts.Jwks);

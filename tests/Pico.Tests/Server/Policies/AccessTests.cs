@@ -175,7 +175,7 @@ public sealed class AccessTests
 
     private static void WithKeys(ServerOptions options)
     {
-        options.Proxy.Auth.PublicKey = TokenMint.PublicKeys;
+        options.Proxy.Auth.PublicKey = TokenMint.Es256Key;
         options.Proxy.OpenEndpoints = ["open-*"];
     }
 

@@ -17,7 +17,7 @@ public sealed class SessionAffinityTests
     {
         var claims = new TestClaims();
         claims.Declare("web", "session=cookie");
-        await using var site = await Site.StartAsync(way, configure: o => (o.Upstream.Auth.PublicKey, o.Upstream.Claims) = (TokenMint.PublicKeys, claims));
+        await using var site = await Site.StartAsync(way, configure: o => (o.Upstream.Auth.PublicKey, o.Upstream.Claims) = (TokenMint.Es256Key, claims));
         var (held, goOn) = (new TaskCompletionSource(), new TaskCompletionSource());
         await using var a = await AddAgentAsync("a");
         await using var b = await AddAgentAsync("b");

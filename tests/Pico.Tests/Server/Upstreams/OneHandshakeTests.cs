@@ -154,7 +154,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     public async Task NewTunnel_HasOnlyTheRightsOfItsToken()
     {
         await using var before = await StartServerAsync();
-        await using var after = await StartServerAsync(static options => options.Upstream.Auth.PublicKey = TokenMint.PublicKeys);
+        await using var after = await StartServerAsync(static options => options.Upstream.Auth.PublicKey = TokenMint.Es256Key);
         using var balancer = new TestBalancer(before.Server.UpstreamAddress);
         var token = TokenMint.Create("ES256", _clock.Start, new { endpoints = new[] { "other" } });
         await using var agent = await StartAgentAsync(balancer, before, token: token);

@@ -177,7 +177,7 @@ public sealed class ResumingTests : IAsyncLifetime
     [Fact(Timeout = 180_000)]
     public async Task Credential_ThatHasExpired_ResumesNothing()
     {
-        await using var server = await TestServer.StartAsync(options => options.Upstream.Auth.PublicKey = TokenMint.PublicKeys, _log, _clock);
+        await using var server = await TestServer.StartAsync(options => options.Upstream.Auth.PublicKey = TokenMint.Es256Key, _log, _clock);
         using var balancer = new TestBalancer(server.Server.UpstreamAddress);
         var token = TokenMint.Create("ES256", _clock.Start, new { endpoints = new[] { "web" } }, lifetime: TimeSpan.FromHours(1));
         using var agentLog = new RecordingLogger();
