@@ -8,13 +8,13 @@ namespace Pico.Tunnel.Streams;
 internal struct FormerWindow
 {
     /// <summary>The largest window that is granted in advance, in bytes. The next reader may be slow, and the window is then only memory.</summary>
-    public const int MaxSize = 4 * 1024 * 1024;
+    private const int MaxSize = 4 * 1024 * 1024;
 
     /// <summary>
     /// How many grants in a row may go unused before the window is forgotten. Small queries often come between large ones.
     /// But each unused grant costs a RETURN, which a pool's keep-alive queries must not cause for ever.
     /// </summary>
-    public const int MaxUnusedGrants = 8;
+    private const int MaxUnusedGrants = 8;
 
     private long _receivedAtReturn;
     private int _size;
@@ -29,9 +29,10 @@ internal struct FormerWindow
     /// <param name="initialWindow">The window that an idle stream keeps anyway.</param>
     public void RecordReturn(int size, long received, int initialWindow)
     {
-        var wasNeeded = size > initialWindow && received - _receivedAtReturn > initialWindow;
-        if (wasNeeded)
-            (_size, _grantsLeft) = (Math.Min(size, MaxSize), MaxUnusedGrants);
+        var used = received - _receivedAtReturn;
+        // The size follows the use. Otherwise modest results would renew the window of one dump for ever, and leave other streams no spare budget.
+        if (size > initialWindow && used > initialWindow)
+            (_size, _grantsLeft) = ((int)Math.Min(Math.Min(size, MaxSize), 2 * used), MaxUnusedGrants);
         (_receivedAtReturn, IsDue) = (received, _grantsLeft > 0);
     }
 

@@ -26,7 +26,7 @@ public sealed class FormerWindowTests
         pair.Client.Start();
         var (node, agent) = await pair.OpenAsync(Cancel);
         var freeWhenIdle = pair.Server.FreeWindow;
-        while (node.ReceiveWindowSize < 2 * MiB)
+        while (agent.Written < MiB)
             await PassAsync(agent, node, 16 * 1024);
         await PassAsync(node, agent, 1); // all credit has arrived after this
 
@@ -60,6 +60,17 @@ public sealed class FormerWindowTests
 
             Assert.Equal(Enumerable.Repeat(4 * MiB, 8), grants);
         }
+    }
+
+    [Fact]
+    public void Window_OfADump_ShrinksToTheResultsThatFollow()
+    {
+        var former = default(FormerWindow);
+        former.RecordReturn(16 * MiB, 100 * MiB, Options.InitialWindow);
+
+        former.RecordReturn(former.Take(), (100 * MiB) + 300_000, Options.InitialWindow);
+
+        Assert.Equal(600_000, former.Take());
     }
 
     [Fact]
