@@ -211,7 +211,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         var token = Path.Combine(credentials.Folder, $"{name}.token");
         File.WriteAllText(token, credentials.Mint(name, context.Time.GetUtcNow()));
         // The clients and the reader of the nodes' logs share the agents' cores, and must not wait behind hundreds of them.
-        string[] nice = context.Cores is not null && Sizes.IsWhole ? [Tool.Find("nice"), "-n", "19"] : [];
+        string[] nice = context.Cores is not null ? [Tool.Find("nice"), "-n", "19"] : [];
         string[] command =
         [
             .. nice, context.Pico.Agent, "agent", "--name", name, .. options,
