@@ -137,6 +137,7 @@ public sealed class Http1AuthenticationTests
         var sending = alice.SendAsync(new string('x', 10_000_000));
         Assert.StartsWith("HTTP/1.1 401 ", await alice.ReadHeadAsync(), StringComparison.Ordinal);
         await bodyFlows.Task.WaitAsync(TestContext.Current.CancellationToken);
+        await harness.WhenUploadStallsAsync();
         await harness.WhenDeadlineIsSetAsync();
         harness.AssertAndPassDeadline(Http1Timeouts.LingerTicks * Heartbeat.Tick);
         await sending;

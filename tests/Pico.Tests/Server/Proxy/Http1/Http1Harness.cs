@@ -89,7 +89,8 @@ internal sealed class Http1Harness : IAsyncDisposable
         RequestObserver? observer = null)
     {
         time ??= PacedClock.Shared;
-        var tunnel = await TunnelPair.CreateAsync();
+        // The tunnel shares the node's clock, which dates a body's progress. A jump of that clock must not look like an unanswered ping.
+        var tunnel = await TunnelPair.CreateAsync(TunnelOptions.Default with { PingInterval = TimeSpan.FromDays(1) }, time);
         var harness = new Http1Harness(tunnel, options ?? new ProxyOptions(), time, protocol, observer);
         await harness._gates.StartAsync(TestContext.Current.CancellationToken);
         tunnel.ClientHandler.Serve = async stream =>
@@ -151,6 +152,14 @@ internal sealed class Http1Harness : IAsyncDisposable
         await _tunnel.Server.RegisterAsync(roundTrip, TestContext.Current.CancellationToken);
         Assert.True(_tunnel.ClientHandler.Opened.Reader.TryPeek(out var first));
         return first.Stream.Error != StreamError.None;
+    }
+
+    /// <summary>Completes once the node has used up all credit that the service's first stream has granted so far.</summary>
+    public async Task WhenUploadStallsAsync()
+    {
+        Assert.False(await HasResetServiceAsync()); // its round trip also brings the grants
+        Assert.True(_tunnel.ClientHandler.Opened.Reader.TryPeek(out var first));
+        await Eventually.TrueAsync(() => _tunnel.Server.Streams.Find(first.Stream.Id) is { SendWindow: 0 });
     }
 
     /// <summary>Sends <paramref name="request"/> on a connection of its own and gives everything that comes until the server closes.</summary>

@@ -70,6 +70,7 @@ public sealed class Http1LifetimeTests
             await asked.Task.WaitAsync(Patience, PacedClock.Shared);
 
             await client.WhenFullAsync();
+            Assert.False(await harness.HasResetServiceAsync()); // the round trip waits for the tunnel's reader, which may still be inside the flush
             harness.AssertAndPassDeadline(options.IdleTimeout);
             time.Advance(Linger + Slack);
 
@@ -133,6 +134,7 @@ public sealed class Http1LifetimeTests
         // In one piece, so the node's write of it waits for the service for good.
         var sending = client.SendAsync(new string('x', 20_000_000));
         await bodyFlows.Task.WaitAsync(Patience, PacedClock.Shared);
+        await harness.WhenUploadStallsAsync();
         await harness.WhenDeadlineIsSetAsync();
         harness.AssertAndPassDeadline(Linger);
         await sending.WaitAsync(Patience, PacedClock.Shared);
