@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Pico.Model;
-using Pico.Options.Customers;
+using Pico.Server.Auth;
 
 namespace Pico.Server.Hosting;
 
@@ -13,7 +13,7 @@ internal static class EmptyKeyOptions
 
     /// <summary>
     /// Adds middleware to the upstream port, since <c>pico check</c> does not know the admin port. It lists the <paramref name="options"/> in the 426 response
-    /// to an admitted request without an upgrade. Customers do not get the list.
+    /// to an operator's request without an upgrade.
     /// </summary>
     public static IApplicationBuilder UseEmptyKeys(this IApplicationBuilder upstream, IReadOnlyList<string> options) =>
         options.Count == 0 ? upstream : upstream.Use(next => context =>
@@ -22,10 +22,15 @@ internal static class EmptyKeyOptions
             return next(context);
         });
 
+    /// <summary>
+    /// True if <paramref name="token"/> was issued for the check, and so names its endpoint in full. Ordinary agents have wildcards too, and a customer
+    /// or ServiceAccount may get that ID through its own name. A loopback address proves nothing here, because a balancer may run on this machine.
+    /// </summary>
+    internal static bool IsOfOperator(VerifiedToken? token) => token is { Customer: "", Account: "" } && token.Endpoints.Name(CheckEndpoint.Name);
+
     private static Task TellAsync(HttpContext context, IReadOnlyList<string> options)
     {
-        var isCustomer = context.Request.Headers.Any(header => $"{header.Value}".Contains(CustomerSecret.Prefix, StringComparison.OrdinalIgnoreCase));
-        if (context.Response.StatusCode == StatusCodes.Status426UpgradeRequired && !isCustomer)
+        if (context.Response.StatusCode == StatusCodes.Status426UpgradeRequired && IsOfOperator(context.Features.Get<VerifiedToken>()))
             context.Response.Headers[EmptyKey.Header] = options.ToArray();
         return Task.CompletedTask;
     }

@@ -105,6 +105,18 @@ public sealed class OrdinaryMistakeTests : IDisposable
         Assert.Equal(isReported, EmptyKeyOptions.Find(new() { GivenEmpty = [option], Admin = { Auth = { SecretFiles = ["admin.secret"] } } }).Count == 1);
 
     [Theory]
+    [InlineData("pico-check", "", "", true)]
+    [InlineData("pico-*", "", "", false)]
+    [InlineData("pico-check", "pico", "", false)]
+    [InlineData("pico-check", "", "pico-check/default", false)]
+    public void EmptyOption_IsToldOnlyToATokenIssuedForTheCheck(string permitted, string customer, string account, bool isTold)
+    {
+        Assert.True(EndpointPatterns.TryParse([permitted], out var endpoints, out _));
+
+        Assert.Equal(isTold, EmptyKeyOptions.IsOfOperator(new() { Identity = "a", Endpoints = endpoints, Customer = customer, Account = account }));
+    }
+
+    [Theory]
     [InlineData("agents.example.com:30443", "wss://agents.example.com:30443")]
     [InlineData("agents.example.com:8001", "ws://agents.example.com:8001")]
     [InlineData("ws://agents.example.com:30443", "ws://agents.example.com:30443")]
