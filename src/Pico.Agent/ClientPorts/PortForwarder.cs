@@ -214,7 +214,8 @@ public sealed partial class PortForwarder : IAsyncDisposable
         {
             if (!FileDescriptors.MayKeep(socket, SocketPriority.Low))
                 throw new IOException($"this process is near its limit of {FileDescriptors.Limit} file descriptors; raise it (ulimit -n)");
-            using var share = _targets?.Shares.Take(port.Open.EndpointId, EndpointShares.Capacity.Least(_memory.FreePlaces, room.CurrentCount, FreeDescriptors));
+            using var share = _targets?.Shares.Take(
+                port.Open.EndpointId, EndpointShares.Capacity.Least(_memory.FreePlaces, room.CurrentCount, FreeDescriptors));
             using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
             if (await OpenAsync(port, socket, stop) is not { } stream)
             {

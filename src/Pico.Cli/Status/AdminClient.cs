@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
 using Pico.Agent.Dialing;
 using Pico.Agent.Net;
 using Pico.Cli.Settings;
@@ -55,6 +56,20 @@ internal sealed class AdminClient : IDisposable
         catch (Exception e) when (Explain(e, path, deadline) is { } problem)
         {
             throw problem;
+        }
+    }
+
+    /// <summary>Asks for details that the caller can do without. Returns null if the request fails, or its answer cannot be read.</summary>
+    public async Task<T?> TryGetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class
+    {
+        try
+        {
+            return (await GetAsync(path, cancellationToken)).Deserialize(type);
+        }
+        catch (Exception e) when (e is AdminException or JsonException)
+        {
+            return null;
         }
     }
 

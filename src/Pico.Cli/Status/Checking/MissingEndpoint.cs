@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Pico.Configuration.Loading;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Status;
@@ -23,7 +21,7 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
 
     public async Task<Finding> ExplainAsync(string step, CancellationToken cancellationToken)
     {
-        var events = (await TryGetAsync($"/events?limit={PageSize}", StatusJson.Default.EventPage, cancellationToken))?.Items ?? [];
+        var events = (await admin.TryGetAsync($"/events?limit={PageSize}", StatusJson.Default.EventPage, cancellationToken))?.Items ?? [];
         // Ignore events from before the endpoint last appeared.
         var recent = events.Reverse().TakeWhile(e => e.Kind != EventKind.EndpointAppeared || e.Subject != id).ToArray();
         var gone = Array.Find(recent, e => e.Kind == EventKind.EndpointDisappeared && e.Subject == id);
@@ -33,7 +31,7 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
         var other = Array.Find(refusals, e => e.Endpoints?.Contains("*") != false);
         if (await FindSuspendedOwnerAsync(cancellationToken) is { } customer)
             return Finding.Broken(step, $"{id} belongs to the customer {customer}, who is suspended", "Remove 'suspended' from its record to admit it again.");
-        var offline = await TryGetAsync($"/status/endpoints/{id}?scope=cluster", StatusJson.Default.EndpointStatus, cancellationToken);
+        var offline = await admin.TryGetAsync($"/status/endpoints/{id}?scope=cluster", StatusJson.Default.EndpointStatus, cancellationToken);
         // This node has no event for an agent that another node has refused.
         var isRefusedElsewhere = own is null && offline?.Outage?.LastRefusal is not null;
         if (gone is not null && !isRefusedElsewhere) // 1.
@@ -65,31 +63,18 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
 
     private async Task<string?> FindSuspendedOwnerAsync(CancellationToken cancellationToken)
     {
-        var page = await TryGetAsync($"/status/customers?state=suspended&limit={PageSize}", StatusJson.Default.StatusPageCustomerStatus, cancellationToken);
+        var path = $"/status/customers?state=suspended&limit={PageSize}";
+        var page = await admin.TryGetAsync(path, StatusJson.Default.StatusPageCustomerStatus, cancellationToken);
         return page?.Items.FirstOrDefault(customer => customer.Endpoints.Any(endpoint => endpoint.Id == id))?.Name;
     }
 
     private async Task<string?> FindNearNameAsync(IReadOnlyList<ServerEvent> events, CancellationToken cancellationToken)
     {
-        var page = await TryGetAsync($"/status/endpoints?limit={PageSize}", StatusJson.Default.StatusPageEndpointStatus, cancellationToken);
+        var page = await admin.TryGetAsync($"/status/endpoints?limit={PageSize}", StatusJson.Default.StatusPageEndpointStatus, cancellationToken);
         var known = (page?.Items ?? []).Select(e => e.Id)
             .Concat(events.Where(e => e.Kind == EventKind.EndpointDisappeared).Select(e => e.Subject))
             .Concat(events.SelectMany(e => e.Endpoints ?? []).Where(name => !name.EndsWith('*')));
         // Require the same first letter, because any two short names have a small edit distance.
         return Spelling.Nearest(id, known.Where(name => name != id && name[0] == id[0]));
-    }
-
-    private async Task<T?> TryGetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
-        where T : class
-    {
-        try
-        {
-            return (await admin.GetAsync(path, cancellationToken)).Deserialize(type);
-        }
-        catch (Exception e) when (e is AdminException or JsonException)
-        {
-            // The query only adds detail. The endpoint is reported as missing anyway.
-            return null;
-        }
     }
 }

@@ -26,22 +26,10 @@ internal sealed class ServerView(AdminClient admin, string id)
         if (Endpoint is not { } endpoint)
             yield break;
         yield return Tunnels(endpoint, nodes); // 3.
-        InCluster = await AskClusterAsync(cancellationToken);
+        var path = $"/status/endpoints/{Uri.EscapeDataString(id)}?scope=cluster";
+        InCluster = await admin.TryGetAsync(path, StatusJson.Default.EndpointStatus, cancellationToken);
         if (InCluster?.Warnings?.FirstOrDefault(warning => warning.Cause == TcpWarnings.NotHttp) is { } notHttp)
             yield return Finding.Doubtful("protocol", "its clients do not speak HTTP", notHttp.Reason);
-    }
-
-    private async Task<EndpointStatus?> AskClusterAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            var answer = await admin.GetAsync($"/status/endpoints/{Uri.EscapeDataString(id)}?scope=cluster", cancellationToken);
-            return answer.Deserialize(StatusJson.Default.EndpointStatus);
-        }
-        catch (Exception e) when (e is AdminException or JsonException)
-        {
-            return null; // the check goes on with this node's view
-        }
     }
 
     private async Task<(Finding Finding, IReadOnlyList<NodeStatus> Nodes)> NodeAsync(CancellationToken cancellationToken)

@@ -139,8 +139,9 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     /// Judges the request of <paramref name="context"/>, and takes what is for Pico off its headers, so that it goes no further. Unless it <paramref name="needsToken"/>
     /// the result is <see cref="VerifiedToken.Anonymous"/>.
     /// </summary>
-    public ValueTask<TokenResult> AdmitAsync(HttpContext context, bool needsToken, bool takesBasic = false)
+    public ValueTask<TokenResult> AdmitAsync(HttpContext context, bool needsToken, bool takesBasic, out bool hasOtherAuthorization)
     {
+        hasOtherAuthorization = false;
         var headers = context.Request.Headers;
         var own = headers[ClientCredential.HeaderName];
         headers.Remove(ClientCredential.HeaderName);
@@ -156,6 +157,7 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
         scoped ClientCredential credential = default;
         for (var i = 0; i < values.Count; i++)
             credential.Take(field, bytes); // that there are several is all that counts then
+        hasOtherAuthorization = credential.IsOtherAuthorization;
         if (takesBasic)
             credential.TakePassword();
         return TryJudge(credential, out var result) ? new(result) : VerifyAsync(Encoding.Latin1.GetString(credential.Value), context.RequestAborted);
@@ -170,7 +172,7 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
             return (await gates.Accounts.VerifyAsync(credential, context.RequestAborted), null);
         var advice = values is [{ } other] ? gates.Accounts?.ExplainAudience(other) : null;
         // Without a token a client still reaches the endpoints that the operator has opened.
-        var result = await AdmitAsync(context, needsToken: IsEnabled && (values.Count > 0 || gates.OpenEndpoints is null));
+        var result = await AdmitAsync(context, needsToken: IsEnabled && (values.Count > 0 || gates.OpenEndpoints is null), takesBasic: false, out _);
         if (advice is not null && !result.LacksKeys && (result.IsKeyMissing || result is { IsValid: false, Failure: TokenFailure.Algorithm }))
             return (TokenResult.Refused(result.Failure, $"{result.Reason}. {advice}"), null);
         return (result, result.Token == VerifiedToken.Anonymous ? advice : null);

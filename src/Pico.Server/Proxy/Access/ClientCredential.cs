@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
-using Microsoft.AspNetCore.Http;
 using Pico.Server.Proxy.Wire;
 using Pico.Tunnel.Proxying;
 
@@ -41,10 +40,6 @@ internal ref struct ClientCredential
     public readonly bool IsOtherAuthorization => IsInAuthorization && !Value.IsEmpty && !IsBasic;
 
     private readonly bool IsBasic => _value.Length > Basic.Length && Ascii.EqualsIgnoreCase(_value[..Basic.Length], Basic);
-
-    /// <summary>The same as <see cref="IsOtherAuthorization"/>, for a request that Kestrel has parsed.</summary>
-    public static bool HasOtherAuthorization(IHeaderDictionary headers) =>
-        headers.Authorization is [{ Length: > 0 } value] && !value.StartsWith(Basic, StringComparison.OrdinalIgnoreCase) && !headers.ContainsKey(HeaderName);
 
     /// <summary>True if this value of <c>Proxy-Authorization</c> is meant for the door, and not for another proxy.</summary>
     public static bool IsDoorLogin(string? value) => ProxyLogin.Parse(value) is { HoldsJwt: true };

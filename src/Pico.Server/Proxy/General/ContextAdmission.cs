@@ -93,8 +93,7 @@ internal readonly record struct ContextAdmission(
         facts.Client = policy.NeedsClientAddress || access.Streams.IsEnabled ? ClientOf(context) : null;
         if (!token.IsJudged && Admission.NeedsToken(facts))
         {
-            hasOtherAuthorization = ClientCredential.HasOtherAuthorization(headers);
-            var verifying = access.AdmitAsync(context, needsToken: true, ClientAccess.TakesBasic(endpoint, policy));
+            var verifying = access.AdmitAsync(context, needsToken: true, ClientAccess.TakesBasic(endpoint, policy), out hasOtherAuthorization);
             // If this thread was held up, a whole fetch of keys may lie behind a completed task.
             if (!verifying.IsCompletedSuccessfully || (endpoint is not null && !ReferenceEquals(endpoint.Policy, policy)))
                 return DecideAgainAsync(context, access, endpoints, mayAskForLogin, verifying, hasOtherAuthorization);

@@ -1,4 +1,3 @@
-using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
@@ -97,12 +96,11 @@ internal sealed class ResumeAdmission(
             return false;
         if (token.Fingerprint == first.Fingerprint || access.Streams.FindWithdrawal(first) is not null)
             return false;
-        var terms = access.Streams.TermsOf(endpointId);
         return access.Streams.FindWithdrawal(token) is not null
-            || IsRefused(terms.Rule, isPrivate: terms.Entry is { IsPublic: false })
-            || (routes.TryRoute(endpointId, out var endpoint) && IsRefused(endpoint.Policy.Access, endpoint.Policy.IsPrivate));
+            || IsForToken(access.Streams.TermsOf(endpointId).FindRefusal(client, endpointId))
+            || (routes.TryRoute(endpointId, out var endpoint) && IsForToken(client.FindRefusal(endpointId, endpoint.Policy.Access, endpoint.Policy.IsPrivate)));
 
-        bool IsRefused(AccessRule rule, bool isPrivate) => client.FindRefusal(endpointId, rule, isPrivate) is AccessRefusal.Private or AccessRefusal.Token;
+        static bool IsForToken(AccessRefusal refusal) => refusal is AccessRefusal.Private or AccessRefusal.Token;
     }
 
     // Returns why access was withdrawn, if the client may be told. The result reveals that an endpoint exists only if the token lists its exact ID.

@@ -26,6 +26,9 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
         return upstream.IsOfCustomer && !isPermitted ? Withdrawal.NoEntry : null;
     }
 
+    /// <summary>Why the rule or a private entry refuses <paramref name="client"/>, whichever agent serves the endpoint.</summary>
+    public AccessRefusal FindRefusal(AdmittedClient client, string endpointId) => client.FindRefusal(endpointId, Rule, isPrivate: Entry is { IsPublic: false });
+
     /// <summary>True if only the endpoint's own ports, and tokens that name it without a wildcard, may lead to <paramref name="upstream"/>.</summary>
     public bool IsPrivate(Upstream upstream) => upstream.IsOfCustomer && Entry is not { IsPublic: true };
 }
