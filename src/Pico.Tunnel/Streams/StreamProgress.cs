@@ -10,4 +10,12 @@ public static class StreamProgress
         lock (stream.Tunnel.Sender.Gate)
             return stream.Written - stream.Pending.Length;
     }
+
+    /// <summary>The time since the tunnel last took bytes from <paramref name="stream"/>. Any thread.</summary>
+    public static TimeSpan MeasureSendPause(this TunnelStream stream)
+    {
+        ArgumentNullException.ThrowIfNull(stream);
+        lock (stream.Tunnel.Sender.Gate)
+            return stream.Tunnel.Time.GetElapsedTime(stream.LastSent);
+    }
 }

@@ -41,6 +41,9 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
             case Waiting.Request:
                 _input.CancelPendingRead();
                 break;
+            case Waiting.Linger when _timeouts.MayLinger && TicksLeftForWrite(Http1Timeouts.LingerTicks) > 0:
+                _timeouts.LookIn(1);
+                break;
             case Waiting.Linger when _pump.WaitsForService && _timeouts.MayLinger:
                 // The service has answered and stopped reading. Discard the rest of the body: some clients read only after sending everything.
                 _timeouts.RenewLinger();
@@ -64,6 +67,9 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
                 break;
             case Waiting.Exchange when _timeouts.IsClientClosed && !_timeouts.IsUpgraded && _timeouts.HasTimeLeft:
                 _timeouts.WatchClosedClient();
+                break;
+            case Waiting.Exchange when TicksLeftForWrite(IdleTicks) is > 0 and var ticks:
+                _timeouts.Renew(ticks);
                 break;
             case Waiting.Exchange:
                 var isFinal = _relay.IsFinal; // looked at now: what is interrupted may go on inside of Interrupt, to the next request even
@@ -104,6 +110,12 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
         if (_timeouts.Waiting == Waiting.Exchange && !_relay.IsFinal)
             _timeouts.Renew(ResponseHeadTicks);
     }
+
+    /// <summary>
+    /// What is left of a time-out of <paramref name="ticks"/>, counted from the last progress of the body's pending write; 0 without such a write.
+    /// A write can have a megabyte, so a slow service may need longer for it than the time-out allows.
+    /// </summary>
+    private int TicksLeftForWrite(int ticks) => _pump.SinceLastSent is { } pause ? Heartbeat.Ticks((ticks * Heartbeat.Tick) - pause) : 0;
 
     private void WaitForRequest(int ticks)
     {

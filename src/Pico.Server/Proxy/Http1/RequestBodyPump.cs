@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Connections;
 using Pico.Tunnel;
+using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Http1;
@@ -29,7 +30,7 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
     private volatile bool _discards; // from some point on
     private volatile bool _stops;
     private volatile bool _pauses;
-    private volatile bool _waitsForService;
+    private volatile TunnelStream? _writingTo;
     private Task<ProxyError>? _running;
     private SentBody? _sent;
 
@@ -37,7 +38,10 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
     public bool HasDiscarded => _discards;
 
     /// <summary>It is waiting for the service to take what came, not for the client.</summary>
-    public bool WaitsForService => _waitsForService;
+    public bool WaitsForService => _writingTo is not null;
+
+    /// <summary>The time since the tunnel last took bytes of the request. Null unless the pump <see cref="WaitsForService"/>. Any thread.</summary>
+    public TimeSpan? SinceLastSent => _writingTo?.MeasureSendPause();
 
     /// <summary>True from <see cref="Start"/> to the end of <see cref="FinishAsync"/>.</summary>
     public bool IsRunning => _running is not null;
@@ -120,10 +124,10 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
                 _sent?.Add(read.Buffer.Slice(0, used));
             if (used > 0 && !_discards)
             {
-                _waitsForService = true;
+                _writingTo = stream;
                 if (!await TrySendAsync(stream!, read.Buffer.Slice(0, used)))
                     _discards = true; // not by |=, which would undo a Discard that came during the wait
-                _waitsForService = false;
+                _writingTo = null;
             }
 
             var consumed = read.Buffer.GetPosition(used);
@@ -148,18 +152,11 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
     {
         try
         {
-            // A read can have a megabyte, and a slow service would seem idle until it has taken all of that.
-            while (true)
-            {
-                var piece = bytes.Slice(0, Math.Min(bytes.Length, TunnelStream.FullPiece));
-                var writing = stream.WriteAsync(piece);
-                using (socket?.BeginWait(writing.IsCompleted))
-                    await writing;
-                bytes = bytes.Slice(piece.End);
-                if (bytes.IsEmpty)
-                    return true;
-                observer.OnBodyProgress();
-            }
+            // One write for the whole read costs less CPU than several. SinceLastSent shows whether a long write still moves.
+            var writing = stream.WriteAsync(bytes);
+            using (socket?.BeginWait(writing.IsCompleted))
+                await writing;
+            return true;
         }
         catch (StreamException)
         {

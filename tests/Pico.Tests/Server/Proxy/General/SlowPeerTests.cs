@@ -108,6 +108,49 @@ public sealed class SlowPeerTests : IDisposable
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task Upload_WhoseServiceStopsReading_EndsOneIdleTimeoutLater()
+    {
+        var (idleTimeout, lastReadAt) = (TimeSpan.FromSeconds(10), 0L);
+        await using var server = await TestServer.StartAsync(o => o.Proxy.IdleTimeout = idleTimeout);
+        await using var agent = await AddAgentAsync(server, "web", EndpointProtocol.Http, async stream =>
+        {
+            await Task.Delay(idleTimeout / 3, PacedClock.Shared);
+            lastReadAt = PacedClock.Shared.GetTimestamp();
+            await stream.AsStream().ReadExactlyAsync(new byte[70_000]);
+            await new TaskCompletionSource().Task;
+        });
+
+        Assert.Equal(HttpStatusCode.GatewayTimeout, await PostAsync(server, "web", 2_000_000, HttpVersion.Version11));
+        Assert.InRange(PacedClock.Shared.GetElapsedTime(lastReadAt), idleTimeout, 1.7 * idleTimeout);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Upload_ThatItsServiceReadsSlowlyAfterAnswering_ArrivesWhole()
+    {
+        const int Length = 1_600_000, PerSecond = 80_000;
+        var opened = new TaskCompletionSource<TunnelStream>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var server = await TestServer.StartAsync();
+        await using var agent = await AddAgentAsync(server, "web", EndpointProtocol.Http, stream =>
+        {
+            opened.SetResult(stream);
+            return new TaskCompletionSource().Task;
+        });
+
+        var posting = PostAsync(server, "web", Length, HttpVersion.Version11);
+        var service = await opened.Task;
+        await Server.TestService.ReadHeadAsync(service);
+        await service.WriteAsync(Encoding.ASCII.GetBytes("HTTP/1.1 204 No Content\r\n\r\n"), Cancel);
+        var (body, piece) = (service.AsStream(), new byte[PerSecond]);
+        for (var read = 0; read < Length; read += piece.Length)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), PacedClock.Shared, Cancel);
+            await body.ReadExactlyAsync(piece, Cancel);
+        }
+
+        Assert.Equal(HttpStatusCode.NoContent, await posting);
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task Http2Connection_WhoseDownloadMayLieInABalancer_StaysAfterItsKeepAliveTime()
     {
         var idleTimeout = TimeSpan.FromSeconds(15);
