@@ -15,7 +15,7 @@ public sealed class Http1UploadTests
         });
 
         await harness.Connect().SendAsync($"POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: {Length}\r\n\r\n{new string('x', Length)}");
-        var id = await opened.Task.WaitAsync(PacedClock.RealPatience, TimeProvider.System, TestContext.Current.CancellationToken);
+        var id = await opened.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
 
         // The service reads nothing, so smaller writes would stop at the end of the stream's window.
         await Eventually.TrueAsync(() => harness.Upstream.Tunnel.Streams.Find(id)?.Written > Length);
