@@ -9,20 +9,15 @@ namespace Pico.Agent.Forwarding;
 
 /// <summary>
 /// A plain or encrypted TCP connection to a service (or, in <c>forward</c>, to a client): one reader and one writer at a time. It tells a break from an end.
-/// The kernel tells of a reset, or of a machine that does not answer any more, once only: if that was a send, the next receive gives the end of the stream,
-/// as if the service had ended it. After an end in order a send fails with another error (EPIPE).
 /// </summary>
 internal abstract class ServiceConnection : IDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(1);
-
-    private volatile bool _isSending;
-    private volatile Exception? _reset;
+    private readonly SendFailure _sendFailure;
 
     /// <summary>Takes over <paramref name="socket"/>. The other parameters are those of <see cref="RelayedSocket.Begin"/>.</summary>
     protected ServiceConnection(Socket socket, SocketBudget? budget = null, int ownBytes = 0)
     {
-        (Socket, Relayed) = (socket, new RelayedSocket(socket));
+        (Socket, Relayed, _sendFailure) = (socket, new RelayedSocket(socket), new SendFailure(socket));
         Relayed.Begin(budget, ownBytes);
     }
 
@@ -67,7 +62,7 @@ internal abstract class ServiceConnection : IDisposable
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public async ValueTask SendAsync(ReadOnlySequence<byte> data)
     {
-        _isSending = true;
+        _sendFailure.BeginSend();
         Watch?.RecordUse();
         Share?.BeginSend((int)data.Length);
         try
@@ -76,15 +71,13 @@ internal abstract class ServiceConnection : IDisposable
         }
         catch (Exception e) when ((e as SocketException ?? e.InnerException) is SocketException { SocketErrorCode: var error })
         {
-            if (IsBreak(error))
-                _reset = e;
-            else
+            if (!_sendFailure.Record(e, error))
                 Watch?.RecordHalfClose();
             throw;
         }
         finally
         {
-            _isSending = false;
+            _sendFailure.EndSend();
             Share?.EndSend();
         }
     }
@@ -98,13 +91,7 @@ internal abstract class ServiceConnection : IDisposable
     public abstract bool TryGetTaken(out long bytes, out bool isFinal);
 
     /// <summary>To be asked when the end was received: the break that it was instead, if it was one; else null.</summary>
-    public async ValueTask<Exception?> FindResetAsync(TimeProvider time)
-    {
-        // On a connection that is over no send lasts.
-        while (_isSending && TcpState.IsOver(Socket))
-            await Task.Delay(Pause, time);
-        return _reset;
-    }
+    public ValueTask<Exception?> FindResetAsync(TimeProvider time) => _sendFailure.FindBreakAsync(time);
 
     /// <summary>
     /// Waits until <paramref name="sending"/> has ended and the peer's machine has all that was sent, but not for a peer that takes nothing: <see cref="Abort"/> throws the rest away.
@@ -123,9 +110,6 @@ internal abstract class ServiceConnection : IDisposable
         Relayed.Finish();
         Relayed.Close();
     }
-
-    private static bool IsBreak(SocketError error) =>
-        error is SocketError.ConnectionReset or SocketError.TimedOut or SocketError.HostUnreachable or SocketError.NetworkUnreachable;
 
     /// <inheritdoc cref="SendAsync"/>
     protected abstract ValueTask SendAllAsync(ReadOnlySequence<byte> data);

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pico.Server.Proxy.Connections;
@@ -27,6 +28,7 @@ internal sealed class SocketClient : ISpliceEnd
     private readonly ConnectionWork? _work; // a client that is over a limit has none
     private readonly SslStream? _tls;
     private readonly PipeReader _input;
+    private readonly SendFailure _sendFailure;
     private readonly Lock _lock = new();
     private Task? _reset;
     private volatile StreamError _error;
@@ -37,6 +39,7 @@ internal sealed class SocketClient : ISpliceEnd
         (_connection, _socket, _time, _work) = (connection, socket, time, connection.Features.Get<ConnectionWork>());
         _tls = connection.Features.Get<ISslStreamFeature>()?.SslStream;
         _input = connection is DirectConnection ? new SocketReader(socket) : connection.Transport.Input;
+        _sendFailure = new SendFailure(socket);
         Relayed = _work?.Relayed ?? new RelayedSocket(socket);
         _work?.Relayed?.Begin();
         _work?.Peek = WaitingClient.PeekAt(_input);
@@ -64,10 +67,17 @@ internal sealed class SocketClient : ISpliceEnd
     public void Advance(in ReadOnlySequence<byte> taken) => _input.AdvanceTo(taken.End);
 
     /// <inheritdoc/>
+    public async ValueTask ConfirmEndAsync()
+    {
+        if (await _sendFailure.FindBreakAsync(_time) is { } cause)
+            throw new IOException($"The connection broke: {cause.Message}", cause);
+    }
+
+    /// <inheritdoc/>
     public ValueTask WriteAsync(ReadOnlySequence<byte> data)
     {
         Relayed.Watch?.RecordUse();
-        return _tls is null ? _socket.SendAllAsync(data) : WriteRecordsAsync(_tls, data);
+        return _tls is null ? SendAsync(data) : WriteRecordsAsync(_tls, data);
     }
 
     /// <inheritdoc/>
@@ -109,6 +119,25 @@ internal sealed class SocketClient : ISpliceEnd
         }
 
         Reset(error);
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask SendAsync(ReadOnlySequence<byte> data)
+    {
+        _sendFailure.BeginSend();
+        try
+        {
+            await _socket.SendAllAsync(data);
+        }
+        catch (SocketException failure)
+        {
+            _sendFailure.Record(failure, failure.SocketErrorCode);
+            throw;
+        }
+        finally
+        {
+            _sendFailure.EndSend();
+        }
     }
 
     private async ValueTask WriteRecordsAsync(SslStream tls, ReadOnlySequence<byte> data)

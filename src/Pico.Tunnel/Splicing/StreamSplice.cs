@@ -44,9 +44,11 @@ public static class StreamSplice
                 // A piece at a time, so that the sender sees the pace of a slow reader.
                 var piece = result.Buffer.Slice(0, Math.Min(result.Buffer.Length, Math.Min(most, to.MaxWrite)));
                 isLast = result.IsCompleted && piece.Length == result.Buffer.Length;
-                pair.RecordRead(isClients, piece, isLast);
                 try
                 {
+                    if (isLast)
+                        await from.ConfirmEndAsync();
+                    pair.RecordRead(isClients, piece, isLast);
                     if (piece.IsEmpty)
                         continue;
                     inUse = to;
