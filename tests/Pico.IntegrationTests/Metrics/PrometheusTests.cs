@@ -29,7 +29,9 @@ public sealed partial class PrometheusTests(MonitoredDeployment pico) : IClassFi
         var waiting = Alerts.Names.ToList();
         Assert.NotEmpty(waiting);
 
-        await UntilNoneIsLeftAsync(waiting, async alert => (await pico.Prometheus.QueryAsync($"last_over_time(ALERTS{{alertname=\"{alert}\", alertstate=\"firing\"}}[10m])")).Count > 0);
+        // Some alerts fire only while the deployment starts, and this test may get its turn much later.
+        await UntilNoneIsLeftAsync(waiting, async alert =>
+            (await pico.Prometheus.QueryAsync($"last_over_time(ALERTS{{alertname=\"{alert}\", alertstate=\"firing\"}}[1h])")).Count > 0);
     }
 
     [Fact(Timeout = 60_000)]

@@ -82,7 +82,8 @@ public sealed class MixedVersionsTests
     private static IEnumerable<string> Values(string yaml)
     {
         var groups = new Stack<(int Indent, string Name)>();
-        foreach (var line in yaml.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(l => l.Split("  # ")[0]))
+        var lines = yaml.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(l => !l.TrimStart().StartsWith('#')); // an unset option is a comment
+        foreach (var line in lines.Select(l => l.Split("  # ")[0]))
         {
             var indent = line.Length - line.TrimStart().Length;
             while (groups.Count > 0 && groups.Peek().Indent >= indent)

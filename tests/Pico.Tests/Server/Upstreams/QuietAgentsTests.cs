@@ -18,7 +18,7 @@ public sealed class QuietAgentsTests : IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2.1);
 
-    private readonly HttpClient _http = new() { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
+    private readonly HttpClient _http = new() { Timeout = PacedClock.RealPatience, DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
