@@ -67,11 +67,7 @@ internal sealed class SocketClient : ISpliceEnd
     public void Advance(in ReadOnlySequence<byte> taken) => _input.AdvanceTo(taken.End);
 
     /// <inheritdoc/>
-    public async ValueTask ConfirmEndAsync()
-    {
-        if (await _sendFailure.FindBreakAsync(_time) is { } cause)
-            throw new IOException($"The connection broke: {cause.Message}", cause);
-    }
+    public ValueTask<Exception?> FindBreakAsync() => _sendFailure.FindBreakAsync(_time);
 
     /// <inheritdoc/>
     public ValueTask WriteAsync(ReadOnlySequence<byte> data)

@@ -28,8 +28,8 @@ public interface ISpliceEnd
     /// <summary>Consumes <paramref name="taken"/>, which must be a prefix of the last read.</summary>
     void Advance(in ReadOnlySequence<byte> taken);
 
-    /// <summary>Called after a read has given the half-close. Throws if the connection broke instead, and only a write has noticed that.</summary>
-    ValueTask ConfirmEndAsync() => ValueTask.CompletedTask;
+    /// <summary>Called after a read has given the half-close. Returns the cause if the connection broke instead, and only a write noticed.</summary>
+    ValueTask<Exception?> FindBreakAsync() => default;
 
     /// <summary>Sends all of <paramref name="data"/>, at the pace at which the peer takes it. Throws when the connection broke.</summary>
     ValueTask WriteAsync(ReadOnlySequence<byte> data);

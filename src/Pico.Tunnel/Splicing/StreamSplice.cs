@@ -36,6 +36,7 @@ public static class StreamSplice
         var isClients = from == pair.Client;
         var most = pair.IdleTimeout > TimeSpan.Zero ? MaxTimedPiece : int.MaxValue;
         var inUse = from; // the end that an exception comes from
+        Exception? hiddenBreak = null;
         try
         {
             for (var isLast = false; !isLast;)
@@ -44,11 +45,11 @@ public static class StreamSplice
                 // A piece at a time, so that the sender sees the pace of a slow reader.
                 var piece = result.Buffer.Slice(0, Math.Min(result.Buffer.Length, Math.Min(most, to.MaxWrite)));
                 isLast = result.IsCompleted && piece.Length == result.Buffer.Length;
+                if (isLast)
+                    hiddenBreak = await from.FindBreakAsync();
+                pair.RecordRead(isClients, piece, isLast && hiddenBreak is null);
                 try
                 {
-                    if (isLast)
-                        await from.ConfirmEndAsync();
-                    pair.RecordRead(isClients, piece, isLast);
                     if (piece.IsEmpty)
                         continue;
                     inUse = to;
@@ -66,7 +67,10 @@ public static class StreamSplice
             }
 
             inUse = to;
-            pair.PassEnd(to); // 4
+            if (hiddenBreak is null)
+                pair.PassEnd(to); // 4
+            else
+                pair.RecordFailure(to, from, hiddenBreak);
         }
         catch (Exception exception)
         {

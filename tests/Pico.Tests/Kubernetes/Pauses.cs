@@ -8,8 +8,10 @@ internal static class Pauses
     {
         while (Task.WhenAny(owners.Select(owner => clock.WhenTimerAsync(owner))).Unwrap() is var pause && await Task.WhenAny(work, pause) == pause)
         {
-            Assert.InRange(await pause, TimeSpan.Zero, limit);
-            clock.Advance(await pause);
+            // A timer that was armed while the clock advanced can seem overdue, and still have its whole pause before it.
+            var left = await pause;
+            Assert.InRange(left, TimeSpan.MinValue, limit);
+            clock.Advance(left > TimeSpan.Zero ? left : limit);
         }
 
         await work;

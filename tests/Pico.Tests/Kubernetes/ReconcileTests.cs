@@ -273,7 +273,8 @@ public sealed class ReconcileTests : IAsyncDisposable
         await time.SkipPausesAsync(WaitForAsync("orders", "Programmed", "True"), TimeSpan.FromSeconds(5), typeof(WorkQueue<>));
         _api.Remove(ServiceAccount);
 
-        await time.WhenTimerAsync(typeof(LeaderTerm));
+        var untilResync = await time.WhenTimerAsync(typeof(LeaderTerm));
+        Assert.InRange(untilResync, TimeSpan.FromMinutes(10) - (time.GetUtcNow() - time.Start), TimeSpan.FromMinutes(10));
         time.Advance(TimeSpan.FromMinutes(10));
         await time.SkipPausesAsync(_api.WaitAsync(a => a.Get(ServiceAccount) is not null, "it is made anew"), TimeSpan.FromSeconds(5), typeof(WorkQueue<>));
     }

@@ -32,6 +32,8 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     /// <inheritdoc/>
     public void OnOverdue()
     {
+        // Measure first, because that can wait for the tunnel's lock, and a write that ends meanwhile renews the deadline.
+        var sendPause = _pump.SinceLastSent;
         // The connection may have started another wait since the heartbeat read the deadline.
         if (!_path.Heartbeat.IsOver(Deadline))
             return;
@@ -41,7 +43,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
             case Waiting.Request:
                 _input.CancelPendingRead();
                 break;
-            case Waiting.Linger when _timeouts.MayLinger && TicksLeftForWrite(Http1Timeouts.LingerTicks) > 0:
+            case Waiting.Linger when _timeouts.MayLinger && TicksLeftForWrite(Http1Timeouts.LingerTicks, sendPause) > 0:
                 _timeouts.LookIn(1);
                 break;
             case Waiting.Linger when _pump.WaitsForService && _timeouts.MayLinger:
@@ -68,7 +70,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
             case Waiting.Exchange when _timeouts.IsClientClosed && !_timeouts.IsUpgraded && _timeouts.HasTimeLeft:
                 _timeouts.WatchClosedClient();
                 break;
-            case Waiting.Exchange when TicksLeftForWrite(IdleTicks) is > 0 and var ticks:
+            case Waiting.Exchange when TicksLeftForWrite(IdleTicks, sendPause) is > 0 and var ticks:
                 _timeouts.Renew(ticks);
                 break;
             case Waiting.Exchange:
@@ -115,7 +117,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
     /// What is left of a time-out of <paramref name="ticks"/>, counted from the last progress of the body's pending write; 0 without such a write.
     /// A write can have a megabyte, so a slow service may need longer for it than the time-out allows.
     /// </summary>
-    private int TicksLeftForWrite(int ticks) => _pump.SinceLastSent is { } pause ? Heartbeat.Ticks((ticks * Heartbeat.Tick) - pause) : 0;
+    private static int TicksLeftForWrite(int ticks, TimeSpan? sendPause) => sendPause is { } pause ? Heartbeat.Ticks((ticks * Heartbeat.Tick) - pause) : 0;
 
     private void WaitForRequest(int ticks)
     {

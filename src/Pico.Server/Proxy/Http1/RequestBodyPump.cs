@@ -142,7 +142,7 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
                 return ProxyError.None;
             if (_stops)
                 return ProxyError.RequestTimeout;
-            if (used > 0)
+            if (used > 0 && _discards)
                 observer.OnBodyProgress();
         }
     }
@@ -156,6 +156,7 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
             var writing = stream.WriteAsync(bytes);
             using (socket?.BeginWait(writing.IsCompleted))
                 await writing;
+            observer.OnBodyProgress(); // before SinceLastSent stops vouching for the upload
             return true;
         }
         catch (StreamException)

@@ -74,6 +74,7 @@ public sealed class DeadAddressTests : IDisposable
 
         var dialing = dialer.RedialAsync(new Credential(""), new DialWay(0, Dead), skipped: 0, DialMode.Resume, Cancel);
         await _clock.WhenTimerAsync(typeof(DialRace<>), count: 2); // the race of the addresses runs inside the race of the dials
+        Assert.Contains(Delay, _clock.TimeLeftOf(typeof(DialRace<>)));
         _clock.Advance(Delay);
         var dialed = await dialing;
         await using var first = dialed.Transport;
