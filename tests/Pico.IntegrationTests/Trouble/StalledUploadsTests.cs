@@ -16,7 +16,8 @@ public sealed class StalledUploadsTests
         var heapOf256MiB = new Surroundings { Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "10000000" } };
         await using var service = await WebService.StartAsync(app =>
         {
-            app.MapPost("/never", (HttpContext context) => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.RequestAborted));
+            // Without a timer, the collector would close a connection whose input is full, because Kestrel holds it weakly.
+            app.MapPost("/never", (HttpContext context) => Task.Delay(TimeSpan.FromHours(1), TimeProvider.System, context.RequestAborted));
             app.MapPost("/", () => "ok");
         });
         string[] options = ["--cluster.bind-addr", "", "--proxy.connect-timeout", "3m", "--proxy.access-log.enabled"];

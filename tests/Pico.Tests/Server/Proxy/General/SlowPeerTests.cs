@@ -173,7 +173,8 @@ public sealed class SlowPeerTests : IDisposable
     private static async Task NeverReadAsync(HttpContext context)
     {
         using var socket = context.WebSockets.IsWebSocketRequest ? await context.WebSockets.AcceptWebSocketAsync() : null;
-        await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // Only the timer keeps this request alive. Kestrel holds its connections weakly, so the collector would close one whose input is full.
+        await Task.Delay(TimeSpan.FromHours(1), PacedClock.Shared, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private static async Task<TestAgent> AddAgentAsync(TestServer server, string endpoint, EndpointProtocol protocol, Func<TunnelStream, Task> serve)
