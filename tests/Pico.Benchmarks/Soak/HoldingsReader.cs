@@ -14,14 +14,18 @@ namespace Pico.Benchmarks.Soak;
 /// <param name="Series">The series of its metrics, without those of deleted customers.</param>
 internal sealed record Holdings(string Name, double Memory, double Native, double Peak, int Descriptors, int Threads, int Series)
 {
+    /// <summary>How many of the sidecar's descriptors are tunnels; 0 for other processes.</summary>
+    public int Tunnels { get; init; }
+
     /// <inheritdoc/>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Name,-10} {Memory,6:0.0} MiB, native {Native,4:0.0}, peak {Peak,3:0}, {Descriptors,4} descriptors, {Threads,2} threads, {Series,5} series");
+        $"{Name,-10} {Memory,6:0.0} MiB, native {Native,4:0.0}, peak {Peak,3:0}, {Descriptors,4} descriptors, {Threads,2} threads, {Series,5} series")
+        + (Tunnels > 0 ? $", {Tunnels} tunnels" : "");
 }
 
 /// <summary>Measures the processes that run all year.</summary>
-internal sealed partial class HoldingsReader(SoakContext context, SoakNode node, SoakProgram sidecar, StandingAgents agents)
+internal sealed partial class HoldingsReader(SoakContext context, SoakNode node, SoakSidecar sidecar, StandingAgents agents)
 {
     private const double Mebibyte = 1 << 20;
 
@@ -32,7 +36,7 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
     public async Task<IReadOnlyList<Holdings>> ReadAsync()
     {
         await context.DelayAsync(Rest);
-        List<Holdings> all = [await ReadNodeAsync(), Read(sidecar, metrics: "")];
+        List<Holdings> all = [await ReadNodeAsync(), Read(sidecar.Program, metrics: "") with { Tunnels = sidecar.CountTunnels() }];
         foreach (var agent in agents.Lasting)
             all.Add(Read(agent, await agents.ReadMetricsAsync(agent)));
         return all;

@@ -58,7 +58,7 @@ internal sealed class SoakRun : IDisposable
         _clients = new(context, _cluster);
         _impatient = new(context, _cluster, _sidecar, _clients);
         _status = new(context, _cluster);
-        _holdings = new(context, _cluster.Oldest, _sidecar.Program, _agents);
+        _holdings = new(context, _cluster.Oldest, _sidecar, _agents);
     }
 
     /// <summary>Runs to the end, and gives the figures in Markdown. Throws at the first failure.</summary>

@@ -39,6 +39,17 @@ internal sealed class SoakSidecar(SoakContext context, SoakCluster cluster)
     public void Renew(TimeSpan lifetime) =>
         context.Write(TokenName, cluster.ClientTokens.Mint("workers", [.. StandingAgents.Endpoints, .. MoreEndpoints], lifetime));
 
+    /// <summary>Counts its sockets that lead to the balancer.</summary>
+    public int CountTunnels()
+    {
+        const int RemoteField = 2, InodeField = 9;
+        var (process, port) = ($"/proc/{Program.ProcessId}", $":{IPEndPoint.Parse(cluster.Balancer.ForClients).Port:X4}");
+        var open = new DirectoryInfo($"{process}/fd").EnumerateFileSystemInfos().Select(descriptor => descriptor.LinkTarget).ToHashSet();
+        return Directory.GetFiles($"{process}/net", "tcp*").SelectMany(table => File.ReadLines(table).Skip(1))
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Count(fields => fields[RemoteField].EndsWith(port, StringComparison.Ordinal) && open.Remove($"socket:[{fields[InodeField]}]"));
+    }
+
     /// <summary>The address that leads to an endpoint.</summary>
     public async Task<IPEndPoint> GetAddressAsync(string endpoint, CancellationToken cancellationToken)
     {

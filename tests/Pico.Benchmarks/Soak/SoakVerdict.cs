@@ -8,12 +8,15 @@ namespace Pico.Benchmarks.Soak;
 /// <param name="End">What they held at the end, in the same order.</param>
 internal sealed record SoakVerdict(IReadOnlyList<Holdings> Middle, IReadOnlyList<Holdings> End)
 {
+    /// <summary>A sidecar keeps up to 64 former tunnels beside its newest. It has fewer if an agent has just changed its node, which moves sessions.</summary>
+    private const int KeptTunnels = 65;
+
     // The margins allow for where tunnels and sessions happen to be, for the runtime's thread pool, and for the first event of a rare cause.
     private static readonly Quantity[] Quantities =
     [
-        new("memory in MiB", held => held.Memory, middle => Math.Max(2, middle / 10)),
-        new("malloc in MiB", held => held.Native, middle => Math.Max(4, middle / 4)),
-        new("descriptors", held => held.Descriptors, _ => 8),
+        new("memory in MiB", held => held.Memory, middle => Math.Max(2, middle.Memory / 10)),
+        new("malloc in MiB", held => held.Native, middle => Math.Max(4, middle.Native / 4)),
+        new("descriptors", held => held.Descriptors, middle => 8 + (middle.Tunnels > 0 ? Math.Max(0, KeptTunnels - middle.Tunnels) : 0)),
         new("threads", held => held.Threads, _ => 3),
         new("series", held => held.Series, _ => 20),
     ];
@@ -33,9 +36,9 @@ internal sealed record SoakVerdict(IReadOnlyList<Holdings> Middle, IReadOnlyList
     private static string[] Row(Holdings middle, Holdings end) =>
         [end.Name, .. Quantities.Select(quantity => quantity.Describe(middle, end)), end.Peak.ToString("0", CultureInfo.InvariantCulture)];
 
-    private sealed record Quantity(string Name, Func<Holdings, double> Read, Func<double, double> Margin)
+    private sealed record Quantity(string Name, Func<Holdings, double> Read, Func<Holdings, double> Margin)
     {
-        public bool HasGrown(Holdings middle, Holdings end) => Read(end) > Read(middle) + Margin(Read(middle));
+        public bool HasGrown(Holdings middle, Holdings end) => Read(end) > Read(middle) + Margin(middle);
 
         public string Describe(Holdings middle, Holdings end) =>
             Read(end) == 0 ? "–" : string.Create(CultureInfo.InvariantCulture, $"{Read(middle):#,0.#} → {Read(end):#,0.#}");
