@@ -2,7 +2,7 @@ using Pico.Benchmarks.Reports;
 
 namespace Pico.Benchmarks.Distance;
 
-/// <summary>The few rows of a whole run that <c>docs/benchmarks.md</c> shows.</summary>
+/// <summary>The few rows of a whole run that the benchmarks' README shows.</summary>
 internal static class DistanceSummary
 {
     private static readonly string[] Shown =
