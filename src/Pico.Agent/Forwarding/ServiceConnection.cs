@@ -91,7 +91,7 @@ internal abstract class ServiceConnection : IDisposable
     public abstract bool TryGetTaken(out long bytes, out bool isFinal);
 
     /// <summary>To be asked when the end was received: the break that it was instead, if it was one; else null.</summary>
-    public ValueTask<Exception?> FindResetAsync(TimeProvider time) => _sendFailure.FindBreakAsync(time);
+    public ValueTask<Exception?> FindResetAsync() => _sendFailure.FindBreakAsync();
 
     /// <summary>
     /// Waits until <paramref name="sending"/> has ended and the peer's machine has all that was sent, but not for a peer that takes nothing: <see cref="Abort"/> throws the rest away.

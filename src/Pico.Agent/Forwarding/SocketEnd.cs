@@ -210,7 +210,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     private async ValueTask<ReadResult> ReadEndAsync()
     {
         ReturnBlocks();
-        if (await connection.FindResetAsync(time) is { } reset)
+        if (await connection.FindResetAsync() is { } reset)
             throw new IOException($"The connection broke: {reset.Message}", reset);
         if (Delivered is not null)
             await Delivered.EndAsync(stream, connection);

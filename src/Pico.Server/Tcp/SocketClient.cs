@@ -67,7 +67,7 @@ internal sealed class SocketClient : ISpliceEnd
     public void Advance(in ReadOnlySequence<byte> taken) => _input.AdvanceTo(taken.End);
 
     /// <inheritdoc/>
-    public ValueTask<Exception?> FindBreakAsync() => _sendFailure.FindBreakAsync(_time);
+    public ValueTask<Exception?> FindBreakAsync() => _sendFailure.FindBreakAsync();
 
     /// <inheritdoc/>
     public ValueTask WriteAsync(ReadOnlySequence<byte> data)

@@ -129,7 +129,7 @@ public sealed class BytePumpTests
         await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync(new("late"u8.ToArray())));
 
         Assert.Equal(0, await connection.ReceiveAsync(new byte[1]));
-        Assert.Equal(isReset, await connection.FindResetAsync(PacedClock.Shared) is not null);
+        Assert.Equal(isReset, await connection.FindResetAsync() is not null);
     }
 
     [Theory]
@@ -144,7 +144,7 @@ public sealed class BytePumpTests
 
         await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync(new("lost"u8.ToArray())));
 
-        Assert.Equal(isBreak, await connection.FindResetAsync(PacedClock.Shared) is not null);
+        Assert.Equal(isBreak, await connection.FindResetAsync() is not null);
     }
 
     [Fact]
