@@ -10,7 +10,9 @@ namespace Pico.Tests.Tunnel.Sessions;
 /// </summary>
 public sealed class SessionSeedTests(ITestOutputHelper output)
 {
-    private const int Seeds = 300;
+    private const int LeastSeeds = 300;
+    private const int MostSeeds = 600;
+    private const int LeastResumes = 300;
 
     [Theory]
     [InlineData(16 * 1024 * 1024)]
@@ -21,20 +23,23 @@ public sealed class SessionSeedTests(ITestOutputHelper output)
         var outcomes = await RunAllAsync(budget);
 
         Assert.All(outcomes, static outcome => Assert.True(outcome.IsWhole, $"seed {outcome.Seed}"));
-        Assert.InRange(outcomes.Sum(static outcome => outcome.Resumes), Seeds, int.MaxValue);
+        Assert.InRange(CountResumes(outcomes), LeastResumes, int.MaxValue);
     }
+
+    private static int CountResumes(List<Outcome> outcomes) => outcomes.Sum(static outcome => outcome.Resumes);
 
     private async Task<List<Outcome>> RunAllAsync(long budget)
     {
-        var (first, outcomes) = (Random.Shared.Next(int.MaxValue - Seeds), new List<Outcome>());
+        var (first, outcomes) = (Random.Shared.Next(int.MaxValue - MostSeeds), new List<Outcome>());
         try
         {
-            while (outcomes.Count < Seeds)
+            // A seed gives little more than one resume on average, so some runs need further seeds.
+            while (outcomes.Count < (CountResumes(outcomes) < LeastResumes ? MostSeeds : LeastSeeds))
                 outcomes.Add(await RunAsync(first + outcomes.Count, budget).WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken));
         }
         finally
         {
-            output.WriteLine($"seeds {first} to {first + outcomes.Count}: {outcomes.Sum(static outcome => outcome.Resumes)} resumes");
+            output.WriteLine($"seeds {first} to {first + outcomes.Count}: {CountResumes(outcomes)} resumes");
         }
 
         return outcomes;
