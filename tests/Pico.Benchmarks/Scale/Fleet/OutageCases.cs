@@ -61,7 +61,7 @@ internal static class OutageCases
             figures.Add(ended.Report());
             Array.ForEach(busy, session => session.Dispose());
             double? share = seconds == ShortOutage ? MaxShare : null;
-            figures.Add(new($"{what}: from its return until no tunnel waits", $"{resumed:N1} s") { Number = resumed, MaxShare = share, IsPublished = true });
+            figures.Add(new($"{what}: recovery time once HAProxy is back", $"{resumed:N1} s") { Number = resumed, MaxShare = share, IsPublished = true });
             var failed = $"{requests.Failed:N0} of {requests.Sent:N0}";
             figures.Add(new($"{what}: requests that failed", failed) { Number = requests.Failed, MaxShare = share, IsPublished = true });
             figures.AddRange([.. cpu, .. counts]);
