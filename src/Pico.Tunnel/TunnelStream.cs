@@ -178,7 +178,7 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
             if (data.IsEmpty)
                 return taken;
             if (FormerWindow.IsDue && !InputClosed)
-                Tunnel.Credit.SendWindow(this, _receiveWindow.Restore(FormerWindow.Take(), _windows, Tunnel.Credit.Budget));
+                Tunnel.Credit.AnnounceCredit(this, _receiveWindow.Restore(FormerWindow.Take(), _windows, Tunnel.Credit.Budget));
             Pending = data;
             Volatile.Write(ref _written, _written + data.Length);
             sendsHere = sender.WriteHere(this);

@@ -42,7 +42,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
 
             var (now, keepAlive) = (tunnel.Time.GetTimestamp(), tunnel.KeepAlive);
             var use = new WindowUse(now, keepAlive.RoundTrip, keepAlive.PathRoundTrip, unread, LeastGap: tunnel.Time.TicksOf(ReceiveWindow.LeastGap));
-            SendWindow(stream, stream.UpdateReceiveWindow(use, budget));
+            AnnounceCredit(stream, stream.UpdateReceiveWindow(use, budget));
             ReclaimIfShort();
             if (keepAlive.IsSampleDue(now))
                 Sender.AppendPing(keepAlive.BeginPing(now));
@@ -50,7 +50,7 @@ internal sealed class TunnelCredit(TunnelConnection tunnel, ReceiveBudget budget
     }
 
     /// <summary>Sends WINDOW, unless <paramref name="credit"/> is 0. The caller holds the lock <c>Sender.Gate</c>.</summary>
-    public void SendWindow(TunnelStream stream, int credit)
+    public void AnnounceCredit(TunnelStream stream, int credit)
     {
         if (credit == 0)
             return;
