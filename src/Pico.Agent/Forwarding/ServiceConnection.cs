@@ -12,12 +12,12 @@ namespace Pico.Agent.Forwarding;
 /// </summary>
 internal abstract class ServiceConnection : IDisposable
 {
-    private readonly SendFailure _sendFailure;
+    private readonly SocketSender _sender;
 
     /// <summary>Takes over <paramref name="socket"/>. The other parameters are those of <see cref="RelayedSocket.Begin"/>.</summary>
     protected ServiceConnection(Socket socket, SocketBudget? budget = null, int ownBytes = 0)
     {
-        (Socket, Relayed, _sendFailure) = (socket, new RelayedSocket(socket), new SendFailure(socket));
+        (Socket, Relayed, _sender) = (socket, new RelayedSocket(socket), new SocketSender(socket, SendSomeAsync));
         Relayed.Begin(budget, ownBytes);
     }
 
@@ -62,22 +62,19 @@ internal abstract class ServiceConnection : IDisposable
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public async ValueTask SendAsync(ReadOnlySequence<byte> data)
     {
-        _sendFailure.BeginSend();
         Watch?.RecordUse();
         Share?.BeginSend((int)data.Length);
         try
         {
-            await SendAllAsync(data);
+            await _sender.SendAsync(data);
         }
-        catch (Exception e) when ((e as SocketException ?? e.InnerException) is SocketException { SocketErrorCode: var error })
+        catch (Exception) when (_sender.HasFoundEnd)
         {
-            if (!_sendFailure.Record(e, error))
-                Watch?.RecordHalfClose();
+            Watch?.RecordHalfClose();
             throw;
         }
         finally
         {
-            _sendFailure.EndSend();
             Share?.EndSend();
         }
     }
@@ -90,8 +87,8 @@ internal abstract class ServiceConnection : IDisposable
     /// </summary>
     public abstract bool TryGetTaken(out long bytes, out bool isFinal);
 
-    /// <summary>To be asked when the end was received: the break that it was instead, if it was one; else null.</summary>
-    public ValueTask<Exception?> FindResetAsync() => _sendFailure.FindBreakAsync();
+    /// <inheritdoc cref="SocketSender.FindBreakAsync"/>
+    public ValueTask<Exception?> FindBreakAsync(TimeProvider time) => _sender.FindBreakAsync(time);
 
     /// <summary>
     /// Waits until <paramref name="sending"/> has ended and the peer's machine has all that was sent, but not for a peer that takes nothing: <see cref="Abort"/> throws the rest away.
@@ -111,6 +108,6 @@ internal abstract class ServiceConnection : IDisposable
         Relayed.Close();
     }
 
-    /// <inheritdoc cref="SendAsync"/>
-    protected abstract ValueTask SendAllAsync(ReadOnlySequence<byte> data);
+    /// <summary>Sends a prefix of <paramref name="data"/>, and returns its length.</summary>
+    protected abstract ValueTask<int> SendSomeAsync(ReadOnlySequence<byte> data);
 }

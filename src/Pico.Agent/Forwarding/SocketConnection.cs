@@ -44,5 +44,5 @@ internal sealed class SocketConnection : ServiceConnection
         return good;
     }
 
-    protected override ValueTask SendAllAsync(ReadOnlySequence<byte> data) => Socket.SendAllAsync(data);
+    protected override ValueTask<int> SendSomeAsync(ReadOnlySequence<byte> data) => Socket.SendSomeAsync(data);
 }

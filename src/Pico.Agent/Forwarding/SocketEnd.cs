@@ -86,7 +86,11 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
                 }
 
                 if (received == 0)
-                    return await ReadEndAsync();
+                {
+                    ReturnBlocks();
+                    return new(ReadOnlySequence<byte>.Empty, isCanceled: false, isCompleted: true);
+                }
+
                 Keep(RoomIn(block), received);
             }
         }
@@ -116,6 +120,21 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
             return;
         ReturnLarge(); // a count of 0 occurs only at the end or after a failure
         connection.Share?.Resume();
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>The node learns here what was delivered, because that count depends on how the connection ended.</remarks>
+    public async ValueTask<Exception?> FindBreakAsync()
+    {
+        if (await connection.FindBreakAsync(time) is { } cause)
+        {
+            Break(new IOException($"The connection broke: {cause.Message}", cause));
+            return cause;
+        }
+
+        if (Delivered is not null)
+            await Delivered.EndAsync(stream, connection);
+        return null;
     }
 
     /// <inheritdoc/>
@@ -205,16 +224,6 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
         _unread = room[..received];
         _size.Note(received, room.Length);
         connection.Share?.RecordReceived(received);
-    }
-
-    private async ValueTask<ReadResult> ReadEndAsync()
-    {
-        ReturnBlocks();
-        if (await connection.FindResetAsync() is { } reset)
-            throw new IOException($"The connection broke: {reset.Message}", reset);
-        if (Delivered is not null)
-            await Delivered.EndAsync(stream, connection);
-        return new(ReadOnlySequence<byte>.Empty, isCanceled: false, isCompleted: true);
     }
 
     private async Task HalfCloseAsync()

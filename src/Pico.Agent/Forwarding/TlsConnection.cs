@@ -47,11 +47,12 @@ internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? s
         tls.Dispose();
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    protected override async ValueTask SendAllAsync(ReadOnlySequence<byte> data)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    protected override async ValueTask<int> SendSomeAsync(ReadOnlySequence<byte> data)
     {
         foreach (var segment in data)
             await WriteAsync(segment);
+        return (int)data.Length;
     }
 
     private ValueTask WriteAsync(ReadOnlyMemory<byte> data)

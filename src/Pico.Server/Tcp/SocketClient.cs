@@ -2,7 +2,6 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pico.Server.Proxy.Connections;
@@ -28,7 +27,7 @@ internal sealed class SocketClient : ISpliceEnd
     private readonly ConnectionWork? _work; // a client that is over a limit has none
     private readonly SslStream? _tls;
     private readonly PipeReader _input;
-    private readonly SendFailure _sendFailure;
+    private readonly SocketSender _sender;
     private readonly Lock _lock = new();
     private Task? _reset;
     private volatile StreamError _error;
@@ -39,7 +38,7 @@ internal sealed class SocketClient : ISpliceEnd
         (_connection, _socket, _time, _work) = (connection, socket, time, connection.Features.Get<ConnectionWork>());
         _tls = connection.Features.Get<ISslStreamFeature>()?.SslStream;
         _input = connection is DirectConnection ? new SocketReader(socket) : connection.Transport.Input;
-        _sendFailure = new SendFailure(socket);
+        _sender = new SocketSender(socket, socket.SendSomeAsync);
         Relayed = _work?.Relayed ?? new RelayedSocket(socket);
         _work?.Relayed?.Begin();
         _work?.Peek = WaitingClient.PeekAt(_input);
@@ -67,13 +66,13 @@ internal sealed class SocketClient : ISpliceEnd
     public void Advance(in ReadOnlySequence<byte> taken) => _input.AdvanceTo(taken.End);
 
     /// <inheritdoc/>
-    public ValueTask<Exception?> FindBreakAsync() => _sendFailure.FindBreakAsync();
+    public ValueTask<Exception?> FindBreakAsync() => _sender.FindBreakAsync(_time);
 
     /// <inheritdoc/>
     public ValueTask WriteAsync(ReadOnlySequence<byte> data)
     {
         Relayed.Watch?.RecordUse();
-        return _tls is null ? SendAsync(data) : WriteRecordsAsync(_tls, data);
+        return _tls is null ? _sender.SendAsync(data) : WriteRecordsAsync(_tls, data);
     }
 
     /// <inheritdoc/>
@@ -115,25 +114,6 @@ internal sealed class SocketClient : ISpliceEnd
         }
 
         Reset(error);
-    }
-
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    private async ValueTask SendAsync(ReadOnlySequence<byte> data)
-    {
-        _sendFailure.BeginSend();
-        try
-        {
-            await _socket.SendAllAsync(data);
-        }
-        catch (SocketException failure)
-        {
-            _sendFailure.Record(failure, failure.SocketErrorCode);
-            throw;
-        }
-        finally
-        {
-            _sendFailure.EndSend();
-        }
     }
 
     private async ValueTask WriteRecordsAsync(SslStream tls, ReadOnlySequence<byte> data)

@@ -129,7 +129,7 @@ public sealed class BytePumpTests
         await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync(new("late"u8.ToArray())));
 
         Assert.Equal(0, await connection.ReceiveAsync(new byte[1]));
-        Assert.Equal(isReset, await connection.FindResetAsync() is not null);
+        Assert.Equal(isReset, await connection.FindBreakAsync(PacedClock.Shared) is not null);
     }
 
     [Theory]
@@ -144,7 +144,22 @@ public sealed class BytePumpTests
 
         await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync(new("lost"u8.ToArray())));
 
-        Assert.Equal(isBreak, await connection.FindResetAsync() is not null);
+        Assert.Equal(isBreak, await connection.FindBreakAsync(PacedClock.Shared) is not null);
+    }
+
+    [Fact]
+    public async Task Reset_ThatASendNoticesFirst_StillResetsTheStream()
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var (client, stream) = await pair.OpenAsync(Soon);
+        using var connection = new FailingConnection(SocketError.ConnectionReset);
+        await Assert.ThrowsAsync<SocketException>(async () => await connection.SendAsync(new("lost"u8.ToArray())));
+        var pump = new SocketSplicer(new ReceiveBuffers(1024 * 1024), PacedClock.Shared, _statistics);
+
+        var outcome = await pump.RunAsync(stream, connection, new DeliveredBytes(PacedClock.Shared)).WaitAsync(Soon);
+
+        Assert.IsType<SocketException>(outcome.Failure?.InnerException);
+        await Assert.ThrowsAsync<StreamException>(async () => await client.Input.ReadAsync(Soon));
     }
 
     [Fact]
@@ -380,6 +395,6 @@ public sealed class BytePumpTests
 
         public override void Dispose() => Socket.Dispose();
 
-        protected override ValueTask SendAllAsync(ReadOnlySequence<byte> data) => ValueTask.FromException(new SocketException((int)error));
+        protected override ValueTask<int> SendSomeAsync(ReadOnlySequence<byte> data) => ValueTask.FromException<int>(new SocketException((int)error));
     }
 }

@@ -479,10 +479,10 @@ public sealed class StreamEndTests
             base.Dispose();
         }
 
-        protected override ValueTask SendAllAsync(ReadOnlySequence<byte> data)
+        protected override ValueTask<int> SendSomeAsync(ReadOnlySequence<byte> data)
         {
             StandsStill.TrySetResult();
-            return new ValueTask(_aborted.Task);
+            return new(_aborted.Task);
         }
     }
 }

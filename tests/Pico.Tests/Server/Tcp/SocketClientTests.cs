@@ -1,8 +1,8 @@
-using System.Net;
 using System.Net.Sockets;
 using Pico.Server.Tcp;
 using Pico.Server.Tunnels.Http;
 using Pico.Tests.Tunnel;
+using Pico.Tests.Tunnel.Relaying;
 using Pico.Tunnel;
 using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Transports;
@@ -16,11 +16,8 @@ public sealed class SocketClientTests
     public async Task Reset_ThatASendNoticesFirst_StillResetsTheService()
     {
         var cancel = TestContext.Current.CancellationToken;
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        using var peer = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        await peer.ConnectAsync(listener.LocalEndpoint, cancel);
-        using var socket = await listener.AcceptSocketAsync(cancel);
+        using var sockets = await SocketPair.ConnectAsync();
+        var (socket, peer) = (sockets.Near, sockets.Peer);
         await using var connection = new DirectConnection(socket);
         var client = new SocketClient(connection, socket, PacedClock.Shared);
         await using var tunnel = await TunnelPair.CreateAsync();

@@ -1,0 +1,75 @@
+using System.Buffers;
+using System.Net.Sockets;
+using Pico.Tunnel.Relaying;
+using Pico.Tunnel.Transports;
+using static Pico.Tests.Tunnel.Relaying.SocketPair;
+
+namespace Pico.Tests.Tunnel.Relaying;
+
+/// <summary>A reader comes to EOF while a send is under way. The tests delay the send's result, as a busy thread pool does.</summary>
+public sealed class SocketSenderTests
+{
+    private readonly TestClock _clock = new();
+    private readonly TaskCompletionSource _sendMayEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    [Fact(Timeout = 60_000)]
+    public async Task Reader_WaitsForTheSendThatGotTheReset()
+    {
+        using var pair = await ConnectAsync();
+        await ResetAsync(pair);
+        var (sending, finding) = await ReadEndDuringSendAsync(pair.Near);
+        Assert.False(finding.IsCompleted);
+
+        _sendMayEnd.SetResult();
+
+        Assert.Same(await Assert.ThrowsAsync<SocketException>(() => sending), await finding);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task Send_ThatHangsOnAClosedConnection_CountsAsABreak()
+    {
+        using var pair = await ConnectAsync();
+        await ResetAsync(pair);
+        var (sending, finding) = await ReadEndDuringSendAsync(pair.Near);
+
+        _clock.Advance(SocketSender.MaxWait);
+
+        Assert.NotNull(await finding);
+        _sendMayEnd.SetResult();
+        await Assert.ThrowsAsync<SocketException>(() => sending);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task HalfClose_IsOrderly_AndWaitsForNoSend()
+    {
+        using var pair = await ConnectAsync();
+        pair.Peer.Shutdown(SocketShutdown.Send);
+
+        var (sending, finding) = await ReadEndDuringSendAsync(pair.Near);
+
+        Assert.Null(await finding);
+        _sendMayEnd.SetResult();
+        await sending;
+    }
+
+    private static async Task ResetAsync(SocketPair pair)
+    {
+        pair.Peer.Close(timeout: 0);
+        await Eventually.TrueAsync(() => TcpState.IsOver(pair.Near));
+    }
+
+    private async Task<(Task Sending, Task<Exception?> Finding)> ReadEndDuringSendAsync(Socket socket)
+    {
+        var sender = new SocketSender(socket, SendSlowlyAsync);
+        var sending = sender.SendAsync(new(new byte[1])).AsTask();
+        Assert.Equal(0, await socket.ReceiveAsync(new byte[1], Stop));
+        return (sending, sender.FindBreakAsync(_clock).AsTask());
+
+        async ValueTask<int> SendSlowlyAsync(ReadOnlySequence<byte> data)
+        {
+            var sent = socket.SendSomeAsync(data).AsTask();
+            await _sendMayEnd.Task;
+            return await sent;
+        }
+    }
+}
