@@ -29,6 +29,7 @@ public interface ISpliceEnd
     void Advance(in ReadOnlySequence<byte> taken);
 
     /// <summary>Called after a read has given the half-close. Returns the cause if the connection broke instead, and only a write noticed.</summary>
+    /// <remarks>The pump calls it once, before it writes that read's bytes. So an end may act on the result itself only if its last read has none.</remarks>
     ValueTask<Exception?> FindBreakAsync() => default;
 
     /// <summary>Sends all of <paramref name="data"/>, at the pace at which the peer takes it. Throws when the connection broke.</summary>

@@ -6,7 +6,7 @@ using static Pico.Tests.Tunnel.Relaying.SocketPair;
 
 namespace Pico.Tests.Tunnel.Relaying;
 
-/// <summary>A reader comes to EOF while a send is under way. The tests delay the send's result, as a busy thread pool does.</summary>
+/// <summary>Sends, and a reader that comes to EOF during one. For that, a test delays the send's result, as a busy thread pool does.</summary>
 public sealed class SocketSenderTests
 {
     private readonly TestClock _clock = new();
@@ -50,6 +50,31 @@ public sealed class SocketSenderTests
         Assert.Null(await finding);
         _sendMayEnd.SetResult();
         await sending;
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task Send_ThatIsTakenInParts_DeliversAll()
+    {
+        using var pair = await ConnectAsync();
+        var sender = new SocketSender(pair.Near, data => pair.Near.SendSomeAsync(data.Slice(0, Math.Min(data.Length, 300))));
+
+        await sender.SendAsync(new(new byte[1000]));
+        pair.Near.Shutdown(SocketShutdown.Send);
+
+        Assert.Equal(1000, await CountToEndAsync(pair.Peer));
+    }
+
+    [Theory(Timeout = 60_000)]
+    [InlineData(SocketError.ConnectionReset, true)]
+    [InlineData(SocketError.Shutdown, false)]
+    public async Task Failure_ThatTlsHasWrapped_IsABreakOrAnEnd(SocketError error, bool isBreak)
+    {
+        using var pair = await ConnectAsync();
+        var sender = new SocketSender(pair.Near, _ => ValueTask.FromException<int>(new IOException("Unable to write.", new SocketException((int)error))));
+
+        await Assert.ThrowsAsync<IOException>(async () => await sender.SendAsync(new(new byte[1])));
+
+        Assert.Equal((isBreak, !isBreak), (await sender.FindBreakAsync(_clock) is not null, sender.HasFoundEnd));
     }
 
     private static async Task ResetAsync(SocketPair pair)
