@@ -30,6 +30,9 @@ public sealed record Outage(string Id, string Protocol, DateTimeOffset Since, bo
     /// <summary>True if a record, port or PicoEndpoint names the endpoint, or a client recently asked for it. Nodes before 0.6.0 omit this.</summary>
     public bool IsWanted { get; init; }
 
+    /// <summary>True if a record or port names the endpoint, so that deleting those ends the outage. Nodes before 0.7.0 omit this.</summary>
+    public bool IsExpected { get; init; }
+
     // Nodes before 0.7.0 do not send IsOrderly, so recognize a graceful stop by the reason's text.
     private bool HasStoppedInOrder => LastSeen is { IsOrderly: true } or { IsOrderly: null, Reason: "The agent closed its connection." };
 
@@ -53,6 +56,7 @@ public sealed record Outage(string Id, string Protocol, DateTimeOffset Since, bo
         return better with
         {
             IsWanted = IsWanted || other.IsWanted,
+            IsExpected = IsExpected || other.IsExpected,
             LastSeen = other.LastSeen is null || other.LastSeen.At < LastSeen?.At ? LastSeen : other.LastSeen,
             LastRefusal = other.LastRefusal is null || other.LastRefusal.At < LastRefusal?.At ? LastRefusal : other.LastRefusal,
         };

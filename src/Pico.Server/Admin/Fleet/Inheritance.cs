@@ -1,4 +1,3 @@
-using Pico.Model;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
 
@@ -24,20 +23,14 @@ internal sealed class Inheritance(
             await Task.Delay(RetryDelay, time);
     }
 
-    /// <summary>True if another node still wants a customer's endpoint that this one does not expect: it has not read the deletion yet.</summary>
-    internal static bool IsDeleted(Outage outage, IReadOnlyDictionary<string, string> expected, IEnumerable<string> customers) =>
-        outage.IsWanted && !expected.ContainsKey(outage.Id) && customers.Any(name => outage.Id.StartsWith($"{name}-", StringComparison.Ordinal));
-
     /// <summary>Copies the peer nodes' outages and agent departures. Returns true if every node answered.</summary>
     private async Task<bool> AdoptAsync()
     {
         var survey = await peers.ReportsAsync(CancellationToken.None);
-        var customers = survey.Answers.SelectMany(static report => report.Customers, static (_, customer) => customer.Name).ToHashSet();
-        var expected = expectations.Refresh();
         foreach (var report in survey.Answers)
         {
-            foreach (var outage in report.Outages.Where(outage => outage.WasServed && !IsDeleted(outage, expected, customers)))
-                routes.Offline.Adopt(outage.Id, outage.Since, outage.Protocol);
+            foreach (var outage in report.Outages.Where(static outage => outage.WasServed))
+                routes.Offline.Adopt(outage);
             history.Adopt(report);
         }
 

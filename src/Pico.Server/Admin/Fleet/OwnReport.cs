@@ -79,6 +79,7 @@ internal sealed class OwnReport(
             !wasServed || refusal?.At > offline.Since ? refusal : null)
         {
             IsWanted = expectedProtocol is not null || isAskedFor || expectations.IsClaimed(offline.Id),
+            IsExpected = expectedProtocol is not null,
         };
     }
 }

@@ -18,10 +18,14 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
     /// <summary>An endpoint lost within this time after its record or port was removed was retired on purpose, so it is not listed as offline.</summary>
     private static readonly TimeSpan Retirement = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long a starting node may take to read its records and ports. A later record is a new one, and starts without an outage.</summary>
+    private static readonly TimeSpan RecordsDelay = TimeSpan.FromMinutes(1);
+
     // An expected endpoint keeps its entry while it is served. Readers check the route table, so the order of route events does not matter.
     private readonly ConcurrentDictionary<string, OfflineEndpoint> _expected = new(StringComparer.OrdinalIgnoreCase);
     private readonly RecentMap<OfflineEndpoint> _lost = new(Capacity, new(time, Memory));
     private readonly RecentMap<OfflineEndpoint> _retired = new(Capacity, new(time, 5 * Retirement));
+    private readonly RecentMap<Reported> _expectedElsewhere = new(Capacity); // not listed until expected here too
     private readonly Lock _writing = new();
 
     /// <summary>The endpoints that are currently offline, in no order.</summary>
@@ -56,12 +60,18 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
     public bool Counts(string endpointId) => !routes.TryGet(endpointId, out _) && (!CheckEndpoint.IsUsualId(endpointId) || _expected.ContainsKey(endpointId));
 
     /// <summary>Records another node's report that an endpoint lost its agents, unless the endpoint is served or its loss is already known here.</summary>
-    public void Adopt(string endpointId, DateTimeOffset since, string protocol)
+    public void Adopt(Outage outage)
     {
         lock (_writing)
         {
-            if (Counts(endpointId) && Find(endpointId) is not { WasServed: true })
-                Record(new OfflineEndpoint(endpointId, since, protocol));
+            if (!Counts(outage.Id) || Find(outage.Id) is { WasServed: true })
+                return;
+            var lost = new OfflineEndpoint(outage.Id, outage.Since, outage.Protocol);
+            // If only the other node expects it, that node has yet to read a deletion, or this one has yet to read the record or port.
+            if (outage.IsExpected && !_expected.ContainsKey(outage.Id))
+                _expectedElsewhere.Set(outage.Id, new(lost, Until: time.GetUtcNow() + RecordsDelay));
+            else
+                Record(lost);
         }
     }
 
@@ -81,6 +91,7 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
         lock (_writing)
         {
             _lost.Remove(endpointId);
+            _expectedElsewhere.Remove(endpointId);
             if (_expected.ContainsKey(endpointId))
                 _expected[endpointId] = new OfflineEndpoint(endpointId, time.GetUtcNow());
         }
@@ -100,8 +111,10 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
 
             foreach (var id in endpointIds.Where(id => !_expected.ContainsKey(id)))
             {
-                var entry = _lost.Find(id) ?? new OfflineEndpoint(id, now);
+                var reported = _expectedElsewhere.Find(id) is { } report && now < report.Until ? report.Lost : null;
+                var entry = _lost.Find(id) ?? reported ?? new OfflineEndpoint(id, now);
                 _lost.Remove(id);
+                _expectedElsewhere.Remove(id);
                 _expected[id] = entry;
             }
         }
@@ -120,4 +133,6 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
     }
 
     private bool IsRemembered(OfflineEndpoint lost) => time.GetUtcNow() - lost.Since < Memory;
+
+    private sealed record Reported(OfflineEndpoint Lost, DateTimeOffset Until);
 }

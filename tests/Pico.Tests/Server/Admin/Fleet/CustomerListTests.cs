@@ -76,6 +76,22 @@ public sealed class CustomerListTests
     }
 
     [Fact]
+    public async Task Node_ThatStartsAfterADeletion_TakesNoOutageFromOneThatStillHasTheRecord()
+    {
+        await using var scene = await FleetScene.StartAsync();
+        await scene.LoseBoltAsync();
+        // Only the first node knows cora's agent, so its departure shows that the newcomer has read that node's report.
+        await (await scene.ConnectAsync(0, "cora")).Tunnel.CloseAsync(TunnelError.None, "it stops");
+        await scene.CustomerAsync("cora", customer => customer.LastSeen is not null);
+        scene.Change("bolt", _ => null, lateNode: 0);
+
+        await using var newcomer = await scene.JoinAsync();
+
+        await scene.GetAsync("/status/report?node=newcomer", StatusJson.Default.NodeReport, own => own.Customers is [{ Name: "cora" }]);
+        Assert.Empty((await scene.GetAsync("/status/report?node=newcomer", StatusJson.Default.NodeReport)).Outages);
+    }
+
+    [Fact]
     public async Task Customer_ThatIsSuspendedOrDeleted_IsMissedByNobody()
     {
         await using var scene = await FleetScene.StartAsync();

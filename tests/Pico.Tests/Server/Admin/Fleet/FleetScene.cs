@@ -57,11 +57,12 @@ internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
         (options.Cluster.BindAddress, options.Cluster.Join, options.Cluster.Key) = ("127.0.0.1:0", [$"{Cluster[0].Server.ClusterAddress}"], _key);
     });
 
-    /// <summary>Changes a record at both nodes; null deletes it.</summary>
-    public void Change(string name, Func<CustomerRecord, CustomerRecord?> change)
+    /// <summary>Changes a record at all nodes but <paramref name="lateNode"/>; null deletes it.</summary>
+    public void Change(string name, Func<CustomerRecord, CustomerRecord?> change, int? lateNode = null)
     {
         _records = [.. _records.Select(record => record.Name == name ? change(record) : record).OfType<CustomerRecord>()];
-        _nodes.ForEach(apply => apply(_records));
+        foreach (var apply in _nodes.Where((_, node) => node != lateNode))
+            apply(_records);
     }
 
     /// <summary>Gives a deleted customer a new record with another secret. Its agent keeps the old secret.</summary>

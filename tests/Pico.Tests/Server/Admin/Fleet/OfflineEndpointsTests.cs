@@ -1,6 +1,5 @@
 using Pico.Model;
 using Pico.Options.Endpoints;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
@@ -77,7 +76,7 @@ public sealed class OfflineEndpointsTests
     public void Endpoint_OfAnOlderHelmTest_IsNeitherRememberedNorTakenOver_UnlessItIsExpected()
     {
         Lose("pico-helm-test");
-        _routes.Offline.Adopt("shop-helm-test", _time.GetUtcNow(), "http");
+        _routes.Offline.Adopt(OutageOf("shop-helm-test"));
         _routes.Offline.Expect(["acme-helm-test"]);
 
         Assert.Equal("acme-helm-test", Assert.Single(_routes.Offline.All).Id);
@@ -129,16 +128,33 @@ public sealed class OfflineEndpointsTests
     }
 
     [Theory]
-    [InlineData("gone-db", true, true)]
-    [InlineData("gone-db", false, false)]
-    [InlineData("acme-db", true, false)]
-    [InlineData("orders", true, false)]
-    public void Outage_AtAnotherNode_IsDeletedIfOnlyThatNodeHasItsRecord(string id, bool isWanted, bool isDeleted)
+    [InlineData("gone-db", true, false)]
+    [InlineData("acme-db", true, true)]
+    [InlineData("acme-tool", false, true)]
+    public void Outage_AtAnotherNode_IsListed_UnlessOnlyThatNodeExpectsTheEndpoint(string id, bool isExpected, bool isListed)
     {
-        var outage = new Outage(id, "tcp", _time.GetUtcNow(), true, null, null) { IsWanted = isWanted };
+        _routes.Offline.Expect(["acme-db"]);
 
-        Assert.Equal(isDeleted, Inheritance.IsDeleted(outage, new Dictionary<string, string> { ["acme-db"] = "tcp" }, ["acme", "gone"]));
+        _routes.Offline.Adopt(OutageOf(id) with { IsWanted = true, IsExpected = isExpected });
+
+        Assert.Equal(isListed, _routes.Offline.Find(id) is { WasServed: true });
     }
+
+    [Theory]
+    [InlineData(10, true)]
+    [InlineData(3600, false)]
+    public void Outage_ThatOnlyAnotherNodeExpects_IsTakenOverIfItsRecordComesSoon(int seconds, bool isTakenOver)
+    {
+        var outage = OutageOf("acme-db") with { IsExpected = true };
+        _routes.Offline.Adopt(outage);
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+
+        _routes.Offline.Expect(["acme-db"]);
+
+        Assert.Equal(isTakenOver ? outage.Since : _time.GetUtcNow(), Assert.Single(_routes.Offline.All).Since);
+    }
+
+    private Outage OutageOf(string id) => new(id, "tcp", _time.GetUtcNow(), WasServed: true, LastSeen: null, LastRefusal: null);
 
     private void Lose(string id, UpstreamTraits traits = UpstreamTraits.None)
     {
