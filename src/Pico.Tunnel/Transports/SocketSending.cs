@@ -7,7 +7,8 @@ namespace Pico.Tunnel.Transports;
 /// <summary>Sends a stream's received data to a socket straight from its buffers.</summary>
 public static class SocketSending
 {
-    /// <summary>Sends a prefix of <paramref name="data"/>, normally all of it, and returns its length. The segments share a system call, and so wake the peer once.</summary>
+    /// <summary>Sends a prefix of <paramref name="data"/>, normally all of it, and returns its length.</summary>
+    /// <remarks>The segments share a system call, and so wake the peer once.</remarks>
     public static ValueTask<int> SendSomeAsync(this Socket socket, ReadOnlySequence<byte> data)
     {
         ArgumentNullException.ThrowIfNull(socket);
