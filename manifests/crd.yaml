@@ -355,7 +355,7 @@ spec:
                 forwarded:
                   description: >-
                     With address, the service gets X-Forwarded-For, but no forwarded host, port or protocol.
-                    Use it for a program that compares those with a replaced Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
+                    Use it for a program that compares those with a replaced Host or Origin. Sidecars before 0.8.0 do not serve such an endpoint.
                   type: string
                   enum: [address]
                 sessionPersistence:
@@ -674,7 +674,7 @@ spec:
                       description: With address, the service gets X-Forwarded-For,
                         but no forwarded host, port or protocol. Use it for a program
                         that compares those with a replaced Host or Origin. Sidecars
-                        before 0.7.0 do not serve such an endpoint.
+                        before 0.8.0 do not serve such an endpoint.
                       enum:
                       - address
                       type: string

@@ -130,6 +130,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     [InlineData(ReleasedPrograms.Fifth)]
     [InlineData(ReleasedPrograms.Sixth)]
     [InlineData(ReleasedPrograms.Seventh)]
+    [InlineData(ReleasedPrograms.Eighth)]
     public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
     {
         const string Installed = "/etc/pico-agent/acme.yaml";

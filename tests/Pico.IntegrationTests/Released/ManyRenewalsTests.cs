@@ -25,6 +25,7 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
     [Theory(Timeout = 900_000)]
     [InlineData(null, null)]
     [InlineData(ReleasedPrograms.Seventh, null)]
+    [InlineData(ReleasedPrograms.Eighth, null)]
     [InlineData(null, ReleasedPrograms.Fifth)]
     public async Task Renewals_UnderAPoolAndADump_CutNothing(string? serverRelease, string? agentRelease)
     {

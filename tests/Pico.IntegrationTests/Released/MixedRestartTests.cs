@@ -17,7 +17,9 @@ public sealed class MixedRestartTests
     [InlineData(ReleasedPrograms.Sixth, true)]
     [InlineData(ReleasedPrograms.Sixth, false)]
     [InlineData(ReleasedPrograms.Seventh, true)]
+    [InlineData(ReleasedPrograms.Eighth, true)]
     [InlineData(ReleasedPrograms.Seventh, false)]
+    [InlineData(ReleasedPrograms.Eighth, false)]
     public async Task Server_ThatIsKilledAndStarted_GetsBothTunnelsBack_WithARelease(string release, bool isServerOld)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -41,6 +41,7 @@ public sealed class MixedSessionTests
     [Theory(Timeout = 900_000)]
     [InlineData(ReleasedPrograms.Sixth)]
     [InlineData(ReleasedPrograms.Seventh)]
+    [InlineData(ReleasedPrograms.Eighth)]
     public async Task Connection_OfARelease_GoesOnWhileItsClusterIsUpgraded(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -29,10 +29,13 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the seventh release, 0.6.0.</summary>
     public const string Seventh = "1ba07b5";
 
+    /// <summary>The commit of the eighth release, 0.7.0.</summary>
+    public const string Eighth = "ba833e4";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh];
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

@@ -15,6 +15,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Fifth)]
     [InlineData(ReleasedPrograms.Sixth)]
     [InlineData(ReleasedPrograms.Seventh)]
+    [InlineData(ReleasedPrograms.Eighth)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -46,6 +47,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Fifth)]
     [InlineData(ReleasedPrograms.Sixth)]
     [InlineData(ReleasedPrograms.Seventh)]
+    [InlineData(ReleasedPrograms.Eighth)]
     public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
