@@ -4,16 +4,14 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.IntegrationTests.Failures;
 
 /// <summary>Strangers at the upstream port end their own tunnel, and nothing else.</summary>
-public sealed class BadTunnelPeerTests(ITestOutputHelper output)
+public sealed class BadTunnelPeerTests
 {
     private const int Strangers = 200;
 
     [Fact(Timeout = 120_000)]
     public async Task Strangers_SendingNonsense_EndAloneWithAReasonInTheLog()
     {
-        var seed = Environment.GetEnvironmentVariable("PICO_TEST_SEED") is { Length: > 0 } given ? int.Parse(given) : Random.Shared.Next();
-        output.WriteLine($"PICO_TEST_SEED={seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         await using var nginx = await NginxService.StartAsync("location / { return 200 ok; }");
         await using var pico = await Deployment.StartAsync($"web/http://127.0.0.1:{nginx.Port}", server: ["--log.level", "debug"]);
         await using var neighbour = await RawConnection.ConnectAsync(pico.Proxy);

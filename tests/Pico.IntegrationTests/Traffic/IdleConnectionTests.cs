@@ -5,7 +5,7 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.IntegrationTests.Traffic;
 
 /// <summary>Services that close idle connections, at the far end of a long path: a request may be on its way to them at that moment.</summary>
-public sealed class IdleConnectionTests(ITestOutputHelper output)
+public sealed class IdleConnectionTests
 {
     private const int Clients = 250;
     private const int Rounds = 2;
@@ -19,9 +19,7 @@ public sealed class IdleConnectionTests(ITestOutputHelper output)
     public async Task Posts_AroundTheAnnouncedTimeout_AreAllAnswered()
     {
         await using var far = await FarService.StartAsync();
-        var seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
 
         // All clients at once, so that each has a stream of its own, whose age at the next request is its pause.
         var answers = new List<HttpStatusCode>();

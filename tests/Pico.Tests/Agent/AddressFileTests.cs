@@ -14,7 +14,7 @@ public sealed class AddressFileTests : IDisposable
 
     private readonly TempFolder _folder = new();
     private readonly RecordingLogger _log = new();
-    private readonly Random _random = AddressTableTests.CreateRandom();
+    private readonly Random _random = TestSeed.CreateRandom();
 
     private string Path => _folder.File("ports");
 

@@ -30,7 +30,7 @@ public sealed class AddressTableTests
     [Fact]
     public void NormalizeTarget_RandomText_TakesWhatAFixedPortTakes_AndKeepsItsMeaning()
     {
-        var random = CreateRandom();
+        var random = TestSeed.CreateRandom();
         string[] endpoints = ["db", "Acme-1", "-", "", "*", "\u212A", new('x', 63), "a b"];
         string[] parts = ["/", "/h", "/H.corp", ".", ":", ":443", ":0", ":65536", "/[::1]", "/10.0.0.1", "/010.0.0.1", "[", " ", "\n", "%2F", "é", "\0"];
         var accepted = 0;
@@ -57,7 +57,7 @@ public sealed class AddressTableTests
     public void Addresses_OfTargetsThatComeAndGo_NeverRepeat_AndAvoidTheUsualLoopback()
     {
         // A choice by chance would repeat about 12 of so many. The counter also passes its largest value.
-        var table = Create(first: AddressPermutation.Size - 1 - CreateRandom().Next(10_000), used: 0);
+        var table = Create(first: AddressPermutation.Size - 1 - TestSeed.CreateRandom().Next(10_000), used: 0);
         var seen = new HashSet<IPAddress>();
         for (var i = 0; i < 20_000; i++)
         {
@@ -123,13 +123,6 @@ public sealed class AddressTableTests
 
         Assert.Equal(6, targets.Count(target => target.ShouldSay("no server")));
         Assert.Equal(6, targets.Count(target => target.Clear()));
-    }
-
-    internal static Random CreateRandom()
-    {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
-        TestContext.Current.TestOutputHelper!.WriteLine($"PICO_TEST_SEED={seed}");
-        return new Random(seed);
     }
 
     private static AddressTable Create(int first, int used) => new(new(Key, first, used), new Dictionary<string, IPAddress>());

@@ -3,7 +3,7 @@ using Pico.Agent.Forwarding;
 namespace Pico.Tests.Agent;
 
 /// <summary>The rule of <c>max-bandwidth</c>, in simulated time.</summary>
-public sealed class FairPaceTests(ITestOutputHelper output)
+public sealed class FairPaceTests
 {
     private const long TenMegabit = 10_000_000;
 
@@ -28,9 +28,7 @@ public sealed class FairPaceTests(ITestOutputHelper output)
     [Fact]
     public void Transfers_WithPiecesOfAnySize_GetEqualShares()
     {
-        var seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        var (random, line) = (new Random(seed), new Line(TenMegabit));
+        var (random, line) = (TestSeed.CreateRandom(), new Line(TenMegabit));
         var transfers = Enumerable.Range(0, 10).Select(_ => line.Add(random.Next(1400, line.Piece))).ToArray();
 
         line.Run(seconds: 20);

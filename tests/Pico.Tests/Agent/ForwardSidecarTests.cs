@@ -162,9 +162,7 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
     [Fact]
     public void EndpointIds_OfPorts_FollowTheProtocolsRule()
     {
-        var seed = Random.Shared.Next();
-        TestContext.Current.TestOutputHelper!.WriteLine($"seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         string[] parts = ["a", "Z", "0", "-", "_", ".", "é", "\u212A", new('x', 31)];
         for (var i = 0; i < 5000; i++)
         {

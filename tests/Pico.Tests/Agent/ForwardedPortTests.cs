@@ -26,9 +26,7 @@ public sealed class ForwardedPortTests
     [Fact]
     public void Parse_RandomText_GivesPortsThatReadTheSameAgain_OrSaysWhyNot()
     {
-        var seed = Random.Shared.Next();
-        TestContext.Current.TestOutputHelper!.WriteLine($"seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         string[] parts = ["5432=", "5432=db", "=", "/", "/h", ":", ":443", "db", "[::1]", "[", "0", "65536", ",", " ", "\n", "é", "10.0.0.1"];
         for (var i = 0; i < 5000; i++)
         {

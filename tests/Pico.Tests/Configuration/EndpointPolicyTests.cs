@@ -4,7 +4,7 @@ using Pico.Options.Endpoints;
 
 namespace Pico.Tests.Configuration;
 
-public sealed class EndpointPolicyTests(ITestOutputHelper output)
+public sealed class EndpointPolicyTests
 {
     [Theory]
     [InlineData("5173?host=local", "host=localhost:5173&origin=http://localhost:5173")]
@@ -47,7 +47,7 @@ public sealed class EndpointPolicyTests(ITestOutputHelper output)
     public void Text_Mutated_IsRefusedOrReadBackAsItself()
     {
         const string Letters = "&=+:/[].%,- \r\n\0é019afmsh";
-        var random = Seeded();
+        var random = TestSeed.CreateRandom();
         for (var i = 0; i < 10_000; i++)
         {
             var text = "host=a.test:81&origin=https://[::1]:82&session=header:x-id&idle-timeout=1h5m&max-streams=9&access=basic+preflight+10.0.0.0/8+fd00::1";
@@ -67,7 +67,7 @@ public sealed class EndpointPolicyTests(ITestOutputHelper output)
     [Fact]
     public void Rules_Together_AdmitExactlyThoseWhomBothAdmit()
     {
-        var random = Seeded();
+        var random = TestSeed.CreateRandom();
         for (var i = 0; i < 2000; i++)
         {
             var (a, b, client) = (Rule(), Rule(), new IPAddress([10, 0, 0, (byte)random.Next(256)]));
@@ -78,12 +78,5 @@ public sealed class EndpointPolicyTests(ITestOutputHelper output)
         AccessRule Rule() => random.Next(5) == 0 ? AccessRule.OfPort : new() { Networks = [.. Enumerable.Range(0, random.Next(4)).Select(_ => Network(random.Next(4, 9)))] };
 
         IPNetwork Network(int bits) => new(new IPAddress([10, 0, 0, (byte)(random.Next(256) >> bits << bits)]), 32 - bits);
-    }
-
-    private Random Seeded()
-    {
-        var seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        return new Random(seed);
     }
 }

@@ -4,18 +4,11 @@ using Pico.Options;
 
 namespace Pico.Tests.Configuration;
 
-/// <summary>What is true of every duration and address, tried with random ones. The seed is printed; <c>PICO_FUZZ_SEED</c> repeats a run.</summary>
+/// <summary>What is true of every duration and address, tried with random ones. The seed is printed; <c>PICO_TEST_SEED</c> repeats a run.</summary>
 public sealed class GrammarTests
 {
     private const int Tries = 2000;
-    private readonly Random _random;
-
-    public GrammarTests(ITestOutputHelper output)
-    {
-        var seed = int.Parse(Environment.GetEnvironmentVariable("PICO_FUZZ_SEED") ?? Random.Shared.Next().ToString(CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
-        output.WriteLine($"PICO_FUZZ_SEED={seed}");
-        _random = new Random(seed);
-    }
+    private readonly Random _random = TestSeed.CreateRandom();
 
     [Fact]
     public void Duration_AsItIsWritten_IsReadAsTheSame() => Repeat(() =>

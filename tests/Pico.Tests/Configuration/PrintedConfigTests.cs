@@ -41,7 +41,7 @@ public sealed class PrintedConfigTests : IDisposable
         var file = _folder.Write("it's a file", "");
         var required = Required(command, file);
         // The seed 0 stands for the defaults.
-        foreach (var seed in (int[])[0, 1, Random.Shared.Next()])
+        foreach (var seed in (int[])[0, 1, TestSeed.Get()])
         {
             TestContext.Current.TestOutputHelper!.WriteLine($"seed {seed}");
             var random = new Random(seed);

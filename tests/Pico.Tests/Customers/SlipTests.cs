@@ -7,7 +7,7 @@ using Pico.Options.Customers;
 namespace Pico.Tests.Customers;
 
 /// <summary>An edit that takes access away holds whatever slip comes with it. PICO_TEST_SEED makes another run.</summary>
-public sealed class SlipTests(ITestOutputHelper output)
+public sealed class SlipTests
 {
     private const int Rounds = 1500;
 
@@ -49,8 +49,7 @@ public sealed class SlipTests(ITestOutputHelper output)
     [Fact]
     public void Slip_InTheEditedRecordOrInAnother_NeverWidensAccess_AndCutsNoThirdCustomer()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : 52;
-        output.WriteLine($"seed {seed}");
+        var seed = TestSeed.Get(byDefault: 52);
         var random = new Random(seed);
         var before = Read(Names.Select(RecordOf), CustomerList.Empty).List;
         var judged = 0;

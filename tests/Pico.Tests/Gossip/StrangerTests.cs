@@ -14,9 +14,7 @@ public sealed class StrangerTests(ITestOutputHelper output)
     [Fact]
     public void MillionPackets_MutatedReplayedAndForged_ChangeNothingAndAreCounted()
     {
-        const int Seed = 20261127;
-        output.WriteLine($"seed {Seed}");
-        var random = new Random(Seed);
+        var random = TestSeed.CreateRandom(byDefault: 20261127);
         var key = GossipKey.Create();
         using var cluster = new Pair(key);
         cluster.Exchange();

@@ -72,8 +72,9 @@ public sealed class MutationTests(ITestOutputHelper output)
 
     private Task RunAsync(byte[][] samples, Action<byte[]> parse) => Task.Run(() =>
     {
-        var (seed, count) = (Setting("PICO_TEST_SEED", 22), Setting("PICO_TEST_MUTATIONS", 3000));
-        output.WriteLine($"seed {seed}, {count} inputs");
+        var seed = TestSeed.Get(byDefault: 22);
+        var count = Setting("PICO_TEST_MUTATIONS", 3000);
+        output.WriteLine($"{count} inputs");
         var random = new Random(seed);
         for (var i = 1; i <= count; i++)
         {

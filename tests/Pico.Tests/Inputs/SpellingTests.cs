@@ -22,7 +22,7 @@ public sealed class SpellingTests
     [Fact]
     public void Time_InAnyZone_IsReadAsItWasWritten()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var round = 0; round < 1000; round++)
         {

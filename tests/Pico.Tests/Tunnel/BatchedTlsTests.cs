@@ -8,7 +8,7 @@ using Pico.Tunnel.Tls;
 namespace Pico.Tests.Tunnel;
 
 /// <summary>A tunnel's TLS on real sockets, against the framework's own.</summary>
-public sealed class BatchedTlsTests(ITestOutputHelper output)
+public sealed class BatchedTlsTests
 {
     private const int FullRecordOnTheLine = RecordWriter.FullRecord + 22; // with TLS 1.3's header, type and tag
 
@@ -17,9 +17,7 @@ public sealed class BatchedTlsTests(ITestOutputHelper output)
     [Fact(Timeout = 180_000)]
     public async Task Messages_OfAnySize_ComeBackWithoutAFurtherWrite()
     {
-        var seed = int.Parse(Environment.GetEnvironmentVariable("PICO_TEST_SEED") ?? Random.Shared.Next().ToString());
-        output.WriteLine($"PICO_TEST_SEED={seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         await using var pair = await Pair.ConnectAsync();
         var echo = pair.Peer.CopyToAsync(pair.Peer, Cancel);
         int[] edges = [1, 8191, 8192, 16_361, 16_362, 16_383, 16_384, 16_385, 32_768, 65_536, 131_072, 300_000];

@@ -6,7 +6,7 @@ namespace Pico.Tests.Tunnel;
 
 /// <summary>
 /// Mutated and random sequences of frames against both ends. Short by default; <c>PICO_FUZZ_SEQUENCES</c> sets how many and
-/// <c>PICO_FUZZ_SEED</c> repeats a run.
+/// <c>PICO_TEST_SEED</c> repeats a run.
 /// </summary>
 public sealed class FrameFuzzTests(ITestOutputHelper output)
 {
@@ -16,8 +16,8 @@ public sealed class FrameFuzzTests(ITestOutputHelper output)
     public async Task AnySequenceOfFrames_EndsTheTunnelAndEveryStream()
     {
         var sequences = int.Parse(Environment.GetEnvironmentVariable("PICO_FUZZ_SEQUENCES") ?? "1000");
-        var seed = int.Parse(Environment.GetEnvironmentVariable("PICO_FUZZ_SEED") ?? Random.Shared.Next().ToString());
-        output.WriteLine($"PICO_FUZZ_SEED={seed} PICO_FUZZ_SEQUENCES={sequences}");
+        var seed = TestSeed.Get();
+        output.WriteLine($"PICO_FUZZ_SEQUENCES={sequences}");
         var ends = new Dictionary<TunnelError, int>();
         for (var i = 0; i < sequences; i++)
         {

@@ -14,14 +14,7 @@ public sealed class ProxyLoginTests
 
     private static readonly byte[] SocksRequest = [5, 1, 0, 3, 7, .. "db.corp"u8, 0x15, 0x38];
 
-    private readonly Random _random;
-
-    public ProxyLoginTests(ITestOutputHelper output)
-    {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
-        output.WriteLine($"PICO_TEST_SEED={seed}");
-        _random = new Random(seed);
-    }
+    private readonly Random _random = TestSeed.CreateRandom();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

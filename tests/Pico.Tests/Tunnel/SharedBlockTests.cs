@@ -5,7 +5,7 @@ using Pico.Tunnel.Buffers;
 namespace Pico.Tests.Tunnel;
 
 /// <summary>A stream keeps large data in the block into which its tunnel has received it.</summary>
-public sealed class SharedBlockTests(ITestOutputHelper output)
+public sealed class SharedBlockTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -44,9 +44,7 @@ public sealed class SharedBlockTests(ITestOutputHelper output)
     [Fact(Timeout = 120_000)]
     public async Task Streams_ThatAreReadLate_KeepTheirBytes_WhileTheTunnelReceivesMore()
     {
-        var seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         await using var pair = await TunnelPair.CreateAsync();
         List<(TunnelStream Stream, byte[] Sent)> unread = [];
         for (var i = 0; i < 3 * BlockPool.MaxShared; i++)

@@ -10,8 +10,8 @@ public sealed class StressTests(ITestOutputHelper output)
     public async Task OpensResetsHalfClosesAndAborts_FromBothSides_LeaveNothingBehind()
     {
         var rounds = int.Parse(Environment.GetEnvironmentVariable("PICO_STRESS_ROUNDS") ?? "300");
-        var seed = int.Parse(Environment.GetEnvironmentVariable("PICO_STRESS_SEED") ?? Random.Shared.Next().ToString());
-        output.WriteLine($"PICO_STRESS_SEED={seed} PICO_STRESS_ROUNDS={rounds}");
+        var seed = TestSeed.Get();
+        output.WriteLine($"PICO_STRESS_ROUNDS={rounds}");
         await using var pair = await TunnelPair.CreateAsync();
         pair.ClientHandler.Serve = s => MisuseAsync(s, new Random(seed ^ (int)s.Id));
         pair.ServerHandler.Serve = s => MisuseAsync(s, new Random(seed ^ (int)s.Id));

@@ -20,6 +20,7 @@ internal sealed class TroubledNetwork(ResumablePair pair, Wire first, Random ran
     private readonly TestClock _clock = new();
     private readonly Lock _lock = new();
     private readonly List<Wire> _wires = [first];
+    private readonly Random _jitter = new(random.Next());
     private int _troubles = random.Next(14);
 
     public enum Trouble
@@ -38,7 +39,7 @@ internal sealed class TroubledNetwork(ResumablePair pair, Wire first, Random ran
     /// <summary>Keeps the tunnel connected until <paramref name="work"/> has ended.</summary>
     public async Task RunAsync(Task work)
     {
-        var dialer = new SharedDialer(this, new DialRule(Step, TimeSpan.FromSeconds(5)), Random.Shared.NextDouble, _clock);
+        var dialer = new SharedDialer(this, new DialRule(Step, TimeSpan.FromSeconds(5)), _jitter.NextDouble, _clock);
         var succession = new Succession(static () => new TunnelHello { Id = "agent-1" }, static (_, _) => throw new InvalidOperationException("not resumed"));
         var resumer = new TunnelResumer(pair.Client, dialer, default, succession, _clock, NullLogger.Instance);
         while (!work.IsCompleted)

@@ -77,7 +77,7 @@ public sealed class FaultyEndpointsFileTests : IDisposable
     [Fact]
     public void File_ThatIsDamagedAtRandom_NeverThrows_AndAddsNothingWhileItIsWrong()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         var served = Open().Endpoints;
         const string Marks = "\"'[]{}:-#&*?%,/ \t\n";

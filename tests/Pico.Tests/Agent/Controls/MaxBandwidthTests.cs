@@ -10,7 +10,7 @@ using static Pico.Tests.Agent.Controls.LoggedAgent;
 
 namespace Pico.Tests.Agent.Controls;
 
-public sealed class MaxBandwidthTests(ITestOutputHelper output)
+public sealed class MaxBandwidthTests
 {
     [Theory]
     [InlineData("10Mbit/s", "10Mbit/s")]
@@ -49,9 +49,7 @@ public sealed class MaxBandwidthTests(ITestOutputHelper output)
     [Fact]
     public void Rate_OfAnyText_IsRefusedOrReadAgainAsItIsWritten()
     {
-        var seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         string[] parts = ["0", "1", "64", "999999999", ".", " ", "-", "k", "M", "Gi", "e", "bit", "B/s", "bps", "٣"];
         for (var i = 0; i < 20_000; i++)
         {

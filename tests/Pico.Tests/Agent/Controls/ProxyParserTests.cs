@@ -10,14 +10,7 @@ public sealed class ProxyParserTests
 {
     private const int Rounds = 1000;
 
-    private readonly Random _random;
-
-    public ProxyParserTests(ITestOutputHelper output)
-    {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
-        output.WriteLine($"PICO_TEST_SEED={seed}");
-        _random = new Random(seed);
-    }
+    private readonly Random _random = TestSeed.CreateRandom();
 
     private delegate ProxyRequest? Parser(ReadOnlySpan<byte> bytes);
 

@@ -37,9 +37,7 @@ public sealed class DialRuleTests
     [Fact]
     public void FiveHundredAgents_ThatLostTheSameServer_ComeBackSpread()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
-        TestContext.Current.TestOutputHelper?.WriteLine($"PICO_TEST_SEED={seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         // The server was gone for 30 s: when is each agent's first try after that?
         var returns = new List<double>();
         for (var agent = 0; agent < 500; agent++)

@@ -29,9 +29,7 @@ public sealed class LatencyHistogramTests
     [Fact]
     public void Percentiles_OfManyTimes_AreThoseOfTheSortedListButForTheBucketsWidth()
     {
-        var seed = Random.Shared.Next();
-        TestContext.Current.SendDiagnosticMessage($"seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         var histogram = new LatencyHistogram();
         // From microseconds to minutes, each magnitude as likely.
         var times = Enumerable.Range(0, 20_000).Select(_ => (long)Math.Exp(random.NextDouble() * Math.Log(1e8))).ToArray();

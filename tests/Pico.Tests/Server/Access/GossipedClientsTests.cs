@@ -23,7 +23,7 @@ public sealed class GossipedClientsTests
     [Fact]
     public void Hashes_AdmitWhomTheListAdmits()
     {
-        var seed = Random.Shared.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         string[] names = ["a", "b", "ab", "a-b"];
         for (var round = 0; round < 200; round++)

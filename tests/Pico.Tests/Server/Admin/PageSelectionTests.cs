@@ -11,9 +11,7 @@ public sealed class PageSelectionTests
     [InlineData(5000)]
     public void Pages_OfThingsInAnyOrder_AreTheSortedWholeOnceEach(int limit)
     {
-        var seed = Random.Shared.Next();
-        TestContext.Current.TestOutputHelper?.WriteLine($"seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         var things = Enumerable.Range(0, 1000).Select(i => (Figure: (double)random.Next(10), Name: $"e{i}")).ToArray();
         random.Shuffle(things);
 

@@ -12,7 +12,7 @@ namespace Pico.Tests.Server.Auth;
 /// Changes the spelling of a restricting token or list at random. The result is as narrow as the original, or it is reported.
 /// It never admits whom 0.3.0 refused. <see cref="Released"/> has the rules of that version.
 /// </summary>
-public sealed class SpellingPropertyTests(ITestOutputHelper output)
+public sealed class SpellingPropertyTests
 {
     private static readonly string[] Ids = ["shop", "bank", "team-a", "team-a-db", "team-b-db"];
     private static readonly string[] Patterns = [.. Ids, "team-*", "team-a-*", "*"];
@@ -23,7 +23,7 @@ public sealed class SpellingPropertyTests(ITestOutputHelper output)
     [InlineData(true)]
     public void Token_InAnySpelling_IsAsNarrowOrReported_AndGainsNothingByTheUpgrade(bool requiresEndpoints)
     {
-        var random = Seeded();
+        var random = TestSeed.CreateRandom();
         for (var round = 0; round < 3000; round++)
         {
             var (maxStreams, rateLimit) = (random.Next(1, 9), random.Next(1, 9));
@@ -47,7 +47,7 @@ public sealed class SpellingPropertyTests(ITestOutputHelper output)
     [Fact]
     public void List_InAnySpelling_RevokesOrReports_AndKeepsTheNamesAndTheDigestOfTheRelease()
     {
-        var random = Seeded();
+        var random = TestSeed.CreateRandom();
         var hash = CustomerSecret.Hash("mentioned");
         for (var round = 0; round < 1500; round++)
         {
@@ -141,13 +141,6 @@ public sealed class SpellingPropertyTests(ITestOutputHelper output)
     private static JsonArray AnyList(Random random) => [.. random.GetItems(Patterns, random.Next(1, 4)).Select(pattern => (JsonNode)pattern)];
 
     private static T Pick<T>(Random random, T[] items) => items[random.Next(items.Length)];
-
-    private Random Seeded()
-    {
-        var seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        return new Random(seed);
-    }
 
     // Do not change these rules with the product: they are what users of that version have.
     private static class Released

@@ -7,7 +7,7 @@ using Pico.Server.Auth;
 namespace Pico.Tests.Server.Auth;
 
 /// <summary>What strangers can write where a token should stand: each is refused with a reason, none throws, and none gets in.</summary>
-public sealed class TokenFuzzTests(ITestOutputHelper output) : IAsyncLifetime
+public sealed class TokenFuzzTests : IAsyncLifetime
 {
     private readonly TestClock _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private readonly TokenAuthOptions _options = new() { Secret = TokenMint.Secret, PublicKey = TokenMint.PublicKeys };
@@ -128,9 +128,7 @@ public sealed class TokenFuzzTests(ITestOutputHelper output) : IAsyncLifetime
     [Fact]
     public async Task Token_WithBytesChanged_NeverGetsInAndNeverThrows()
     {
-        var seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         string[] good = [.. new[] { "HS256", "RS256", "ES256" }.Select(a => TokenMint.Create(a, _time.GetUtcNow(), new { endpoints = new[] { "orders" } }))];
         for (var i = 0; i < 600; i++)
         {

@@ -45,9 +45,7 @@ public sealed class BalanceRuleTests(ITestOutputHelper output)
     [InlineData(new[] { 500, 100, 100, 100, 0 })]
     public void Nodes_Uneven_EvenOutWithinAMinuteAndThenRest(int[] start)
     {
-        var seed = Random.Shared.Next();
-        output.WriteLine($"Seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         var tunnels = start.ToArray();
         var told = start.ToArray(); // what others know is a look old
         var rules = Array.ConvertAll(start, _ => new BalanceRule());

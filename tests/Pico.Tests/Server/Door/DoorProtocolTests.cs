@@ -15,9 +15,7 @@ public sealed class DoorProtocolTests
     [MemberData(nameof(Protocols), MemberType = typeof(DoorCaller))]
     public async Task Handshake_InAnyPieces_WithDataAndAHalfCloseBehindIt_CarriesAllBytes(string protocol)
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
-        TestContext.Current.TestOutputHelper!.WriteLine($"PICO_TEST_SEED={seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         await using var scene = await DoorScene.StartAsync();
         await scene.AddCustomerAsync("acme");
         var token = scene.Token("acme-net");

@@ -7,7 +7,7 @@ using Pico.Server.Observing.AccessLogs;
 
 namespace Pico.Tests.Server.Observing;
 
-public sealed class AccessLogTests(ITestOutputHelper output)
+public sealed class AccessLogTests
 {
     [Theory]
     [InlineData("a=1&b=2", "a=***&b=***")]
@@ -39,9 +39,7 @@ public sealed class AccessLogTests(ITestOutputHelper output)
     [InlineData(AccessLogFormat.Text)]
     public void Entry_OfAnyBytes_IsOneLine(AccessLogFormat format)
     {
-        var seed = Environment.ProcessId;
-        output.WriteLine($"seed {seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         using var observed = Observed.Create(o => o.Format = format);
         const int Count = 300;
         for (var i = 0; i < Count; i++)

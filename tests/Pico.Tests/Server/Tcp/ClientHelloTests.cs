@@ -75,8 +75,7 @@ public sealed class ClientHelloTests
     public async Task Read_Mutated_NeverThrowsNorReadsBeyond()
     {
         var hello = await RealHello("orders.example.com");
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
-        TestContext.Current.TestOutputHelper?.WriteLine($"PICO_TEST_SEED={seed}");
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var i = 0; i < 100_000; i++)
         {

@@ -4,12 +4,12 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Tests.Tunnel.Sessions;
 
 /// <summary>Seeded properties of a session's log and of its wire.</summary>
-public sealed class SessionBytesTests(ITestOutputHelper output)
+public sealed class SessionBytesTests
 {
     [Fact]
     public void Log_AfterAnyAppendsAndTrims_HasExactlyItsNewestBytes()
     {
-        var (random, log, kept) = (NewRandom(), new SessionLog(), new List<byte>());
+        var (random, log, kept) = (TestSeed.CreateRandom(), new SessionLog(), new List<byte>());
         for (var step = 0; step < 3000; step++)
         {
             var bytes = new byte[random.Next(random.Next(4) == 0 ? 80_000 : 1_500)];
@@ -35,7 +35,7 @@ public sealed class SessionBytesTests(ITestOutputHelper output)
     [Fact]
     public void Ticket_IsReadAsWritten_AndAnyDamageIsAProtocolViolationOrAnotherTicket()
     {
-        var (random, buffer) = (NewRandom(), new byte[SessionCodec.MaxTicket]);
+        var (random, buffer) = (TestSeed.CreateRandom(), new byte[SessionCodec.MaxTicket]);
         for (var round = 0; round < 2000; round++)
         {
             var note = new byte[random.Next(SessionCodec.MaxFirstToken + 1)];
@@ -67,7 +67,7 @@ public sealed class SessionBytesTests(ITestOutputHelper output)
     [Fact]
     public void Progress_IsReadAsWritten_AndIsLongerOnlyForASenderThatWaits()
     {
-        var (random, buffer) = (NewRandom(), new byte[SessionCodec.MaxProgress]);
+        var (random, buffer) = (TestSeed.CreateRandom(), new byte[SessionCodec.MaxProgress]);
         for (var round = 0; round < 200; round++)
         {
             var progress = new SessionProgress(random.NextInt64(), random.NextInt64(), Urgent: random.Next(2) * random.NextInt64(1, long.MaxValue));
@@ -77,12 +77,5 @@ public sealed class SessionBytesTests(ITestOutputHelper output)
             Assert.Equal(progress, SessionCodec.ReadProgress(flags: 0, buffer.AsSpan(0, length)));
             Assert.Equal(progress with { Urgent = 0 }, SessionCodec.ReadProgress(flags: 0, buffer.AsSpan(0, random.Next(16, 24))));
         }
-    }
-
-    private Random NewRandom()
-    {
-        var seed = Random.Shared.Next();
-        output.WriteLine($"seed {seed}");
-        return new Random(seed);
     }
 }

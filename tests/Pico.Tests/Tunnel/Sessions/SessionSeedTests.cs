@@ -30,7 +30,7 @@ public sealed class SessionSeedTests(ITestOutputHelper output)
 
     private async Task<List<Outcome>> RunAllAsync(long budget)
     {
-        var (first, outcomes) = (Random.Shared.Next(int.MaxValue - MostSeeds), new List<Outcome>());
+        var (first, outcomes) = (TestSeed.Get(), new List<Outcome>());
         try
         {
             // A seed gives little more than one resume on average, so some runs need further seeds.

@@ -16,7 +16,7 @@ public sealed class SessionShareTests(ITestOutputHelper output)
     [Fact]
     public void AnyMixOfDistancesReadersAndCuts_KeepsTheBudget_AndEachTransferThatMovesIsWhole()
     {
-        var first = Environment.GetEnvironmentVariable("PICO_TEST_SEED") is { Length: > 0 } given ? int.Parse(given) : Random.Shared.Next(int.MaxValue / 2);
+        var first = TestSeed.Get();
         for (var seed = first; seed < first + 40; seed++)
         {
             output.WriteLine($"PICO_TEST_SEED={seed}");

@@ -5,7 +5,7 @@ using Pico.Server.Tls;
 namespace Pico.Tests.Server.Hosting.Tls;
 
 /// <summary>A handshake whose dear work follows a second hello waits for its turn then too, and no other flight does.</summary>
-public sealed class SecondHelloTests(ITestOutputHelper output)
+public sealed class SecondHelloTests
 {
     private static readonly byte[] ChangeCipherSpec = [20, 3, 3, 0, 1, 1];
 
@@ -16,9 +16,7 @@ public sealed class SecondHelloTests(ITestOutputHelper output)
     [Fact(Timeout = 60_000)]
     public async Task Hello_InAnyPieces_IsReadWhole_AfterOneTurn()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("PICO_TEST_SEED"), out var given) ? given : Random.Shared.Next();
-        output.WriteLine($"PICO_TEST_SEED={seed}");
-        var random = new Random(seed);
+        var random = TestSeed.CreateRandom();
         for (var round = 0; round < 200; round++)
         {
             byte[] flight = [.. random.Next(2) == 0 ? ChangeCipherSpec : [], .. Record(type: 22, first: 1, random.Next(1, 3000))];

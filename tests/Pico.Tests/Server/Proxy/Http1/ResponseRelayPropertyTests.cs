@@ -9,7 +9,7 @@ using Pico.Tests.Server.Proxy.Wire;
 namespace Pico.Tests.Server.Proxy.Http1;
 
 /// <summary>
-/// Random responses, plain, odd and broken, by the relay. Short by default; <c>PICO_FUZZ_SEQUENCES</c> sets how many and <c>PICO_FUZZ_SEED</c> repeats a run.
+/// Random responses, plain, odd and broken, by the relay. Short by default; <c>PICO_FUZZ_SEQUENCES</c> sets how many and <c>PICO_TEST_SEED</c> repeats a run.
 /// </summary>
 public sealed class ResponseRelayPropertyTests(ITestOutputHelper output)
 {
@@ -30,8 +30,8 @@ public sealed class ResponseRelayPropertyTests(ITestOutputHelper output)
     public void AnyResponse_InPieces_EndsAsInOnePieceAndIsPlainForTheClient()
     {
         var sequences = int.Parse(Environment.GetEnvironmentVariable("PICO_FUZZ_SEQUENCES") ?? "4000");
-        var seed = int.Parse(Environment.GetEnvironmentVariable("PICO_FUZZ_SEED") ?? Random.Shared.Next().ToString());
-        output.WriteLine($"PICO_FUZZ_SEED={seed} PICO_FUZZ_SEQUENCES={sequences}");
+        var seed = TestSeed.Get();
+        output.WriteLine($"PICO_FUZZ_SEQUENCES={sequences}");
         var ends = new Dictionary<RelayStep, int>();
         for (var i = 0; i < sequences; i++)
         {
