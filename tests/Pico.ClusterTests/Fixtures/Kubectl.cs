@@ -17,7 +17,6 @@ internal sealed class Kubectl : IAsyncDisposable
     // More than any call that waits for something is told to.
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(4);
 
-    private static readonly Tool Program = new("kubectl", "kubernetes-client");
     private readonly Dictionary<string, string> _environment;
 
     public Kubectl(string kubeConfig)
@@ -25,6 +24,8 @@ internal sealed class Kubectl : IAsyncDisposable
         _environment = new(Charts.Helm.Environment) { ["KUBECONFIG"] = kubeConfig };
         Api = new(Start);
     }
+
+    public static Tool Program { get; } = new("kubectl", "kubectl");
 
     /// <summary>The same cluster, without a start of <c>kubectl</c>.</summary>
     public ApiServer Api { get; }

@@ -10,22 +10,24 @@ internal sealed class KubernetesCluster : IAsyncDisposable
     private static readonly string[] ContainerdImport = ["ctr", "--namespace", "k8s.io", "images", "import"];
 
     private readonly K3sContainer? _container;
-    private readonly string _folder;
+    private readonly TempFolder _folder = new();
 
-    private KubernetesCluster(string kubeConfig, K3sContainer? container, string folder)
+    private KubernetesCluster(string kubeConfig, K3sContainer? container)
     {
-        Kubectl = new(kubeConfig);
+        Kubectl = new(_folder.Write("kubeconfig", kubeConfig));
         _container = container;
-        _folder = folder;
     }
 
     public Kubectl Kubectl { get; }
 
-    /// <summary>Finds or starts it. Skips the test when there is neither way; fails it instead where CI=true.</summary>
+    /// <summary>
+    /// Finds or starts it. Skips the test when there is neither way; fails it instead where CI=true.
+    /// Fails if the cluster is in use by others: see <see cref="ClusterOwnership"/>.
+    /// </summary>
     public static async Task<KubernetesCluster> StartAsync()
     {
-        if (Environment.GetEnvironmentVariable("KUBECONFIG") is { Length: > 0 } file)
-            return new(file, null, "");
+        if (Environment.GetEnvironmentVariable("KUBECONFIG") is { Length: > 0 })
+            return await ConnectAsync();
         if (!File.Exists(DockerSocket) && Environment.GetEnvironmentVariable("DOCKER_HOST") is null)
             throw Tool.Lacking("There is no Kubernetes: KUBECONFIG names none, and Docker, in which K3s could run, does not run here.");
 
@@ -33,19 +35,56 @@ internal sealed class KubernetesCluster : IAsyncDisposable
         using var deadline = Deadline.After(TimeSpan.FromMinutes(5));
         await container.StartAsync(deadline.Token);
         await LoadAsync(container, deadline.Token);
-        var folder = Directory.CreateTempSubdirectory("pico-k3s-").FullName;
-        var path = Path.Combine(folder, "kubeconfig");
-        await File.WriteAllTextAsync(path, await container.GetKubeconfigAsync(), deadline.Token);
-        return new(path, container, folder);
+        return new(await container.GetKubeconfigAsync(), container);
     }
 
     public async ValueTask DisposeAsync()
     {
+        try
+        {
+            await new ClusterOwnership(Kubectl).RecordLeftoversAsync();
+        }
+        finally
+        {
+            await DisconnectAsync();
+        }
+    }
+
+    private static async Task<KubernetesCluster> ConnectAsync()
+    {
+        // With a copy, the tests stay on the cluster that they have checked, even if the user switches the context meanwhile.
+        var kubeConfig = (await Command.RunAsync(Kubectl.Program, "config", "view", "--minify", "--flatten")).Succeeded().Text;
+        var cluster = new KubernetesCluster(kubeConfig, null);
+        try
+        {
+            await cluster.RefuseIfInUseAsync();
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisconnectAsync();
+            throw;
+        }
+    }
+
+    private async Task RefuseIfInUseAsync()
+    {
+        var context = (await Kubectl.RunAsync("config", "current-context")).Trim();
+        TestContext.Current.TestOutputHelper?.WriteLine($"Kubernetes context: {context}");
+        var foreign = await new ClusterOwnership(Kubectl).FindForeignAsync();
+        Assert.True(foreign.Count == 0, $"""
+            The tests refuse the context '{context}': they would uninstall Pico there, delete namespaces and drain nodes.
+            They did not create {foreign.Count} of its objects, such as: {string.Join(", ", foreign.Take(10))}.
+            Set KUBECONFIG to a cluster that you can throw away. If an interrupted run has left these objects, remove them first.
+            """);
+    }
+
+    private async Task DisconnectAsync()
+    {
         await Kubectl.DisposeAsync();
-        if (_container is null)
-            return;
-        await _container.DisposeAsync();
-        Directory.Delete(_folder, recursive: true);
+        if (_container is not null)
+            await _container.DisposeAsync();
+        _folder.Dispose();
     }
 
     private static async Task LoadAsync(K3sContainer container, CancellationToken cancellationToken)
