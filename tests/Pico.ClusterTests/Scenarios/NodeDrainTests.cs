@@ -7,6 +7,7 @@ namespace Pico.ClusterTests.Scenarios;
 
 /// <summary>A machine is drained, and comes back.</summary>
 [Collection(nameof(Alone))]
+[Trait("Needs", "ThreeNodes")]
 public sealed class NodeDrainTests(PicoRelease pico)
 {
     private const int RequestsPerSecond = 20;
