@@ -389,6 +389,8 @@ gke:
 networkPolicy:
   # -- Each Service of a remote endpoint has a policy of its own. When you switch this on or off, new connections to the servers can fail until the controller has
   # written or deleted them all. To avoid that, apply a policy that admits everything to the servers for the time of the switch.
+  # Do the same when you change server.ports or controller.ports, because the policies admit only the new numbers.
+  # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/kubernetes.md#network-policies.
   enabled: false
   # -- Who may reach each port, as NetworkPolicy peers. Empty: everybody for proxy and upstream, nobody outside the release's namespace for admin.
   # proxyFrom must admit the pods that have the annotation pico.dev/forward.

@@ -3,7 +3,9 @@
 # Create and label the namespace first, so that a server is ready only when the balancer uses it. Otherwise a roll can stop the old servers too early:
 #   kubectl label namespace pico elbv2.k8s.aws/pod-readiness-gate-inject=enabled
 # The health checks go to the admin port: with networkPolicy.enabled, put the balancer's subnets into adminFrom, as in [{ipBlock: {cidr: 10.0.0.0/20}}].
-# With server.tls.adminSecret, they need https.
+# That also admits every pod in those subnets, so use subnets without pods, or set auth.operators. With server.tls.adminSecret, the checks need https.
+# With networkPolicy.enabled, the VPC CNI allows 24 ports per source, and each customer's Service takes one. From about 20 Services on, any port of the servers
+# can close. Invite customers with --client, which needs no Service or policy.
 # With server.sessionGracePeriod, stay well below 15m, as with 5m: the update of a managed node group fails if a pod takes 15 minutes to leave.
 server:
   # The balancer needs a while to start using a server, and to stop.

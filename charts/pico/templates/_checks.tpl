@@ -22,8 +22,6 @@
 {{- end -}}
 
 {{- define "pico.checkValues" -}}
-{{- /* Helm prints no notes when --wait times out. A first install may have to create the namespace, and a parent chart may bring the Secret. */ -}}
-{{- if and .Release.IsUpgrade .Chart.IsRoot }}{{ with include "pico.missingKeys" . }}{{ fail (trim .) }}{{ end }}{{ end -}}
 {{- $server := .Values.server -}}
 {{- $grace := include "pico.milliseconds" $server.gracePeriod | int64 -}}
 {{- if gt $grace (mul $server.terminationGracePeriodSeconds 1000) -}}

@@ -14,32 +14,24 @@
 {{- end -}}
 {{- end -}}
 
-{{/* A line for each Secret that the servers would wait for: dict root, secrets (names by their values). Nothing without a cluster. */}}
+{{/*
+A warning for each Secret that the servers would wait for. Nothing without a cluster.
+It is never an error, because a post-renderer, an operator or the user's next command may still create the Secret.
+*/}}
 {{- define "pico.missingSecrets" -}}
-{{- $namespace := .root.Release.Namespace -}}
-{{- range $value, $name := .secrets -}}
-{{- if and $name (include "pico.hasCluster" $.root) (not (lookup "v1" "Secret" $namespace $name)) }}
-{{ $value }} names the Secret {{ $name }}, which the namespace {{ $namespace }} does not have. No new server starts until you create it.
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{/* Those lines for the Secrets with keys. */}}
-{{- define "pico.missingKeys" -}}
-{{- $secrets := dict "cluster.gossipKey.existingSecret" .Values.cluster.gossipKey.existingSecret -}}
+{{- $tls := .Values.server.tls -}}
+{{- $secrets := dict "server.tls.proxySecret" $tls.proxySecret "server.tls.adminSecret" $tls.adminSecret -}}
+{{- if not $tls.upstreamIssuerRef }}{{ $_ := set $secrets "server.tls.upstreamSecret" $tls.upstreamSecret }}{{ end -}}
+{{- $_ := set $secrets "cluster.gossipKey.existingSecret" .Values.cluster.gossipKey.existingSecret -}}
 {{- range $who := list "agents" "clients" "operators" -}}
 {{- $_ := set $secrets (printf "auth.%s.keysSecret" $who) (get $.Values.auth $who).keysSecret -}}
 {{- end -}}
 {{- range $index, $issuer := .Values.auth.issuers }}{{ $_ := set $secrets (printf "auth.issuers[%d].secret" $index) $issuer.secret }}{{ end -}}
-{{- include "pico.missingSecrets" (dict "root" . "secrets" $secrets) -}}
+{{- range $value, $name := $secrets -}}
+{{- if and $name (include "pico.hasCluster" $) (not (lookup "v1" "Secret" $.Release.Namespace $name)) }}
+{{ $value }} names the Secret {{ $name }}, which the namespace {{ $.Release.Namespace }} does not have. No new server starts until you create it.
 {{- end -}}
-
-{{/* The same for certificates. cert-manager may be about to issue them, so they stop no upgrade. */}}
-{{- define "pico.missingCertificates" -}}
-{{- $tls := .Values.server.tls -}}
-{{- $secrets := dict "server.tls.proxySecret" $tls.proxySecret "server.tls.adminSecret" $tls.adminSecret -}}
-{{- if not $tls.upstreamIssuerRef }}{{ $_ := set $secrets "server.tls.upstreamSecret" $tls.upstreamSecret }}{{ end -}}
-{{- include "pico.missingSecrets" (dict "root" . "secrets" $secrets) -}}
+{{- end -}}
 {{- end -}}
 
 {{/*

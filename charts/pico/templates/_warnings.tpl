@@ -1,8 +1,7 @@
 {{/* The warnings of NOTES.txt, one a line, the gravest first. */}}
 {{- define "pico.warnings" -}}
 {{- include "pico.warnings.strandedSidecars" . }}
-{{- include "pico.missingKeys" . }}
-{{- include "pico.missingCertificates" . }}
+{{- include "pico.missingSecrets" . }}
 {{- if not (include "pico.hasAgentAuth" .) }}
 Agents need no credential, so whoever reaches the upstream port may register any endpoint. See auth in the chart's values.
 {{- end }}
@@ -55,10 +54,16 @@ The {{ $name }} port {{ $change }}. When the servers have rolled, restart every 
 
 {{/* Values that were meant to restrict, and do not. Earlier releases took them, so nothing fails. */}}
 {{- define "pico.warnings.ineffectiveValues" -}}
+{{- $config := include "pico.server.config" . | fromYaml }}
 {{- range $port, $who := dict "upstream" "agents" "proxy" "clients" "admin" "operators" }}
 {{- $auth := get $.Values.auth $who }}
 {{- if and (not $auth.keysSecret) (or $auth.secretEntries $auth.publicKeyEntries $auth.jwksEntry) }}
 auth.{{ $who }} names entries, but no keysSecret, so the {{ $port }} port does not get these keys. Set auth.{{ $who }}.keysSecret.
+{{- end }}
+{{- $options := dig $port "auth" dict $config | default dict }}
+{{- $requiresClaim := and (ne $port "admin") (get $options "require-endpoints") }}
+{{- if and (get $options "jwks-url") (not (or $options.audience $requiresClaim)) }}
+The {{ $port }} port has a jwks-url, and also accepts tokens that were issued for other applications. Set auth.{{ $who }}.audience.
 {{- end }}
 {{- end }}
 {{- range $name := list "proxyFrom" "upstreamFrom" "adminFrom" }}
@@ -87,7 +92,11 @@ networkPolicy.{{ $name }} has the unknown key {{ sortAlpha . | uniq | join ", " 
 {{- $version := .Capabilities.KubeVersion.Version }}
 {{- $stays := include "pico.server.stopSeconds" . | int64 }}
 {{- $shorten := "Shorten server.sessionGracePeriod (docs/rolls.md)." }}
-{{- if and (ge $stays 900) (or (contains "-eks-" $version) (regexMatch "aws-load-balancer|alb\\.ingress" $annotations)) }}
+{{- $isEks := or (contains "-eks-" $version) (regexMatch "aws-load-balancer|alb\\.ingress" $annotations) }}
+{{- if and $isEks .Values.networkPolicy.enabled (include "pico.servicePorts" .) }}
+The Amazon VPC CNI allows 24 ports per source, so about 20 customers' Services can close other ports of the servers. Use pico invite --client, which needs no Service or policy.
+{{- end }}
+{{- if and (ge $stays 900) $isEks }}
 A server may take {{ $stays }} s to stop, but EKS fails the update of a managed node group after 900 s. {{ $shorten }}
 {{- else if and (ge $stays 1800) (contains "admissions.enforcer" $annotations) }}
 A server may take {{ $stays }} s to stop, but by default AKS fails an upgrade of its nodes after 1800 s. {{ $shorten }}

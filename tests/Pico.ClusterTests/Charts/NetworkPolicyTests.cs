@@ -7,6 +7,24 @@ public sealed class NetworkPolicyTests
 {
     public static IEnumerable<TheoryDataRow<string>> Versions { get; } = [.. ValueSets.Kubernetes.Select(k => new TheoryDataRow<string>(k))];
 
+    public static IEnumerable<TheoryDataRow<string, string>> Values { get; } =
+    [
+        .. ValueSets.Names.Select(name => new TheoryDataRow<string, string>(name, "{}")),
+        new(ValueSets.Default, "server: {ports: {proxy: 9000, upstream: 9001, gossip: 9002, admin: 65535}}"),
+        new(ValueSets.Default, "controller: {ports: {webhook: 9443, admin: 9005}}"),
+    ];
+
+    [Theory]
+    [MemberData(nameof(Values))]
+    public async Task Policies_HaveThePortNumbersOfTheirPods_AndNoNamedPort(string set, string values)
+    {
+        var rendering = await Helm.RenderWithAsync(values, "--values", ValueSets.File(set), "--set", "networkPolicy.enabled=true");
+
+        Assert.NotEmpty(rendering.Of("NetworkPolicy"));
+        Assert.All(rendering.Of("NetworkPolicy"), policy => Assert.Equal(
+            PodOf(rendering, policy).Ports.Select(p => (p.Number, p.Protocol)).Order(), Allowed(policy).Select(a => (a.Port, a.Protocol)).Order()));
+    }
+
     [Fact]
     public async Task Policies_ByDefault_AreNone() => Assert.Empty((await Helm.RenderAsync(ValueSets.Default, "1.34.0")).Of("NetworkPolicy"));
 
@@ -20,10 +38,10 @@ public sealed class NetworkPolicyTests
         Assert.Equal(["pico-controller", "pico-server"], policies.Select(p => p.Name).Order());
         Assert.All(policies, policy =>
         {
-            var pod = Assert.Single(SelectorTests.Selected(rendering, SelectorTests.Labels(policy.Spec["podSelector"])));
+            var pod = PodOf(rendering, policy);
             Assert.Equal(policy.Name, pod.Owner.Name);
             Assert.Equal(["Ingress"], policy.Spec["policyTypes"]!.AsArray().Select(t => (string?)t));
-            Assert.Equal(pod.Ports.Select(p => (p.Name, p.Protocol)).Order(), Allowed(policy).Select(a => (a.Port, a.Protocol)).Order());
+            Assert.Equal(pod.Ports.Select(p => (p.Number, p.Protocol)).Order(), Allowed(policy).Select(a => (a.Port, a.Protocol)).Order());
         });
     }
 
@@ -47,13 +65,18 @@ public sealed class NetworkPolicyTests
         Assert.Equal(["proxy", "upstream"], Open(server, stranger, @namespace: "ingress"));
         Assert.Equal(["admin", "upstream"], Open(server, stranger, @namespace: "monitoring"));
         Assert.Equal(["admin", "webhook"], Open(controller, stranger, @namespace: "monitoring"));
+
+        IEnumerable<string> Open(KubeObject policy, IReadOnlyDictionary<string, string> from, string @namespace = Helm.Namespace) => Allowed(policy)
+            .Where(rule => rule.From is null || rule.From.Any(peer => IsPeer(peer!, from, @namespace)))
+            .Select(rule => pods[policy.Name].Ports.Single(port => port.Number == rule.Port && port.Protocol == rule.Protocol).Name)
+            .Order();
     }
 
-    private static IEnumerable<(string Port, string Protocol, JsonArray? From)> Allowed(KubeObject policy) =>
-        policy.Spec["ingress"]!.AsArray().SelectMany(rule => rule!["ports"]!.AsArray().Select(p => ((string)p!["port"]!, (string?)p["protocol"] ?? "TCP", rule["from"] as JsonArray)));
+    private static PodTemplate PodOf(Rendering rendering, KubeObject policy) =>
+        Assert.Single(SelectorTests.Selected(rendering, SelectorTests.Labels(policy.Spec["podSelector"])));
 
-    private static IEnumerable<string> Open(KubeObject policy, IReadOnlyDictionary<string, string> from, string @namespace = Helm.Namespace) =>
-        Allowed(policy).Where(a => a.From is null || a.From.Any(peer => IsPeer(peer!, from, @namespace))).Select(a => a.Port).Order();
+    private static IEnumerable<(int Port, string Protocol, JsonArray? From)> Allowed(KubeObject policy) =>
+        policy.Spec["ingress"]!.AsArray().SelectMany(rule => rule!["ports"]!.AsArray().Select(p => ((int)p!["port"]!, (string?)p["protocol"] ?? "TCP", rule["from"] as JsonArray)));
 
     // Without a namespaceSelector a peer is of the policy's own namespace; an empty selector means all.
     private static bool IsPeer(JsonNode peer, IReadOnlyDictionary<string, string> labels, string @namespace)

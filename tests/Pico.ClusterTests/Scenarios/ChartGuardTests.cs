@@ -43,7 +43,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
     }
 
     [Fact]
-    public async Task SecretOfKeys_ThatIsMissing_IsNamedByTheInstall_AndStopsAnUpgrade()
+    public async Task SecretOfKeys_ThatIsMissing_IsNamedInTheNotes_AndStopsNoInstallOrUpgrade()
     {
         const string Named = "auth.clients.keysSecret names the Secret pico-clients";
         string[] values = [.. NoPods, "auth.clients.keysSecret=pico-clients", "auth.clients.publicKeyEntries={clients.pub}"];
@@ -51,7 +51,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
         await using var release = new SmallRelease(scene);
 
         Assert.Contains(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
-        Assert.Contains(Named, (await release.UpgradeAsync(values)).Error, StringComparison.Ordinal);
+        Assert.Contains(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
         await scene.Kubectl.RunAsync("create", "secret", "generic", "pico-clients", "--namespace", scene.Name, "--from-literal=clients.pub=key");
         Assert.DoesNotContain(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
     }

@@ -8,12 +8,13 @@ spec:
     matchLabels:
       {{- include "pico.selectorLabels" (dict "root" . "component" "controller") | nindent 6 }}
   policyTypes: [Ingress]
+  # Ports are numbers, because OVN-Kubernetes reads a named port as all ports.
   ingress:
     {{- if .Values.injector.enabled }}
     # The API server, whose address no selector names.
-    - ports: [{port: webhook}]
+    - ports: [{port: {{ .Values.controller.ports.webhook }}}]
     {{- end }}
-    - ports: [{port: admin}]
+    - ports: [{port: {{ .Values.controller.ports.admin }}}]
       from:
         {{- with .Values.networkPolicy.adminFrom }}
         {{- toYaml . | nindent 8 }}

@@ -9,9 +9,10 @@ spec:
     matchLabels:
       {{- include "pico.selectorLabels" (dict "root" . "component" "server") | nindent 6 }}
   policyTypes: [Ingress]
+  # Ports are numbers, because OVN-Kubernetes reads a named port as all ports.
   ingress:
     # Clients.
-    - ports: [{port: proxy}]
+    - ports: [{port: {{ $server.ports.proxy }}}]
       {{- with .Values.networkPolicy.proxyFrom }}
       from:
         {{- toYaml . | nindent 8 }}
@@ -21,7 +22,7 @@ spec:
               {{- include "pico.selectorLabels" (dict "root" $ "component" "test") | nindent 14 }}
       {{- end }}
     # Agents.
-    - ports: [{port: upstream}]
+    - ports: [{port: {{ $server.ports.upstream }}}]
       {{- with .Values.networkPolicy.upstreamFrom }}
       from:
         {{- toYaml . | nindent 8 }}
@@ -31,13 +32,13 @@ spec:
               {{- include "pico.selectorLabels" (dict "root" $ "component" "test") | nindent 14 }}
       {{- end }}
     # Other servers.
-    - ports: [{port: gossip}, {port: gossip-udp, protocol: UDP}]
+    - ports: [{port: {{ $server.ports.gossip }}}, {port: {{ $server.ports.gossip }}, protocol: UDP}]
       from:
         - podSelector:
             matchLabels:
               {{- include "pico.selectorLabels" (dict "root" . "component" "server") | nindent 14 }}
     # Operators and metrics. (The kubelet's probes and port-forwards come from the node and are let through by it.)
-    - ports: [{port: admin}]
+    - ports: [{port: {{ $server.ports.admin }}}]
       from:
         {{- with .Values.networkPolicy.adminFrom }}
         {{- toYaml . | nindent 8 }}

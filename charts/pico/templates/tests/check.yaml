@@ -22,7 +22,13 @@ kind: Pod
 metadata:
   {{- include "pico.metadata" (dict "root" . "component" "test" "name" (printf "%s-test-%s" $fullname $test) "annotations" (merge (dict "helm.sh/hook-weight" (ternary "0" "1" (eq $test "request"))) $hook)) | nindent 2 }}
 spec:
+  {{- if eq $test "request" }}
   restartPolicy: Never
+  {{- else }}
+  # A network plugin may reject a new pod for some seconds. pico check retries, but pico status asks only once.
+  restartPolicy: OnFailure
+  activeDeadlineSeconds: 120
+  {{- end }}
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext:
