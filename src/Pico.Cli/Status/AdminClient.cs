@@ -10,6 +10,7 @@ using Pico.Agent.Net;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
 using Pico.Options;
+using Pico.Options.Net;
 using Pico.Tunnel;
 
 namespace Pico.Cli.Status;
@@ -51,7 +52,7 @@ internal sealed class AdminClient : IDisposable
         try
         {
             using var response = await SendAsync(HttpMethod.Get, path, accept: null, deadline.Token);
-            return Parse(await response.Content.ReadAsStringAsync(deadline.Token), path);
+            return Parse(await response.Content.ReadTextAsync(deadline.Token), path);
         }
         catch (Exception e) when (Explain(e, path, deadline) is { } problem)
         {
@@ -80,7 +81,7 @@ internal sealed class AdminClient : IDisposable
         try
         {
             using var response = await SendAsync(query.Length > 0 ? HttpMethod.Put : HttpMethod.Get, path + query, accept: null, deadline.Token);
-            return Parse(await response.Content.ReadAsStringAsync(deadline.Token), path);
+            return Parse(await response.Content.ReadTextAsync(deadline.Token), path);
         }
         catch (Exception e) when (Explain(e, path, deadline) is { } problem)
         {
@@ -147,7 +148,7 @@ internal sealed class AdminClient : IDisposable
             return response;
         using (response)
         {
-            var text = await response.Content.ReadAsStringAsync(cancellationToken);
+            var text = await response.Content.ReadTextAsync(cancellationToken);
             var code = response.Headers.TryGetValues("x-pico-error", out var codes) ? codes.First() : "";
             throw Refused(Problem(text) with { Status = (int)response.StatusCode, Code = code }, path);
         }

@@ -10,6 +10,7 @@ using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
 using Pico.Model;
 using Pico.Options;
+using Pico.Options.Net;
 using Pico.Server.Proxy;
 
 namespace Pico.Cli.Verbs;
@@ -55,8 +56,8 @@ internal static class CheckVerb
         try
         {
             await SendAllAsync(settings, last, either.Token); // 3.
-            foreach (var option in await AskForEmptyKeysAsync(settings, context.Stopping))
-                context.Warn($"at the server, {EmptyKey.Explain(PrintableText.Of(option))}");
+            foreach (var warning in await AskForWarningsAsync(settings, context.Stopping))
+                context.Warn($"at the server, {warning}");
             if (last.RefusesClient)
                 return context.Fail($"{proxy} refuses the client. {AdviceOnToken(settings)} Its answer: {last.Text}");
             await context.Out.WriteLineAsync(
@@ -120,7 +121,7 @@ internal static class CheckVerb
         try
         {
             using var response = await client.SendAsync(request, stop);
-            var body = await response.Content.ReadAsStringAsync(stop);
+            var body = await response.Content.ReadTextAsync(stop);
             if (response.IsSuccessStatusCode && body.Contains(path, StringComparison.Ordinal))
                 return true;
             last.Text = $"{(int)response.StatusCode} {body.Trim()}";
@@ -143,7 +144,7 @@ internal static class CheckVerb
         return false;
     }
 
-    private static async Task<IEnumerable<string>> AskForEmptyKeysAsync(CheckSettings settings, CancellationToken stop)
+    private static async Task<IEnumerable<string>> AskForWarningsAsync(CheckSettings settings, CancellationToken stop)
     {
         var server = settings.Server;
         var address = new Uri($"{(server.Scheme == "wss" ? "https" : "http")}://{server.Authority}{server.AbsolutePath.TrimEnd('/')}/pico/v1/tunnel");
@@ -154,13 +155,18 @@ internal static class CheckVerb
             if (await new TokenSource(settings.TokenFile).ReadAsync(stop) is { Length: > 0 } token)
                 client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
             using var response = await client.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, stop);
-            return response.Headers.TryGetValues(EmptyKey.Header, out var lines) ? string.Join(',', lines).Split(',', StringSplitOptions.TrimEntries) : [];
+            var emptyKeys = ReadList(response, EmptyKey.Header).Select(EmptyKey.Explain);
+            return emptyKeys.Concat(ReadList(response, MissingAudience.Header).Select(MissingAudience.Explain));
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException { InnerException: TimeoutException } || HttpDoor.IsWrongSetting(e))
         {
             return []; // a gateway may pass only upgrades, and that fails no check
         }
     }
+
+    private static string[] ReadList(HttpResponseMessage response, string header) => response.Headers.TryGetValues(header, out var lines)
+        ? [.. string.Join(',', lines).Split(',', StringSplitOptions.TrimEntries).Select(item => PrintableText.Of(item))]
+        : [];
 
     private static string AdviceOnToken(CheckSettings settings) =>
         $"Give --client-token-file with a valid token that permits the endpoint {settings.Endpoint}. "

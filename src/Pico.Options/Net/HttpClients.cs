@@ -1,3 +1,5 @@
+using Pico.Options.Files;
+
 namespace Pico.Options.Net;
 
 /// <summary>Makes HTTP clients that use the proxy of <see cref="ProxyChoice"/> and send Pico's <see cref="UserAgent"/>.</summary>
@@ -17,5 +19,12 @@ public static class HttpClients
         var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
         client.DefaultRequestHeaders.TryAddWithoutValidation("User-Agent", UserAgent.Value);
         return client;
+    }
+
+    /// <summary>Reads a body as Unicode text. It ignores the declared charset, because .NET throws on names that it does not know, such as utf8.</summary>
+    public static async Task<string> ReadTextAsync(this HttpContent content, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(content);
+        return InputFile.Decode(await content.ReadAsByteArrayAsync(cancellationToken));
     }
 }

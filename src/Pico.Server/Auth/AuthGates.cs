@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Model;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Errors;
 
@@ -8,12 +9,14 @@ namespace Pico.Server.Auth;
 internal sealed class AuthGates : IAsyncDisposable
 {
     private readonly ILogger _logger;
+    private readonly AuthSettings _settings;
     private int _hasWarnedOfClients;
 
     /// <summary>Reads nothing yet.</summary>
     public AuthGates(AuthSettings settings, TimeProvider time, ILogger<AuthGates> logger)
     {
         _logger = logger;
+        _settings = settings;
         var takesAccounts = settings.ClientAudience.Length > 0;
         Proxy = new(settings.Proxy, "proxy.auth", time, logger) { LendsRevokedList = takesAccounts };
         Upstream = new(settings.Upstream, "upstream.auth", time, logger, settings.Issuers, settings.PlatformKeys) { CachesTokens = false };
@@ -68,6 +71,8 @@ internal sealed class AuthGates : IAsyncDisposable
 
         if (!Upstream.IsEnabled)
             AuthLog.NoAgentKeys(_logger);
+        foreach (var warning in _settings.FindPortsWithoutAudience().Select(MissingAudience.Explain))
+            AuthLog.NoAudience(_logger, warning);
         new SharedKeys([.. All.Where(gate => gate != Controller).Select(gate => gate.Issuers)], _logger).Start();
     }
 

@@ -33,6 +33,9 @@ internal static partial class AuthLog
         + "Set proxy.client-audience; the chart does that with auth.serviceAccounts.enabled")]
     public static partial void ClientsWithoutAudience(ILogger logger, string customer);
 
+    [LoggerMessage(2716, LogLevel.Warning, "{Warning}")]
+    public static partial void NoAudience(ILogger logger, string warning);
+
     [LoggerMessage(2767, LogLevel.Error, "Internal error while ending what a withdrawn token has open.")]
     public static partial void NotEnded(ILogger logger, Exception exception);
 

@@ -11,8 +11,8 @@ namespace Pico.Server.Auth;
 /// <c>pico.endpoints</c> from a manual as one name. (3) A claim that only looks like a restriction causes a warning too.
 /// </summary>
 /// <remarks>
-/// Other spellings are: another letter case, a name with _ or -, <c>pico.endpoints</c> as one name, the container <c>piko</c>, and <c>endpoint</c>. They
-/// never satisfy <c>require-endpoints</c>.
+/// Other spellings are: another letter case, a name with _ or -, <c>pico.endpoints</c> as one name, the container <c>piko</c>, and <c>endpoint</c>.
+/// A <see cref="WrappedClaim"/> is one too, but counts only if the token lacks the exact claim. They never satisfy <c>require-endpoints</c>.
 /// </remarks>
 internal static class ClaimReader
 {
@@ -25,7 +25,6 @@ internal static class ClaimReader
     /// <summary>Piko is another reverse tunnel, whose tokens people reuse with Pico.</summary>
     private const string Piko = "piko";
 
-    private static readonly string[] OwnClaims = [TokenClaims.Endpoints, TokenClaims.MaxStreams, TokenClaims.RateLimit, TokenClaims.CutOff];
     private static readonly string[] RegisteredClaims = ["exp", "nbf", "sub", "jti"];
     private static readonly string[] WordsForExpiry = ["expires", "expiresat", "expiry", "expiration"];
 
@@ -37,16 +36,21 @@ internal static class ClaimReader
         var reading = ReadExact(claims, requiresEndpoints); // 1
         if (reading.Refusal is not null)
             return reading;
+        string[] exactClaims = claims.TryGetProperty(TokenClaims.Pico, out var pico) ? [.. pico.EnumerateObject().Select(claim => claim.Name)] : [];
         foreach (var (claim, isLast) in Members(claims)) // 2
-            reading = NarrowByTopLevel(reading, claim, isLast);
+            reading = NarrowByTopLevel(reading, claim, isLast, exactClaims);
         foreach (var (claim, _) in Members(claims)) // 3
             reading = FindStray(claim, reading) is { } stray ? Warn(reading, stray) : reading;
         return reading is { CutsOff: true, Expires: null } ? Warn(reading, "'cutOff' ends nothing, since the token has no 'exp'") : reading;
     }
 
-    /// <summary>True if the top-level claim <paramref name="name"/> is a spelling of one that Pico obeys.</summary>
-    public static bool Obeys(string name) =>
-        Fold(name) is var folded && (IsContainer(folded) || RegisteredClaims.Contains(folded) || FindJoined(folded) is not null);
+    /// <summary>True if the top-level <paramref name="claim"/> is or contains a spelling of one that Pico obeys.</summary>
+    public static bool Obeys(JsonProperty claim)
+    {
+        var folded = Fold(claim.Name);
+        return IsContainer(folded) || RegisteredClaims.Contains(folded) || FindJoined(folded) is not null
+            || WrappedClaim.FindAll(claim).Exists(wrapped => wrapped.Meant is not null);
+    }
 
     private static ClaimReading ReadExact(JsonElement claims, bool requiresEndpoints)
     {
@@ -84,7 +88,7 @@ internal static class ClaimReader
         return true;
     }
 
-    private static ClaimReading NarrowByTopLevel(ClaimReading reading, JsonProperty claim, bool isLast)
+    private static ClaimReading NarrowByTopLevel(ClaimReading reading, JsonProperty claim, bool isLast, string[] exactClaims)
     {
         var folded = Fold(claim.Name);
         var isPiko = folded.StartsWith(Piko, StringComparison.Ordinal);
@@ -93,9 +97,16 @@ internal static class ClaimReader
         if (IsContainer(folded))
             return NarrowByContainer(reading, claim, isExact: isLast && claim.Name == TokenClaims.Pico, isPiko);
         if (FindJoined(folded) is { } meant)
-            return Narrow(reading, meant, Quote(claim.Name), claim.Value, isPiko);
-        return LooksLikeOurs(claim.Name) ? Warn(reading, Unknown(Quote(claim.Name))) : reading;
+            return Narrow(reading, meant, Quote(claim.Name), claim.Value, isPiko, PatternsOf);
+        var found = WrappedClaim.FindAll(claim);
+        if (LooksLikeOurs(claim.Name) && found.TrueForAll(wrapped => wrapped.Meant is null))
+            return Warn(reading, Unknown(Quote(claim.Name)));
+        return found.Where(wrapped => !exactClaims.Contains(wrapped.Meant ?? TokenClaims.Endpoints)).Aggregate(reading, NarrowByWrapped);
     }
+
+    private static ClaimReading NarrowByWrapped(ClaimReading reading, WrappedClaim claim) => claim.Meant is null
+        ? Warn(reading, Unknown(Quote(claim.Path)))
+        : Narrow(reading, claim.Meant, Quote(claim.Path), claim.Value, isPiko: false, WrappedClaim.ReadEndpoints);
 
     // True for names that seem meant for Pico, such as pico_endpoint_ids, or https://example.com/pico from an issuer that puts its own claims under a URL.
     private static bool LooksLikeOurs(string name) =>
@@ -110,12 +121,12 @@ internal static class ClaimReader
             return Warn(reading, $"{Quote(container.Name)} is no object, and restricts nothing: write {Example(TokenClaims.Endpoints)}");
         foreach (var (claim, isLast) in Members(claims))
         {
-            var meant = FindOwn(Fold(claim.Name));
+            var meant = TokenClaims.Find(Fold(claim.Name));
             if (isExact && isLast && claim.Name == meant)
                 continue;
             var isRepeated = container.Name == TokenClaims.Pico && claim.Name == meant;
             var written = $"{(isRepeated ? "an earlier " : "")}{Quote(claim.Name)} in {Quote(container.Name)}";
-            reading = meant is null ? Warn(reading, Unknown(written)) : Narrow(reading, meant, written, claim.Value, isPiko);
+            reading = meant is null ? Warn(reading, Unknown(written)) : Narrow(reading, meant, written, claim.Value, isPiko, PatternsOf);
         }
 
         return reading;
@@ -123,12 +134,13 @@ internal static class ClaimReader
 
     // Null, a limit of 0 and a cutOff of false restrict nothing, since serializers write them for unset members.
     // Nor does an empty list in the claims of Piko, another tunnel, where it permits every endpoint.
-    private static ClaimReading Narrow(ClaimReading reading, string meant, string written, JsonElement value, bool isPiko)
+    private static ClaimReading Narrow(
+        ClaimReading reading, string meant, string written, JsonElement value, bool isPiko, Func<JsonElement, EndpointPatterns?> readEndpoints)
     {
         var isUnset = value.ValueKind == JsonValueKind.Null || (isPiko && value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0);
         var narrowed = isUnset ? reading : meant switch
         {
-            TokenClaims.Endpoints => PatternsOf(value) is { } patterns ? reading with { Endpoints = reading.Endpoints.NarrowedBy(patterns) } : null,
+            TokenClaims.Endpoints => readEndpoints(value) is { } patterns ? reading with { Endpoints = reading.Endpoints.NarrowedBy(patterns) } : null,
             TokenClaims.MaxStreams => LimitOf(value) is { } limit ? reading with { MaxStreams = Least(reading.MaxStreams, limit) } : null,
             TokenClaims.RateLimit => LimitOf(value) is { } limit ? reading with { RateLimit = Least(reading.RateLimit, limit) } : null,
             _ => SwitchOf(value) is { } isOn ? reading with { CutsOff = reading.CutsOff || isOn } : null,
@@ -169,7 +181,7 @@ internal static class ClaimReader
             return null;
         if (WordsForExpiry.Contains(folded) && reading.Expires is null)
             return $"{Quote(claim.Name)} does not end the token: write 'exp' with a time in seconds since 1970";
-        var meant = FindOwn(folded);
+        var meant = TokenClaims.Find(folded);
         var isLacking = meant switch
         {
             TokenClaims.Endpoints => reading.Endpoints == EndpointPatterns.All,
@@ -195,11 +207,8 @@ internal static class ClaimReader
 
     private static bool IsContainer(string folded) => folded is TokenClaims.Pico or Piko;
 
-    private static string? FindOwn(string folded) =>
-        folded == "endpoint" ? TokenClaims.Endpoints : Array.Find(OwnClaims, claim => claim.Equals(folded, StringComparison.OrdinalIgnoreCase));
-
     private static string? FindJoined(string folded) =>
-        folded.Length > Piko.Length && IsContainer(folded[..Piko.Length]) ? FindOwn(folded[Piko.Length..]) : null;
+        folded.Length > Piko.Length && IsContainer(folded[..Piko.Length]) ? TokenClaims.Find(folded[Piko.Length..]) : null;
 
     // Libraries that support only string claims serialize an object into a string.
     private static JsonElement? ObjectOf(JsonElement value)
@@ -245,7 +254,8 @@ internal static class ClaimReader
     private static ClaimReading Warn(ClaimReading reading, string warning) =>
         reading.Warnings.Count < MaxWarnings ? reading with { Warnings = [.. reading.Warnings, warning] } : reading;
 
-    private static string Unknown(string written) => $"{written} is unknown, and restricts nothing: the keys of 'pico' are {string.Join(", ", OwnClaims)}";
+    private static string Unknown(string written) =>
+        $"{written} is unknown, and restricts nothing: the keys of 'pico' are {string.Join(", ", TokenClaims.All)}";
 
     private static string Example(string claim) =>
         $"{{\"pico\": {{\"{claim}\": " + claim switch { TokenClaims.Endpoints => "[\"ID\"]", TokenClaims.CutOff => "true", _ => "NUMBER" } + "}}";

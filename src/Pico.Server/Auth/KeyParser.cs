@@ -63,10 +63,8 @@ internal static class KeyParser
         JsonWebKeySet set;
         try
         {
-            // The library takes any object for a set without keys: also what a server answers in its trouble, which says nothing of keys.
-            set = Has(json, "keys", JsonValueKind.Array) ? new JsonWebKeySet(json)
-                : Has(json, "kty", JsonValueKind.String) ? new JsonWebKeySet($$"""{"keys":[{{json}}]}""")
-                : throw new ArgumentException("no keys", nameof(json));
+            var entries = EntriesOf(JsonElement.Parse(json)).Select(WithoutUnusedMembers);
+            set = new JsonWebKeySet($$"""{"keys":[{{string.Join(',', entries)}}]}""");
         }
         catch (Exception e) when (e is ArgumentException or JsonException)
         {
@@ -96,11 +94,25 @@ internal static class KeyParser
     // RFC 7518, sections 4.1 and 5.1: RSA-OAEP, RSA1_5, ECDH-ES, A128KW, PBES2-…, dir.
     private static bool IsForEncryption(string? algorithm) => algorithm is ['R', 'S', 'A', '-' or '1', ..] or ['E', 'C', 'D', 'H', ..] or ['A', ..] or ['P', 'B', ..] or "dir";
 
-    private static bool Has(string json, string member, JsonValueKind kind)
+    // The library takes any object for a set without keys: also what a server answers in its trouble, which says nothing of keys.
+    private static JsonElement[] EntriesOf(JsonElement document)
     {
-        using var document = JsonDocument.Parse(json);
-        return document.RootElement.ValueKind == JsonValueKind.Object
-            && document.RootElement.EnumerateObject().Any(m => m.Name.Equals(member, StringComparison.OrdinalIgnoreCase) && m.Value.ValueKind == kind);
+        if (MembersOf(document, "keys", JsonValueKind.Array) is [_, ..] lists)
+            return [.. lists.SelectMany(list => list.EnumerateArray())];
+        return MembersOf(document, "kty", JsonValueKind.String).Length > 0 ? [document] : throw new ArgumentException("no keys", nameof(document));
+    }
+
+    private static JsonElement[] MembersOf(JsonElement value, string name, JsonValueKind kind) => value.ValueKind == JsonValueKind.Object
+        ? [.. value.EnumerateObject().Where(m => m.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && m.Value.ValueKind == kind).Select(m => m.Value)]
+        : [];
+
+    // The library rejects the whole set if one of a key's lists is null or a string, although Pico reads none of them.
+    private static string WithoutUnusedMembers(JsonElement key)
+    {
+        if (key.ValueKind != JsonValueKind.Object)
+            return key.GetRawText();
+        var used = key.EnumerateObject().Where(member => member.Value.ValueKind != JsonValueKind.Null && member.Name is not ("key_ops" or "x5c"));
+        return "{" + string.Join(',', used) + "}";
     }
 
     private static SecurityKey Key(JsonWebKey key)

@@ -17,4 +17,11 @@ internal static class TokenClaims
 
     /// <summary>True if what a client has open ends when its token expires. The name is short, since a SOCKS5 password has little room.</summary>
     public const string CutOff = "cutOff";
+
+    /// <summary>The claims inside <see cref="Pico"/>.</summary>
+    public static IReadOnlyList<string> All { get; } = [Endpoints, MaxStreams, RateLimit, CutOff];
+
+    /// <summary>Returns the claim that <paramref name="folded"/> spells in lower case and without separators; null if there is none.</summary>
+    public static string? Find(string folded) =>
+        folded == "endpoint" ? Endpoints : All.FirstOrDefault(claim => claim.Equals(folded, StringComparison.OrdinalIgnoreCase));
 }

@@ -20,6 +20,7 @@ internal sealed class TokenGate : IAsyncDisposable
     private readonly bool _takesJwts;
     private readonly ConcurrentDictionary<TokenWatch, byte> _watches = new();
     private readonly long[] _refused = new long[Enum.GetValues<TokenFailure>().Length];
+    private volatile bool _hadCustomers;
 
     /// <summary>Builds the gate; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
     public TokenGate(
@@ -31,6 +32,7 @@ internal sealed class TokenGate : IAsyncDisposable
         Customers = new CustomerBook(options, time, logger);
         Revoked = new RevokedList(options, prefix, Customers, time, logger);
         Customers.Changed += Review;
+        Customers.Changed += () => _hadCustomers |= Customers.List.All.Count > 0;
         Revoked.Changed += Review;
         if (!IsEnabled && !Customers.IsEnabled)
             Revoked.Changed += () => WarnOfIdleList(prefix);
@@ -62,8 +64,9 @@ internal sealed class TokenGate : IAsyncDisposable
 
     /// <summary>
     /// False while there are tokens to be verified and there never was a key, since no place that has them was reached yet. True when all were taken back: the node still serves the tunnels that are open.
+    /// A customer counts as a key, because its agent can log in while the issuer is down.
     /// </summary>
-    public bool HasKeys => !_takesJwts || _issuers.HasKeys;
+    public bool HasKeys => !_takesJwts || _issuers.HasKeys || _hadCustomers;
 
     /// <summary>How often somebody was refused for that reason.</summary>
     public long Refused(TokenFailure failure) => Volatile.Read(ref _refused[(int)failure]);

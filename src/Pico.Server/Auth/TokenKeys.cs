@@ -1,3 +1,4 @@
+using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options;
@@ -197,13 +198,28 @@ internal sealed class TokenKeys : IAsyncDisposable
     {
         try
         {
-            return await client.GetStringAsync(url, cancellationToken);
+            using var response = await client.GetAsync(url, cancellationToken);
+            return await response.EnsureSuccessStatusCode().Content.ReadTextAsync(cancellationToken);
         }
-        catch (HttpRequestException e) when (Secrets.MayHavePassword(url.OriginalString))
+        catch (HttpRequestException e)
         {
+            var reason = ExplainFetchFailure(e);
             // The message names host and port, which may be a user and the start of a password.
-            throw new HttpRequestException(e.Message.Replace($"{url.IdnHost}:{url.Port}", "…", StringComparison.OrdinalIgnoreCase));
+            if (Secrets.MayHavePassword(url.OriginalString))
+                reason = reason.Replace($"{url.IdnHost}:{url.Port}", "…", StringComparison.OrdinalIgnoreCase);
+            throw new HttpRequestException(reason);
         }
+    }
+
+    // For some failures, the outer message only refers to its inner exception.
+    private static string ExplainFetchFailure(HttpRequestException failure)
+    {
+        var cause = failure.GetBaseException();
+        var text = Cause.Of(cause).TrimEnd('.');
+        if (failure.HttpRequestError != HttpRequestError.SecureConnectionError)
+            return failure.Message.Contains(text, StringComparison.Ordinal) ? failure.Message : text;
+        var advice = cause is AuthenticationException ? " If the issuer uses a private CA, set the variable SSL_CERT_FILE to a PEM file with that CA." : "";
+        return $"the TLS handshake failed: {text}.{advice}";
     }
 
     private static HttpClient CreateClient(Uri url)

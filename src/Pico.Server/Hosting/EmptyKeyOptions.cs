@@ -1,39 +1,19 @@
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Pico.Model;
 using Pico.Server.Auth;
 
 namespace Pico.Server.Hosting;
 
-/// <summary>Finds key options whose empty value leaves a port unauthenticated, and tells <c>pico check</c> of them.</summary>
+/// <summary>Finds key options whose empty value leaves a port unauthenticated, and decides who may learn of them.</summary>
 internal static class EmptyKeyOptions
 {
     /// <summary>Returns the key options in <see cref="ServerOptions.GivenEmpty"/> whose port has no other key.</summary>
     public static IReadOnlyList<string> Find(ServerOptions options) => [.. options.GivenEmpty.Where(name => LeavesPortOpen(name, options))];
 
     /// <summary>
-    /// Adds middleware to the upstream port, since <c>pico check</c> does not know the admin port. It lists the <paramref name="options"/> in the 426 response
-    /// to an operator's request without an upgrade.
-    /// </summary>
-    public static IApplicationBuilder UseEmptyKeys(this IApplicationBuilder upstream, IReadOnlyList<string> options) =>
-        options.Count == 0 ? upstream : upstream.Use(next => context =>
-        {
-            context.Response.OnStarting(() => TellAsync(context, options));
-            return next(context);
-        });
-
-    /// <summary>
     /// True if <paramref name="token"/> was issued for the check, and so names its endpoint in full. Ordinary agents have wildcards too, and a customer
     /// or ServiceAccount may get that ID through its own name. A loopback address proves nothing here, because a balancer may run on this machine.
     /// </summary>
     internal static bool IsOfOperator(VerifiedToken? token) => token is { Customer: "", Account: "" } && token.Endpoints.Name(CheckEndpoint.Name);
-
-    private static Task TellAsync(HttpContext context, IReadOnlyList<string> options)
-    {
-        if (context.Response.StatusCode == StatusCodes.Status426UpgradeRequired && IsOfOperator(context.Features.Get<VerifiedToken>()))
-            context.Response.Headers[EmptyKey.Header] = options.ToArray();
-        return Task.CompletedTask;
-    }
 
     private static bool LeavesPortOpen(string name, ServerOptions options) => name.Split('.') switch
     {

@@ -107,7 +107,7 @@ internal static class ServerComposition
         app.On(ServerPort.Upstream, upstream => upstream
             .Use(app.Services.GetRequiredService<AgentBalancers>().InvokeAsync)
             .Use(app.Services.GetRequiredService<OwnCertificates>().ObserveAsync)
-            .UseEmptyKeys(options.Auth.EmptyKeys)
+            .UseCheckWarnings(options.Auth)
             .UseTunnels());
         app.On(ServerPort.Admin, admin => admin.UseAdmin());
         app.Services.StartHousekeeping();

@@ -23,7 +23,7 @@ internal sealed class DecodedToken
     public string? KeyId => Text(_header, "kid");
 
     /// <summary>The names of claims that mean nothing to Pico.</summary>
-    public IReadOnlyList<string> OtherClaims => [.. _claims.EnumerateObject().Select(c => c.Name).Except(KnownClaims).Where(name => !ClaimReader.Obeys(name))];
+    public IReadOnlyList<string> OtherClaims => [.. _claims.EnumerateObject().Where(c => !ClaimReader.Obeys(c)).Select(c => c.Name).Except(KnownClaims)];
 
     /// <summary>What the claims restrict, as a server reads them.</summary>
     public ClaimReading Read(bool requiresEndpoints) => ClaimReader.Read(_claims, requiresEndpoints);

@@ -35,6 +35,9 @@ internal sealed class ExportEvents : EventListener
     private static string FirstLine(object? value)
     {
         var text = value?.ToString() ?? "";
+        // The first line of a TLS failure names no cause, so take that of the innermost exception.
+        if (text.Contains("see inner exception", StringComparison.Ordinal))
+            text = text.Split(" ---> ")[^1];
         var end = text.AsSpan().IndexOfAny('\r', '\n');
         text = end < 0 ? text : text[..end];
         return text.Length > MaxText ? text[..MaxText] + "…" : text;

@@ -27,7 +27,7 @@ public sealed class ClaimReaderTests
     [InlineData("{'pico.endponts': ['shop']}", Every, "'pico.endponts' is unknown")]
     [InlineData("{'pico_endpoint_ids': ['shop']}", Every, "'pico_endpoint_ids' is unknown")]
     [InlineData("{'piko/endpoints': ['shop']}", Every, "'piko/endpoints' is unknown")]
-    [InlineData("{'https://example.com/pico': {'endpoints': ['shop']}}", Every, "'https://example.com/pico' is unknown")]
+    [InlineData("{'https://example.com/pico': {'ids': ['shop']}}", Every, "'https://example.com/pico' is unknown")]
     [InlineData("{'Pico': ['shop']}", Every, "'Pico' is no object")]
     [InlineData("{'endpoints': ['shop']}", Every, "'endpoints' restricts nothing outside 'pico'")]
     [InlineData("{'expires_at': 1}", Every, "'expires_at' does not end the token")]
