@@ -76,7 +76,8 @@ public sealed class NetworkPolicyTests
         Assert.Single(SelectorTests.Selected(rendering, SelectorTests.Labels(policy.Spec["podSelector"])));
 
     private static IEnumerable<(int Port, string Protocol, JsonArray? From)> Allowed(KubeObject policy) =>
-        policy.Spec["ingress"]!.AsArray().SelectMany(rule => rule!["ports"]!.AsArray().Select(p => ((int)p!["port"]!, (string?)p["protocol"] ?? "TCP", rule["from"] as JsonArray)));
+        policy.Spec["ingress"]!.AsArray().SelectMany(rule =>
+            rule!["ports"]!.AsArray().Select(p => ((int)p!["port"]!, (string?)p["protocol"] ?? "TCP", rule["from"] as JsonArray)));
 
     // Without a namespaceSelector a peer is of the policy's own namespace; an empty selector means all.
     private static bool IsPeer(JsonNode peer, IReadOnlyDictionary<string, string> labels, string @namespace)

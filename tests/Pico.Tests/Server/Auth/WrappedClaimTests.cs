@@ -50,6 +50,7 @@ public sealed class WrappedClaimTests
     [InlineData("{'custom:picolo_endpoints': 'shop'}")]
     [InlineData("{'grafana': {'endpoints': ['shop']}, 'custom:endpoints': 'shop', 'https://example.com/vpn/endpoints': ['shop']}")]
     [InlineData("{'aud': ['pico'], 'resource_access': {'pico': {'roles': ['user']}}}")]
+    [InlineData("{'azp': 'pico', 'kubernetes.io': {'namespace': 'pico', 'pod': {'name': 'pico-endpoints'}}}")]
     [InlineData("{'_claim_sources': {'src1': {'endpoint': 'https://example.com'}}}")]
     [InlineData(@"{'name': '{Ann', 'profile': {'name': 'Ann \ud83d'}}")]
     public void Claim_ThatIsUnrelated_ChangesNothing(string claims)
