@@ -46,8 +46,8 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         string[] forward = [Programs.Agent, "forward", $"127.0.0.1:{local}={Endpoint}", "--probe-addr", $"127.0.0.1:{probe}", .. server];
         return new(Name, local,
         [
-            ManagedProcess.Start("forward", context.Line?.Cloud, forward, context.Time, IsAsChart ? LimitTo(SidecarMemory) : null),
-            ManagedProcess.Start("agent", context.Line?.Site, agent, context.Time, LimitsAll ? LimitTo(SidecarMemory) : null),
+            ManagedProcess.Start("forward", context.Line?.Cloud, forward, context.Time, IsAsChart ? ContainerMemory.LimitTo(SidecarMemory) : null),
+            ManagedProcess.Start("agent", context.Line?.Site, agent, context.Time, LimitsAll ? ContainerMemory.LimitTo(SidecarMemory) : null),
             .. nodes,
         ]);
     }
@@ -64,12 +64,9 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         }
     }
 
-    // In a container, the runtime gives the heap three quarters of the limit. The number is hexadecimal, and a native program ignores it with "0x".
-    private static Dictionary<string, string> LimitTo(long bytes) => new() { ["DOTNET_GCHeapHardLimit"] = $"{bytes / 4 * 3:x}" };
-
     private ManagedProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)
     {
-        var limit = LimitsAll ? LimitTo(NodeMemory) : null;
+        var limit = LimitsAll ? ContainerMemory.LimitTo(NodeMemory) : null;
         if (!IsRelayed)
             return [Target.Server("node", context, limit, proxy, upstream, ports.Dequeue(), options)];
         var (first, second) = ($"127.0.0.1:{ports.Dequeue()}", $"127.0.0.1:{ports.Dequeue()}");

@@ -1,4 +1,5 @@
 using Pico.Benchmarks.Scale.Fleet;
+using Pico.Benchmarks.Scale.Roll;
 using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Scale;
@@ -20,6 +21,9 @@ internal sealed record ScaleContext(Workspace Workspace, PicoExecutables Pico, S
     /// <summary>Keeps nodes and agents on different cores; null if they share all.</summary>
     public CoreSplit? Cores { get; init; }
 
+    /// <summary>Variables that are added to each node's environment.</summary>
+    public IReadOnlyDictionary<string, string>? NodeEnvironment { get; init; }
+
     /// <summary>Takes a node's name and each line that it logs.</summary>
     public Action<string, string>? OnNodeLine { get; init; }
 }
@@ -40,6 +44,7 @@ internal sealed record ScaleSizes
         KeysPerPeer = 1_000,
         Idle = TimeSpan.FromSeconds(12),
         Fleet = FleetSizes.Small,
+        Roll = new() { Customers = 100, Updates = 1 },
         Returning = 20,
         QuietTunnels = [100],
         QuietSettling = TimeSpan.FromSeconds(10),
@@ -47,6 +52,9 @@ internal sealed record ScaleSizes
 
     /// <summary>The standing fleet.</summary>
     public FleetSizes Fleet { get; init; } = new();
+
+    /// <summary>The rolling updates.</summary>
+    public RollSizes Roll { get; init; } = new();
 
     /// <summary>The agents that return to nodes that were killed.</summary>
     public int Returning { get; init; } = 200;

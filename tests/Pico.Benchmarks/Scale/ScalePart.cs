@@ -2,6 +2,7 @@ using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Parts;
 using Pico.Benchmarks.Scale.Quiet;
 using Pico.Benchmarks.Scale.Reports;
+using Pico.Benchmarks.Scale.Roll;
 
 namespace Pico.Benchmarks.Scale;
 
@@ -23,6 +24,7 @@ internal sealed record ScalePart(string Name, Func<ScaleContext, CancellationTok
         new("gossip", GossipPart.RunAsync),
         new(ReturnPart.Name, ReturnPart.RunAsync) { Cases = [.. ReturnPart.CaseNames] },
         new(FleetPart.Name, FleetPart.RunAsync) { Cases = [.. FleetPart.CaseNames] },
+        new(RollPart.Name, RollPart.RunAsync),
     ];
 
     /// <summary>Further names for <c>--only</c>, each of which runs a piece of the part.</summary>

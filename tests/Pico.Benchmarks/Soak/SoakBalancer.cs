@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-using System.Text;
 using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Soak;
@@ -65,14 +63,6 @@ internal sealed class SoakBalancer(SoakContext context)
         await SendAsync($"commit ssl cert {_certificate}", "Success");
     }
 
-    private Task SendAsync(string command, string expected) => context.RunStepAsync("A command to HAProxy", async cancellationToken =>
-    {
-        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        await socket.ConnectAsync(new UnixDomainSocketEndPoint(_control), cancellationToken);
-        await socket.SendAsync(Encoding.ASCII.GetBytes($"{command}\n"), cancellationToken);
-        using var reader = new StreamReader(new NetworkStream(socket));
-        var answer = (await reader.ReadToEndAsync(cancellationToken)).Trim();
-        if (expected.Length == 0 ? answer.Length > 0 : !answer.Contains(expected, StringComparison.Ordinal))
-            throw new IOException(answer);
-    });
+    private Task SendAsync(string command, string expected) =>
+        context.RunStepAsync("A command to HAProxy", cancellationToken => HaproxyControl.SendAsync(_control, command, expected, cancellationToken));
 }

@@ -23,12 +23,8 @@ internal sealed class SoakProgram(SoakContext context, string name, bool isServe
     /// <summary>Starts a process, and waits until that logs <paramref name="readyText"/>.</summary>
     public async Task StartAsync(string[] arguments, string readyText)
     {
-        var environment = new Dictionary<string, string>
-        {
-            // In a container, the runtime gives the heap three quarters of the limit.
-            ["DOTNET_GCHeapHardLimit"] = $"{MemoryLimit / 4 * 3:x}",
-            ["TMPDIR"] = context.Target.Workspace.Temporary,
-        };
+        var environment = ContainerMemory.LimitTo(MemoryLimit);
+        environment["TMPDIR"] = context.Target.Workspace.Temporary;
         var ready = WaitForLineAsync(readyText);
         lock (_lock)
         {

@@ -12,14 +12,16 @@ internal static class ScaleVerb
 {
     private static readonly Option<string[]> Only = CommonOptions.Names("--only", "Parts", ScalePart.All.SelectMany(part => part.Cases.Prepend(part.Name)));
     private static readonly Option<bool> Quick = new("--quick") { Description = "Small numbers, to see that it works." };
-    private static readonly Option<int?> Agents = new("--agents") { Description = "How many agents the parts `quiet`, `return` and `fleet` have." };
+    private static readonly Option<int?> Agents = new("--agents") { Description = "How many agents the parts `quiet`, `return`, `fleet` and `roll` have." };
+    private static readonly Option<int?> Rounds = CommonOptions.Rounds("How many rolling updates the part `roll` makes. Default: 3.");
+    private static readonly Option<ushort> MinReady = new("--min-ready-seconds") { Description = "The chart's server.minReadySeconds, for the part `roll`." };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write the parts' sections of the benchmarks' pages, as a run without options does." };
 
     public static Command Create()
     {
         var command = new Command("scale", "Many tunnels, streams and endpoints, and a large cluster: memory, CPU, time.")
         {
-            Only, Quick, Agents, WriteDocs, CommonOptions.Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent,
+            Only, Quick, Agents, Rounds, MinReady, WriteDocs, CommonOptions.Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent,
         };
         command.SetAction(RunAsync);
         return command;
@@ -42,6 +44,13 @@ internal static class ScaleVerb
             var sizes = parsed.GetValue(Quick) ? ScaleSizes.Quick : ScaleSizes.Full;
             if (parsed.GetValue(Agents) is { } agents)
                 sizes = sizes with { Returning = agents, QuietTunnels = [2 * agents], Fleet = sizes.Fleet with { Agents = agents } };
+            var roll = sizes.Roll with
+            {
+                Customers = parsed.GetValue(Agents) ?? sizes.Roll.Customers,
+                Updates = parsed.GetValue(Rounds) ?? sizes.Roll.Updates,
+                MinReadySeconds = parsed.GetValue(MinReady),
+            };
+            sizes = sizes with { Roll = roll };
             var context = new ScaleContext(workspace, pico, sizes, time, Say) { Chosen = names, Baseline = CommonOptions.BaselineOf(parsed) };
             var result = await part.RunAsync(context, cancellation);
             missed += result.Figures.Count(figure => figure.IsMissed);

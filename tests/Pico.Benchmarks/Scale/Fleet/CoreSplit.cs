@@ -45,6 +45,15 @@ internal sealed class CoreSplit : IAsyncDisposable
             / TicksPerSecond;
     }
 
+    /// <summary>How busy the nodes' cores and the agents' have been since <paramref name="idleBefore"/> was read.</summary>
+    public string DescribeUse((double Nodes, double Agents) idleBefore, TimeSpan elapsed)
+    {
+        var idle = ReadIdleSeconds();
+        var nodes = 1 - ((idle.Nodes - idleBefore.Nodes) / elapsed.TotalSeconds);
+        var agents = 1 - ((idle.Agents - idleBefore.Agents) / elapsed.TotalSeconds);
+        return $"{100 * nodes:0} %, {100 * agents:0} %";
+    }
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync() => await MoveAsync(_all);
 

@@ -37,9 +37,8 @@ internal sealed class FleetEffort(StandingFleet fleet)
     {
         if (_idle is not { } before)
             return [];
-        var (now, seconds) = (fleet.Context.Cores!.ReadIdleSeconds(), fleet.Context.Time.GetElapsedTime(_start).TotalSeconds);
-        var (nodes, agents) = (1 - ((now.Nodes - before.Nodes) / seconds), 1 - ((now.Agents - before.Agents) / seconds));
-        return [new($"{what}: use of the nodes' cores, and of the agents'", $"{100 * nodes:0} %, {100 * agents:0} %") { IsPublished = true }];
+        var use = fleet.Context.Cores!.DescribeUse(before, fleet.Context.Time.GetElapsedTime(_start));
+        return [new($"{what}: use of the nodes' cores, and of the agents'", use) { IsPublished = true }];
     }
 
     /// <summary>The CPU of the nodes and of an agent so far.</summary>

@@ -28,6 +28,10 @@ internal sealed partial class FleetLog(string path) : IDisposable
         }
     }
 
+    /// <summary>Begins a new file in <c>artifacts/fleet</c>.</summary>
+    public static FleetLog Create(ScaleContext context) => new(Path.Combine(
+        Directory.CreateDirectory(Path.Combine(context.Workspace.Artifacts, "fleet")).FullName, $"{context.Time.GetUtcNow():yyyyMMdd-HHmmss}.log"));
+
     /// <summary>Marks the start of a case, and forgets the clues of earlier ones.</summary>
     public void Begin(string what)
     {

@@ -118,7 +118,8 @@ internal sealed class FleetSession : IDisposable
         _ => failure.GetBaseException().Message,
     };
 
-    private static async Task<FleetSession?> TryOpenAsync(IPEndPoint address, CancellationToken cancellationToken)
+    /// <summary>Opens a session and checks it. Returns null if that fails.</summary>
+    public static async Task<FleetSession?> TryOpenAsync(IPEndPoint address, CancellationToken cancellationToken)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(Patience);
@@ -134,7 +135,7 @@ internal sealed class FleetSession : IDisposable
         }
         catch (Exception e) when (e is SocketException or IOException)
         {
-            // The caller tries again.
+            // The caller counts it, or tries again.
         }
 
         socket.Dispose();

@@ -48,8 +48,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
     public Balancer Balancer => field ??= new Balancer(context, Nodes);
 
     /// <summary>What its nodes and agents have logged.</summary>
-    public FleetLog Log { get; } = new(Path.Combine(
-        Directory.CreateDirectory(Path.Combine(context.Workspace.Artifacts, "fleet")).FullName, $"{context.Time.GetUtcNow():yyyyMMdd-HHmmss}.log"));
+    public FleetLog Log { get; } = FleetLog.Create(context);
 
     /// <summary>True if the nodes have logged both endpoints of each agent with two tunnels twice since their start.</summary>
     public bool IsRegistered => Nodes.Sum(node => node.Registered) >= WantedRegistrations;

@@ -10,6 +10,9 @@ namespace Pico.Benchmarks.Scale.Processes;
 /// <param name="EndpointsPerAgent">How many endpoints each of them has.</param>
 internal sealed record HerdPlan(IReadOnlyList<string> Servers, string Service, int Agents, int Tunnels = 1, int EndpointsPerAgent = 1)
 {
+    /// <summary>True if each agent has the secret and the endpoint of a customer of <see cref="Roll.CustomerFiles"/>.</summary>
+    public bool AreCustomers { get; init; }
+
     /// <summary>How many endpoints there are.</summary>
     public int Endpoints => Agents * EndpointsPerAgent;
 }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Benchmarks.Processes;
+using Pico.Benchmarks.Scale.Roll;
 
 namespace Pico.Benchmarks.Scale.Processes;
 
@@ -34,11 +35,15 @@ internal static class AgentsVerb
         var endpoints = new Argument<int>("endpoints");
         var perSecond = new Argument<int>("per-second");
         var credentials = new Argument<string>("credentials");
-        var command = new Command(Name, "Many agents in one process.") { servers, service, first, count, tunnels, endpoints, perSecond, credentials };
+        var customers = new Argument<bool>("customers");
+        var command = new Command(Name, "Many agents in one process.") { servers, service, first, count, tunnels, endpoints, perSecond, credentials, customers };
         command.Hidden = true;
         command.SetAction((parsed, cancellation) => RunAsync(
-            parsed.GetValue(servers)!.Split(','), parsed.GetValue(service)!, parsed.GetValue(first), parsed.GetValue(count), parsed.GetValue(tunnels),
-            parsed.GetValue(endpoints), parsed.GetValue(perSecond), new Credentials(parsed.GetValue(credentials)!), cancellation));
+            new(parsed.GetValue(servers)!.Split(','), parsed.GetValue(service)!, parsed.GetValue(count), parsed.GetValue(tunnels), parsed.GetValue(endpoints))
+            {
+                AreCustomers = parsed.GetValue(customers),
+            },
+            parsed.GetValue(first), parsed.GetValue(perSecond), new Credentials(parsed.GetValue(credentials)!), cancellation));
         return command;
     }
 
@@ -61,7 +66,7 @@ internal static class AgentsVerb
         return new ManagedProcess(
             $"agents from {first}", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"),
             [Name, string.Join(',', herd.Servers), herd.Service, Text(first), Text(count), Text(herd.Tunnels), Text(herd.EndpointsPerAgent), Text(perSecond),
-                context.Workspace.Credentials.Folder], context.Time, AsTheProgram,
+                context.Workspace.Credentials.Folder, $"{herd.AreCustomers}"], context.Time, AsTheProgram,
             onLine: line =>
             {
                 if (line.StartsWith(Said, StringComparison.Ordinal))
@@ -69,18 +74,16 @@ internal static class AgentsVerb
             });
     }
 
-    private static async Task<int> RunAsync(
-        string[] servers, string service, int first, int count, int tunnels, int endpoints, int perSecond, Credentials credentials,
-        CancellationToken cancellation)
+    private static async Task<int> RunAsync(HerdPlan plan, int first, int perSecond, Credentials credentials, CancellationToken cancellation)
     {
         var ready = 0;
         using var pace = new PeriodicTimer(Pace, TimeProvider.System);
-        var running = new List<Task>(count);
+        var running = new List<Task>(plan.Agents);
         for (var said = 0; !cancellation.IsCancellationRequested;)
         {
-            var most = Math.Min(count, Volatile.Read(ref ready) + MaxConnecting);
+            var most = Math.Min(plan.Agents, Volatile.Read(ref ready) + MaxConnecting);
             for (var i = 0; i < Math.Max(1, perSecond * Pace.TotalSeconds) && running.Count < most; i++)
-                running.Add(ServeAsync(first + (running.Count * endpoints)));
+                running.Add(ServeAsync(first + (running.Count * plan.EndpointsPerAgent)));
             await pace.WaitForNextTickAsync(cancellation);
             if (Volatile.Read(ref ready) is var now && now != said)
                 Console.WriteLine(Said + (said = now).ToString(CultureInfo.InvariantCulture));
@@ -90,7 +93,7 @@ internal static class AgentsVerb
 
         async Task ServeAsync(int from)
         {
-            var options = Options(servers, service, from, tunnels, endpoints, credentials);
+            var options = Options(plan, from, credentials);
             await using var agent = new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System);
             var serving = agent.RunAsync(cancellation);
             await agent.WhenReady;
@@ -99,14 +102,18 @@ internal static class AgentsVerb
         }
     }
 
-    private static AgentOptions Options(string[] servers, string service, int first, int tunnels, int endpoints, Credentials credentials) => new()
+    private static AgentOptions Options(HerdPlan plan, int first, Credentials credentials) => new()
     {
-        Servers = [.. servers.Select(server => new Uri(server))],
-        Endpoints = EndpointSpecParser.Parse(Enumerable.Range(first, endpoints).Select(number => $"{EndpointId(number)}/{service}"), new List<string>()),
+        Servers = [.. plan.Servers.Select(server => new Uri(server))],
+        Endpoints = EndpointSpecParser.Parse(
+            Enumerable.Range(first, plan.EndpointsPerAgent)
+                .Select(number => plan.AreCustomers ? CustomerFiles.EndpointId(number) : EndpointId(number))
+                .Select(id => $"{id}/{plan.Service}"),
+            new List<string>()),
         ServerTls = new TlsSettings { CaFile = credentials.Certificate },
-        Token = File.ReadAllText(credentials.Token),
+        Token = File.ReadAllText(plan.AreCustomers ? CustomerFiles.SecretPath(credentials.Folder, first) : credentials.Token),
         Name = EndpointId(first),
-        Connections = tunnels,
+        Connections = plan.Tunnels,
         GracePeriod = TimeSpan.Zero,
     };
 }

@@ -28,7 +28,7 @@ internal sealed class PicoNode : IAsyncDisposable
             "--node-id", name,
             .. more,
         ];
-        _start = () => ManagedProcess.Start(name, space: null, command, _time, onLine: line =>
+        _start = () => ManagedProcess.Start(name, space: null, command, _time, context.NodeEnvironment, onLine: line =>
         {
             CountRegistered(line);
             context.OnNodeLine?.Invoke(name, line);
@@ -73,6 +73,20 @@ internal sealed class PicoNode : IAsyncDisposable
 
     /// <summary>Ends it as a crash does.</summary>
     public ValueTask KillAsync() => _process.KillAsync(entireProcessTree: false);
+
+    /// <summary>Sends SIGTERM. Throws unless it exits with 0 within <paramref name="timeout"/>.</summary>
+    public async Task StopAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (await _process.StopAsync(cancellationToken).WaitAsync(timeout, _time, cancellationToken) != 0)
+                _process.ThrowIfExited();
+        }
+        catch (TimeoutException)
+        {
+            throw new BenchmarkException($"{Name} still runs {timeout.TotalSeconds:N0} s after SIGTERM.\n{_process.LastLines()}");
+        }
+    }
 
     /// <summary>Starts it again where it was.</summary>
     public Task RestartAsync(CancellationToken cancellation)
