@@ -27,6 +27,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
     private readonly Uri[] _servers = [.. servers.Select(Normalize)];
     private readonly ConcurrentDictionary<string, ResolvedName> _names = []; // of the servers and their proxies
     private readonly int[] _dials = [.. servers.Select(static _ => Random.Shared.Next(ushort.MaxValue))]; // that began at each server
+    private readonly HandshakeHistory[] _handshakes = [.. servers.Select(_ => new HandshakeHistory(time))];
     private readonly MessageLimit _messageLimit = new();
     private int _turn;
 
@@ -149,6 +150,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
                 await either.CancelAsync();
             var connection = await opening;
             stream = connection.Stream;
+            _handshakes[target.Way.Server].RecordSuccess();
             await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd, connector.Tls);
             return new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line, Limit = _messageLimit };
         }
@@ -163,7 +165,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
                 throw Explain(new IOException("the TLS handshake hangs"), [target], answerTimeout, SmallerPackets);
             }
 
-            var advice = trace.Advice is { } text ? $". {text}" : "";
+            var advice = _handshakes[target.Way.Server].RecordFailure(trace) is { } text ? $". {text}" : "";
             if (e is TunnelException || !timeout.IsCancellationRequested)
                 throw e as TunnelException ?? Explain(e, [target], answerTimeout, advice);
             // A certificate or a token fills a packet too.

@@ -28,9 +28,9 @@ internal static class HealthCheck
     public static async Task<string?> RunAsync(Endpoint endpoint, HealthCheckSettings settings, TimeProvider time, CancellationToken cancellationToken) =>
         (await FindFailureAsync(endpoint, settings, time, cancellationToken))?.Text;
 
-    /// <summary>The same, with the cause of a failure of TLS.</summary>
+    /// <summary>The same, with the cause of a failure of TLS. A caller that repeats the check passes its <paramref name="history"/>.</summary>
     public static async Task<HealthFailure?> FindFailureAsync(
-        Endpoint endpoint, HealthCheckSettings settings, TimeProvider time, CancellationToken cancellationToken)
+        Endpoint endpoint, HealthCheckSettings settings, TimeProvider time, CancellationToken cancellationToken, HandshakeHistory? history = null)
     {
         using var timeout = new CancellationTokenSource(settings.Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
@@ -44,6 +44,7 @@ internal static class HealthCheck
             }
 
             using var service = await endpoint.Connector.ConnectAsync(settings.Timeout, either.Token, trace: trace);
+            history?.RecordSuccess();
             using var abort = either.Token.UnsafeRegister(static s => ((ServiceConnection)s!).Abort(), service);
             if (settings.Path.Length > 0)
                 return await GetAsync(service, endpoint.Spec, settings.Path) is { } failure ? new(failure) : null;
@@ -57,7 +58,11 @@ internal static class HealthCheck
             var isLate = e is TimeoutException || (timeout.IsCancellationRequested && !isResolverSilent);
             var silence = $"no answer within {settings.Timeout.TotalSeconds:0.#} s";
             if (isLate && trace is { IsUnderWay: true })
-                return new(silence + trace.ToWhat + (trace.Advice is { } advice ? $". {advice}" : ""), TlsFault.Silence);
+            {
+                var advice = history is null ? trace.Advice : history.RecordFailure(trace);
+                return new(silence + trace.ToWhat + (advice is null ? "" : $". {advice}"), TlsFault.Silence);
+            }
+
             if (isLate)
                 return new(silence);
             return endpoint.Spec.Tls is { } tls && TlsAdvice.Service.FindClientRefusal(e, tls) is { } refusal

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
 
 namespace Pico.Agent.Health;
 
@@ -48,16 +49,21 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
         using var timer = new PeriodicTimer(settings.Interval, time);
         int good = 0, bad = 0;
         var isKnown = false;
+        var handshakes = new HandshakeHistory(time);
+        HealthFailure? previous = null;
         try
         {
             do
             {
-                var failure = await HealthCheck.RunAsync(endpoint, settings, time, gone.Token);
+                var failure = await HealthCheck.FindFailureAsync(endpoint, settings, time, gone.Token, handshakes);
                 (good, bad) = failure is null ? (good + 1, 0) : (0, bad + 1);
                 if (!endpoint.IsHealthy && good >= (isKnown ? settings.HealthyThreshold : 1))
                     Set(endpoint, true, null);
                 else if (failure is not null && (!isKnown || (endpoint.IsHealthy && bad >= settings.UnhealthyThreshold)))
-                    Set(endpoint, false, failure);
+                    Set(endpoint, false, failure.Text);
+                else if (!endpoint.IsHealthy && failure is { Tls: TlsFault.Silence } && previous is { Tls: TlsFault.Silence } && failure != previous)
+                    LogUnhealthy(endpoint.Spec, failure.Text); // the advice on a silent handshake comes only once the silence has lasted
+                previous = failure;
                 isKnown = true;
             }
             while (await timer.WaitForNextTickAsync(gone.Token));

@@ -101,6 +101,32 @@ public sealed class ClientHelloTests : IDisposable
         await agent.Process.WaitForLogAsync(advice);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Agent_WhoseLargeHelloHasWorked_DoesNotBlameItForTheNextFailure()
+    {
+        var tls = await Certificates.MakeAsync(_folder, "pico.test");
+        await using var server = HeldOpenSsl.LaunchServer(HeldOpenSsl.With(), tls);
+        await server.WaitUntilReadyAsync();
+        var machine = HeldOpenSsl.With(_folder.Write("openssl.cnf", HeldOpenSsl.Configure(LargeHello)));
+        await using var agent = LaunchAgent(machine, "--server-tls.ca-file", tls.Certificate, "--log.level", "debug");
+        using (var near = await _firewall.AcceptTcpClientAsync(Stop))
+        {
+            using var far = new TcpClient();
+            await far.ConnectAsync(IPAddress.Loopback, server.Upstream.Port, Stop);
+            _ = near.GetStream().CopyToAsync(far.GetStream(), Stop);
+            _ = far.GetStream().CopyToAsync(near.GetStream(), Stop);
+            await agent.Process.WaitForLogAsync("Registered ");
+        }
+
+        using var refused = await _firewall.AcceptTcpClientAsync(Stop);
+        var hello = await PassHelloAsync(refused.GetStream(), Stream.Null);
+        refused.Client.Close(timeout: 0);
+
+        await agent.Process.WaitForLogAsync($"{Url.Authority} cannot be reached");
+        Assert.True(hello.Length > OnePacket);
+        Assert.DoesNotContain("key exchange", agent.Process.Log, StringComparison.Ordinal);
+    }
+
     public void Dispose()
     {
         _firewall.Dispose();
