@@ -20,6 +20,7 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     private Action? _onWithdrawn;
     private int _outstanding;
     private volatile bool _withdrawn;
+    private volatile bool _hasMoved; // the last failed open found that the agent had left
 
     /// <summary>The endpoint, in lower case.</summary>
     public string EndpointId { get; } = endpointId;
@@ -99,6 +100,9 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>True while it is ejected for a reason that is worth moving a session.</summary>
     public virtual bool IsFailing => IsEjected;
 
+    /// <summary>True while it is ejected for a reason that the status should show. A route that briefly outlives its agent's move is none.</summary>
+    public virtual bool HasFault => IsSilent || (Volatile.Read(ref _ejection) is { IsEjected: true } && !_hasMoved);
+
     /// <summary>The timestamp until which it is left out: of ejected ones the earliest is used first.</summary>
     public virtual long EjectedUntil => IsSilent ? long.MaxValue - 1 : Volatile.Read(ref _ejection)?.Until ?? 0;
 
@@ -112,7 +116,11 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     public bool OpenSucceeded() => Volatile.Read(ref _ejection)?.Succeeded() ?? false;
 
     /// <summary>An open failed: the upstream is left out for a while. True if it was in use until now.</summary>
-    public virtual bool OpenFailed(StreamError error) => (Volatile.Read(ref _ejection) ?? Make(ref _ejection, new Ejection(time))).Failed();
+    public virtual bool OpenFailed(StreamError error)
+    {
+        _hasMoved = error is StreamError.UnknownEndpoint or StreamError.Draining;
+        return (Volatile.Read(ref _ejection) ?? Make(ref _ejection, new Ejection(time))).Failed();
+    }
 
     /// <summary>An open was given up before anything was known.</summary>
     public void OpenAbandoned() => Volatile.Read(ref _ejection)?.Abandoned();

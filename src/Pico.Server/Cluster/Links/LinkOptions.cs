@@ -13,6 +13,9 @@ internal static class LinkOptions
     /// <summary>After this time, only sessions and requests without another upstream keep waiting for the handshake.</summary>
     public static readonly TimeSpan UsualHandshake = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>How long two nodes may take to learn each other's certificates by gossip and to dial again. Until then, a link may be refused.</summary>
+    public static readonly TimeSpan JoinGracePeriod = TimeSpan.FromSeconds(10);
+
     /// <summary>How many connections to the gossip port may be in a handshake, or in an exchange of gossip; so many again wait in the system's queue.</summary>
     public const int MaxPending = 256;
 

@@ -27,6 +27,7 @@ internal sealed partial class PeerLink : ITunnelHandler
     private readonly ClusterMetrics _metrics;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
+    private readonly long _createdAt;
     private readonly ResiliencePipeline _dialling;
     private readonly CancellationTokenSource _over = new();
     private readonly TaskCompletionSource _left = new(TaskCreationOptions.RunContinuationsAsynchronously); // the same for those who wait for it too
@@ -35,6 +36,7 @@ internal sealed partial class PeerLink : ITunnelHandler
     // Written under _changing; the volatile ones are read by anyone.
     private volatile TunnelConnection? _current;
     private volatile bool _down;
+    private volatile bool _hasConnected;
     private volatile TaskCompletionSource<TunnelConnection>? _attempt; // the one under way
     private long _attemptBegan; // its timestamp
     private TaskCompletionSource? _replace; // completes when the current connection is to be replaced
@@ -52,6 +54,7 @@ internal sealed partial class PeerLink : ITunnelHandler
         string nodeId, Func<ITunnelHandler, CancellationToken, Task<TunnelConnection>> dial, ClusterMetrics metrics, TimeProvider time, ILogger<PeerLink> logger)
     {
         (_nodeId, _dial, _metrics, _time, _logger) = (nodeId, dial, metrics, time, logger);
+        _createdAt = time.GetTimestamp();
         _dialling = LinkOptions.Dialling.Pipeline(time, Fail);
     }
 
@@ -60,6 +63,16 @@ internal sealed partial class PeerLink : ITunnelHandler
 
     /// <summary>True while the node is known not to answer.</summary>
     public bool IsDown => _down;
+
+    /// <summary>As <see cref="IsDown"/>, but false while the other node may only be refusing this one because it has not heard of it yet.</summary>
+    public bool IsBroken
+    {
+        get
+        {
+            var isJoining = !_hasConnected && !_over.IsCancellationRequested && _time.GetElapsedTime(_createdAt) < LinkOptions.JoinGracePeriod;
+            return !isJoining && _down;
+        }
+    }
 
     /// <summary>True while the node is dialled for longer than a node that answers takes: others are to be preferred.</summary>
     public bool IsHesitating => _attempt is not null && _time.GetElapsedTime(Volatile.Read(ref _attemptBegan)) > LinkOptions.UsualHandshake;
@@ -205,6 +218,7 @@ internal sealed partial class PeerLink : ITunnelHandler
         lock (_changing)
         {
             (_current, _replace, _down) = (link, replace, false);
+            _hasConnected = true;
             _attempt?.TrySetResult(link);
             _attempt = null;
         }

@@ -53,6 +53,9 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
     public override bool IsFailing => Peer.Link.IsDown || Peer.IsDraining || base.IsEjected;
 
     /// <inheritdoc/>
+    public override bool HasFault => Peer.Link.IsBroken || base.HasFault;
+
+    /// <inheritdoc/>
     /// <remarks>The fallback order is: a draining node, a node being connected, a failing node, a node without a link.</remarks>
     public override long EjectedUntil => Peer.Link.IsDown ? long.MaxValue : Math.Max(base.EjectedUntil, IsPreferred ? 0 : Peer.IsDraining ? 1 : 2);
 
