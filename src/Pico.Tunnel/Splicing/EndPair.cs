@@ -25,10 +25,13 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>The slowest assumed read rate of a service, in bytes per second. Its real progress is invisible after the client's half-close.</summary>
     private const int SlowestService = 2048;
 
+    /// <summary>Up to this size, a request counts as a greeting or query that its departed client has given up on, and not as an upload.</summary>
+    private const int MaxSmallRequest = 16 * 1024;
+
     /// <summary>The minimum time allowed for delivering a departed client's last bytes. It covers the longest pause of a session.</summary>
     private static readonly TimeSpan LeastDelivery = TimeSpan.FromSeconds(155);
 
-    /// <summary>How long delivery of a departed client's bytes may stall. A slow service's window updates can be minutes apart.</summary>
+    /// <summary>How long delivery of a departed client's bytes may stall. A busy service, such as a printer, can pause for many minutes.</summary>
     private static readonly TimeSpan LongestStandstill = TimeSpan.FromMinutes(30);
 
     private Task _back = Task.CompletedTask; // the pump from the service to the client
@@ -94,7 +97,10 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     {
         // A response does not prove that the service has read everything, so the time allowed grows with the largest request so far.
         var underWay = Math.Min(_longestRequest, TunnelOptions.Default.MaxWindow);
-        return client.Watch?.BeginWaitForAnswer(LeastDelivery + TimeSpan.FromSeconds(underWay / SlowestService)) ?? default;
+        var patience = LeastDelivery + TimeSpan.FromSeconds(underWay / SlowestService);
+        if (underWay > MaxSmallRequest && patience < LongestStandstill)
+            patience = LongestStandstill;
+        return client.Watch?.BeginWaitForAnswer(patience) ?? default;
     }
 
     internal void RecordRead(bool isClients, in ReadOnlySequence<byte> piece, bool isLast)

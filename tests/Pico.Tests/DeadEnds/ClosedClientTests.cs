@@ -16,7 +16,7 @@ public sealed class ClosedClientTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Client_ThatIsGone_GivesItsStreamBack_WhileOneThatWaitsGetsItsAnswerAfterTenMinutes(bool isForwarded)
+    public async Task Client_ThatIsGone_GivesItsStreamBack_WhileOneThatWaitsGetsItsAnswerAfterAnHour(bool isForwarded)
     {
         using var log = new RecordingLogger();
         await using var server = await TestServer.StartAsync(options => options.Proxy.Ports = [Port("db")], log, _time);
@@ -27,20 +27,28 @@ public sealed class ClosedClientTests
         using var stop = new CancellationTokenSource();
         var running = forwarder.RunAsync(stop.Token);
         var port = isForwarded ? forwarder.LocalAddress.Port : (await server.PortAsync("db")).Port;
-        var (gone, ofGone) = await AskAsync(length: 5);
-        var (uploader, ofUploader) = await AskAsync(length: 700_000);
+        var (gone, ofGone) = await AskAsync(length: 16 * 1024);
+        var (printing, ofPrinting) = await AskAsync(length: (16 * 1024) + 1);
+        var (uploader, ofUploader) = await AskAsync(length: 5_000_000);
         var (waiting, ofWaiting) = await AskAsync(length: 5);
         await using var busy = await ConnectAsync(port);
         _ = TestAgent.EchoAsync((await agent.Handler.Opened.Reader.ReadAsync(Stop)).Stream);
+        await ofPrinting.WriteAsync("busy"u8.ToArray(), Stop); // an answer does not prove that the job was read
+        await printing.ExpectAsync("busy");
 
         // A closed client's kernel answers the keep-alive probe with such a reset.
         gone.Socket.Close(timeout: 0);
+        printing.Socket.Close(timeout: 0);
         uploader.Socket.Close(timeout: 0);
 
         await PassAsync(minutes: 3);
         await Eventually.TrueAsync(() => ofGone.Error != StreamError.None);
+        await PassAsync(minutes: 26);
+        Assert.Equal(StreamError.None, ofPrinting.Error);
+        await PassAsync(minutes: 4);
+        await Eventually.TrueAsync(() => ofPrinting.Error != StreamError.None);
         Assert.Equal(StreamError.None, ofUploader.Error); // a slow service may still be reading its bytes
-        await PassAsync(minutes: 7);
+        await PassAsync(minutes: 27);
         await Eventually.TrueAsync(() => ofUploader.Error != StreamError.None);
         await ofWaiting.WriteAsync("answer"u8.ToArray(), Stop);
         await using (waiting)
