@@ -38,7 +38,7 @@ internal sealed partial class Relay(
 
         // 1. The agent's ACCEPT has a ticket if both ends keep a session.
         var connection = session is null ? new RelayedConnection(client, relayed, time) : new LegJoin(legs, (TunnelStream)client, relayed, time);
-        var error = StreamErrors.OfEnd(StreamError.Internal);
+        var error = ProxyError.UpstreamUnreachable; // stays only after an exception
         using var lastBytes = caller.Work?.LastBytes.Add(() => connection.HasLastBytes);
         try
         {

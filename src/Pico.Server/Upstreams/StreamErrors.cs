@@ -28,13 +28,4 @@ internal static class StreamErrors
 
     /// <summary>True for the codes with which an agent refuses a destination. They say nothing against the upstream.</summary>
     public static bool IsOfDestination(StreamError error) => error is >= StreamError.DestinationForbidden and <= StreamError.DestinationTimeout;
-
-    /// <summary>The error to count when an established stream ends.</summary>
-    public static ProxyError OfEnd(StreamError error) => error switch
-    {
-        StreamError.None => ProxyError.None,
-        StreamError.Cancelled => ProxyError.ClientGone,
-        StreamError.IdleTimeout => ProxyError.UpstreamTimeout,
-        _ => ProxyError.UpstreamUnreachable,
-    };
 }
