@@ -77,6 +77,13 @@ internal sealed class SessionTable(string agentId, SessionKeeper keeper) : IDisp
             _entries.Remove(session.Legs.Current.Leg!.Ticket.Number);
     }
 
+    /// <summary>Ends the sessions that have no leg, because the agent has lost its access. No node can tell them.</summary>
+    public void WithdrawWaiting()
+    {
+        foreach (var session in keeper.All.Where(static session => session.Legs.IsWaiting))
+            session.Abort(StreamError.AccessWithdrawn);
+    }
+
     /// <summary>Resets the sessions that still wait for a new leg.</summary>
     public void Dispose() => keeper.Dispose();
 

@@ -212,6 +212,9 @@ internal sealed partial class TunnelSet(
         var end = await session.Tunnel.Completion;
         lock (_lock)
             _sessions.Remove(session);
+        // A newer credential may still be accepted. While another tunnel works, this node may only have outdated records.
+        if (end.Error == TunnelError.Unauthorized && !session.IsOutdated && Connected.Length == 0)
+            SessionTable.WithdrawWaiting();
         Statistics.CountEnded(session.Tunnel, end.Error);
         _nodes.Release(session);
         LogEnded(session.Tunnel.Remote.Id, end.Error, end.Message);

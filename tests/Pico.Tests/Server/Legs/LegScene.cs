@@ -67,6 +67,9 @@ internal sealed class LegScene : IAsyncDisposable
     /// <summary>The customer's secret.</summary>
     public string Secret { get; } = CustomerSecret.Create();
 
+    /// <summary>The agent that was started last.</summary>
+    public PicoAgent Agent => _agents[^1].Agent;
+
     /// <summary>How many connections the service has accepted.</summary>
     public int Served => _accepted.Count;
 
@@ -89,11 +92,11 @@ internal sealed class LegScene : IAsyncDisposable
         return scene;
     }
 
-    /// <summary>Starts an agent of the customer. The first one is there from the start.</summary>
-    public void StartAgent(Uri server)
+    /// <summary>Starts an agent of the customer, with a tunnel to each server. The first one is there from the start.</summary>
+    public void StartAgent(params Uri[] servers)
     {
         var endpoints = EndpointSpecParser.Parse([$"{Endpoint}/tcp://{_service.LocalEndpoint}{_settings}"], []);
-        var agent = new AgentOptions { Endpoints = endpoints, Servers = [server], Connections = 1, TokenFile = _folder.File("secret") };
+        var agent = new AgentOptions { Endpoints = endpoints, Servers = [.. servers], Connections = servers.Length, TokenFile = _folder.File("secret") };
         (agent.GracePeriod, agent.ServiceConnectTimeout) = (TimeSpan.Zero, Patience);
         _agents.Add(new(agent, Log));
     }
