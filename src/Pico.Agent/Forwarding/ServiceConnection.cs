@@ -87,8 +87,8 @@ internal abstract class ServiceConnection : IDisposable
     /// </summary>
     public abstract bool TryGetTaken(out long bytes, out bool isFinal);
 
-    /// <inheritdoc cref="SocketSender.FindBreakAsync"/>
-    public ValueTask<Exception?> FindBreakAsync(TimeProvider time) => _sender.FindBreakAsync(time);
+    /// <summary>Call this after reading EOF. Returns the break that caused it, or null if the end was orderly.</summary>
+    public async ValueTask<Exception?> FindBreakAsync(TimeProvider time) => await _sender.FindBreakAsync(time) ?? FindHiddenReset();
 
     /// <summary>
     /// Waits until <paramref name="sending"/> has ended and the peer's machine has all that was sent, but not for a peer that takes nothing: <see cref="Abort"/> throws the rest away.
@@ -107,6 +107,9 @@ internal abstract class ServiceConnection : IDisposable
         Relayed.Finish();
         Relayed.Close();
     }
+
+    /// <inheritdoc cref="TcpFin.FindHiddenReset"/>
+    protected virtual Exception? FindHiddenReset() => TcpFin.FindHiddenReset(Socket);
 
     /// <summary>Sends a prefix of <paramref name="data"/>, and returns its length.</summary>
     protected abstract ValueTask<int> SendSomeAsync(ReadOnlySequence<byte> data);

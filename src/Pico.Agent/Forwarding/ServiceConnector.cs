@@ -27,9 +27,9 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
         if (spec.Tls is null)
             return new SocketConnection(socket, budget);
         var isHttp2 = spec.Protocol == EndpointProtocol.H2C;
-        var stream = new NetworkStream(socket, ownsSocket: true);
+        var stream = new EofTrackingStream(socket);
         var tls = await TlsClient.AuthenticateAsync(stream, spec.Host, spec.Tls, TlsAdvice.Service, cancellationToken, isHttp2, trace: trace);
-        return new TlsConnection(socket, tls, isHttp2 ? new Http2Scheme() : null, budget);
+        return new TlsConnection(stream, tls, isHttp2 ? new Http2Scheme() : null, budget);
     }
 
     /// <summary>Throws if the service's port takes no connection. The service does not notice the try (<see cref="SilentProbe"/>).</summary>

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Pico.Tunnel.Relaying;
@@ -13,8 +12,8 @@ namespace Pico.Agent.Forwarding;
 /// TLS over a TCP connection. The kernel counts encrypted bytes, not payload. So the latest writes count as undelivered only if the acknowledged
 /// count has not grown since before them.
 /// </summary>
-internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? scheme = null, SocketBudget? budget = null)
-    : ServiceConnection(socket, budget, MemoryPlan.TlsStreamBytes - MemoryPlan.StreamBytes)
+internal sealed class TlsConnection(EofTrackingStream belowTls, SslStream tls, Http2Scheme? scheme = null, SocketBudget? budget = null)
+    : ServiceConnection(belowTls.Socket, budget, MemoryPlan.TlsStreamBytes - MemoryPlan.StreamBytes)
 {
     private readonly Lock _access = new();
     private long _sent;              // under _access, as all below
@@ -46,6 +45,9 @@ internal sealed class TlsConnection(Socket socket, SslStream tls, Http2Scheme? s
         base.Dispose();
         tls.Dispose();
     }
+
+    // close_notify is an orderly end, even if a reset follows in place of a FIN.
+    protected override Exception? FindHiddenReset() => belowTls.HasReadEof ? base.FindHiddenReset() : null;
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     protected override async ValueTask<int> SendSomeAsync(ReadOnlySequence<byte> data)

@@ -28,6 +28,7 @@ internal sealed class SocketClient : ISpliceEnd
     private readonly SslStream? _tls;
     private readonly PipeReader _input;
     private readonly SocketSender _sender;
+    private readonly TransportEof? _eof; // null if the socket is read directly
     private readonly Lock _lock = new();
     private Task? _reset;
     private volatile StreamError _error;
@@ -39,6 +40,7 @@ internal sealed class SocketClient : ISpliceEnd
         _tls = connection.Features.Get<ISslStreamFeature>()?.SslStream;
         _input = connection is DirectConnection ? new SocketReader(socket) : connection.Transport.Input;
         _sender = new SocketSender(socket, socket.SendSomeAsync);
+        _eof = connection is DirectConnection ? null : new TransportEof(connection, socket);
         Relayed = _work?.Relayed ?? new RelayedSocket(socket);
         _work?.Relayed?.Begin();
         _work?.Peek = WaitingClient.PeekAt(_input);
@@ -66,7 +68,7 @@ internal sealed class SocketClient : ISpliceEnd
     public void Advance(in ReadOnlySequence<byte> taken) => _input.AdvanceTo(taken.End);
 
     /// <inheritdoc/>
-    public ValueTask<Exception?> FindBreakAsync() => _sender.FindBreakAsync(_time);
+    public async ValueTask<Exception?> FindBreakAsync() => await _sender.FindBreakAsync(_time) ?? FindHiddenReset();
 
     /// <inheritdoc/>
     public ValueTask WriteAsync(ReadOnlySequence<byte> data)
@@ -115,6 +117,8 @@ internal sealed class SocketClient : ISpliceEnd
 
         Reset(error);
     }
+
+    private Exception? FindHiddenReset() => _eof is null ? TcpFin.FindHiddenReset(_socket) : _eof.FindHiddenReset();
 
     private async ValueTask WriteRecordsAsync(SslStream tls, ReadOnlySequence<byte> data)
     {

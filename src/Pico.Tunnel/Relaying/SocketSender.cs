@@ -8,6 +8,7 @@ namespace Pico.Tunnel.Relaying;
 /// <summary>
 /// Sends to a relayed socket, and lets its reader tell a break from an orderly end. The kernel reports a reset or a dead host only once.
 /// If a send gets that report, the next receive returns EOF. After an orderly end, a send fails with another error (EPIPE).
+/// A send does not always pass the report on, so the reader also asks <see cref="TcpFin"/>, which not every kernel answers.
 /// </summary>
 /// <param name="socket">The connection, which has one writer.</param>
 /// <param name="sendSome">Sends a prefix of the bytes, with or without TLS, and returns its length.</param>
@@ -49,7 +50,7 @@ public sealed class SocketSender(Socket socket, Func<ReadOnlySequence<byte>, Val
         }
     }
 
-    /// <summary>Call this after reading EOF. Returns the break that a send has found, or null if the end was orderly.</summary>
+    /// <summary>Call this after reading EOF. Returns the break that a send has found, or null if none has.</summary>
     public async ValueTask<Exception?> FindBreakAsync(TimeProvider time)
     {
         if (!Volatile.Read(ref _isSending) || !TcpState.IsOver(socket))

@@ -18,6 +18,7 @@ namespace Pico.Tunnel.Transports;
 /// TCP_WINDOW_CLAMP      2.4    yes   yes  yes   HANGS ignored   never set: 5.15 keeps the window of that moment for good, even one of zero
 /// SO_MEMINFO            4.12   yes   yes  yes   yes   no        backlogs are guessed, and an overflowed buffer gets no room
 /// TCP_INFO, counters    4.9    yes   yes  yes   yes   zeros     no socket budget, no figures of a line, and deliveries are awaited by the clock
+/// TCP_INQ counts a FIN  5.1    no    yes  yes   yes   no        a reset that arrives during a send can look like an orderly end
 /// TCP_NOTSENT_LOWAT     3.12   yes   yes  yes   yes   ignored   a tunnel's queue lies in the kernel, and the next three are not used
 /// MSG_EOR               4.7    yes   yes  yes   yes   unused    small messages wait longer on a thin line
 /// TCP_CONGESTION, bbr   4.9    yes   yes  yes   yes   unused    the system's algorithm; also if the module is not loaded or not allowed
@@ -67,6 +68,9 @@ internal static class LinuxOptions
 
     /// <summary><c>TCP_NOTSENT_LOWAT</c>.</summary>
     public static Option UnsentLowWater => new(TcpLevel, 25);
+
+    /// <summary><c>TCP_INQ</c>: each <c>recvmsg</c> then reports the unread bytes, in a control message of the same level and name.</summary>
+    public static Option UnreadCount => new(TcpLevel, 36);
 
     /// <summary>False if the system refuses, or the socket is closed.</summary>
     public static bool TrySet(this Socket socket, Option option, int value) => socket.TrySet(option, MemoryMarshal.AsBytes(new ReadOnlySpan<int>(in value)));

@@ -125,6 +125,13 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
         if (!TcpState.IsKnownToBeOver(socket))
             return null;
         var error = TcpState.TakeError(socket);
+        var hasFin = TcpFin.HasArrived(socket);
+        if (hasFin == true)
+            return null; // the peer's data is complete, whatever has followed it
+        if (hasFin == false)
+            return error == SocketError.Success ? SocketError.ConnectionReset : error;
+
+        // Other kernels leave only the error to go by.
         // EPIPE means that the peer closed gracefully, and rejected only later writes. Its own data is complete.
         if (error == SocketError.Shutdown)
             RecordHalfClose();

@@ -212,8 +212,10 @@ public static class TcpState
         }
     }
 
-    private static int? CountUnread(Socket socket)
+    /// <summary>How many bytes a read would get. Null if the socket is disposed of.</summary>
+    public static int? CountUnread(Socket socket)
     {
+        ArgumentNullException.ThrowIfNull(socket);
         try
         {
             return socket.Available;
@@ -225,12 +227,12 @@ public static class TcpState
     }
 
     // Linux lets another socket spend TIME-WAIT, and calls this one closed. gVisor shows that state for a minute.
-    private static bool IsClosed(ReadOnlySpan<byte> info) => info[0] is Closed or TimeWait;
+    internal static bool IsClosed(ReadOnlySpan<byte> info) => info[0] is Closed or TimeWait;
 
     private static bool IsAllAcknowledged(ReadOnlySpan<byte> info) =>
         BinaryPrimitives.ReadInt32LittleEndian(info[UnacknowledgedAt..]) == 0 && BinaryPrimitives.ReadInt32LittleEndian(info[NotSentAt..]) == 0;
 
     private static bool TryRead(Socket socket, Span<byte> info) => TryRead(socket, TcpInfo, info);
 
-    private static bool TryReadCounters(Socket socket, Span<byte> info) => TryRead(socket, info) && HasCounters(info);
+    internal static bool TryReadCounters(Socket socket, Span<byte> info) => TryRead(socket, info) && HasCounters(info);
 }

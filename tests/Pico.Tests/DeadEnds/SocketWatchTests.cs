@@ -69,13 +69,17 @@ public sealed class SocketWatchTests : IDisposable
         Assert.Equal(SocketError.ConnectionReset, Assert.IsType<SocketException>(cause).SocketErrorCode);
     }
 
-    [Fact]
-    public async Task Reset_AfterOurHalfClose_IsReported()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Reset_AfterOurHalfClose_IsReported_AlsoIfItsErrorIsGone(bool isErrorTaken)
     {
         using var wait = _watch.BeginWait();
         _watch.RecordHalfClose();
         _near.Shutdown(SocketShutdown.Send);
         await ResetAsync();
+        if (isErrorTaken)
+            Assert.Equal(SocketError.ConnectionReset, TcpState.TakeError(_near));
 
         await PollAsync(2);
 
@@ -122,6 +126,21 @@ public sealed class SocketWatchTests : IDisposable
         Assert.False(_watch.IsEnded);
         Assert.Equal(6, _near.Receive(new byte[10]));
         Assert.Equal(0, _near.Receive(new byte[10]));
+    }
+
+    [Fact]
+    public async Task OrderlyEnd_BehindABacklog_IsNoBreak_AlsoIfAWriteTookTheErrorOfALaterReset()
+    {
+        using var wait = _watch.BeginWait();
+        _peer.Send("job"u8);
+        _peer.Shutdown(SocketShutdown.Send);
+        await ResetAsync();
+        Assert.Throws<SocketException>(() => _near.Send("late"u8));
+
+        await PollAsync(10);
+
+        Assert.False(_watch.IsEnded);
+        Assert.Equal(3, _near.Receive(new byte[10]));
     }
 
     [Fact]

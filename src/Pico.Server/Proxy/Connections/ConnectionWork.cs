@@ -57,6 +57,9 @@ internal sealed class ConnectionWork(ConnectionContext connection)
     public WaitingClient? WatchWait(TimeProvider time, CancellationToken cancellationToken) =>
         connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } ? new(socket, Peek, time, cancellationToken) : null;
 
+    /// <summary>Begins to watch how the input of an upgraded connection ends. Null if there is no socket to watch.</summary>
+    public TransportEof? WatchEof() => connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket } ? new(connection, socket) : null;
+
     /// <summary>Its first bytes have come.</summary>
     public void NoteHttp() => _speaksHttp = true;
 

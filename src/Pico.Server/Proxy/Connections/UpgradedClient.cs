@@ -32,6 +32,9 @@ internal sealed class UpgradedClient(PipeReader input, TunnelStream stream) : IS
     /// <summary>Watches the client's socket, if one is available.</summary>
     public SocketWatch? Watch { get; init; }
 
+    /// <summary>Checks the client's EOF. Null if the input is a stream of HTTP/2 or of a tunnel, whose end is explicit.</summary>
+    public required TransportEof? Eof { get; init; }
+
     /// <inheritdoc/>
     public int MaxWrite => ExchangeRules.MaxPiece;
 
@@ -60,6 +63,9 @@ internal sealed class UpgradedClient(PipeReader input, TunnelStream stream) : IS
             OnProgress();
         input.AdvanceTo(taken.End);
     }
+
+    /// <inheritdoc/>
+    public ValueTask<Exception?> FindBreakAsync() => new(Eof?.FindHiddenReset());
 
     /// <inheritdoc/>
     public ValueTask WriteAsync(ReadOnlySequence<byte> data) => Send(data);

@@ -131,14 +131,16 @@ internal sealed partial class Http1Connection
 
         RecordUpgradedProgress();
         _stream!.CarriesRequests = false;
+        var work = _connection.Features.Get<ConnectionWork>();
         var client = new UpgradedClient(_input, _stream)
         {
             Send = SendUpgradedAsync,
             OnProgress = RecordUpgradedProgress,
             OnStreamBroken = splicing => _ = EndStandstillAsync(splicing),
             Watch = _socketWatch,
+            Eof = work?.WatchEof(),
         };
-        var error = await client.RunAsync(_connection.Features.Get<ConnectionWork>(), _watch, _path.Heartbeat.Time, CancellationToken.None);
+        var error = await client.RunAsync(work, _watch, _path.Heartbeat.Time, CancellationToken.None);
         if (error != ProxyError.None)
         {
             if (error == ProxyError.ClientGone)

@@ -49,7 +49,13 @@ internal static class UpgradedStream
 
         // No buffer is held while the client is silent.
         var input = PipeReader.Create(client, new StreamPipeReaderOptions(bufferSize: BufferSize, leaveOpen: true, useZeroByteReads: true));
-        var upgraded = new UpgradedClient(input, stream) { Send = SendAsync, OnProgress = clock.Touch, OnStreamBroken = _ => clock.StreamBroke() };
+        var upgraded = new UpgradedClient(input, stream)
+        {
+            Send = SendAsync,
+            OnProgress = clock.Touch,
+            OnStreamBroken = _ => clock.StreamBroke(),
+            Eof = upgrade.IsExtendedConnect ? null : work?.WatchEof(),
+        };
         clock.Fail(await upgraded.RunAsync(work, watch, clock.Time, clock.Token));
         await input.CompleteAsync();
         return new(clock.Reason, "The upgraded stream broke.", IsUpgraded: true);
