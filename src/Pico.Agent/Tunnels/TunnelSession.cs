@@ -58,6 +58,9 @@ internal sealed class TunnelSession : ITunnelHandler
     /// <summary>True if it was opened with a credential that is replaced by now.</summary>
     public bool IsOutdated => _credential.Replaced.IsCompleted;
 
+    /// <summary>True if its node answers, and has accepted the agent's current credential.</summary>
+    public bool ProvesAccess => !IsOutdated && !Tunnel.IsSilent;
+
     /// <summary>True if the node, which goes on, wants it moved to another: there is no haste.</summary>
     public bool IsMoving => _goAway.Task is { IsCompletedSuccessfully: true, Result.Error: TunnelError.Rebalance } && !_goAwaySoon.Task.IsCompleted && !Tunnel.Completion.IsCompleted;
 

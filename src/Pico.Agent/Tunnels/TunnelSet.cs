@@ -213,7 +213,7 @@ internal sealed partial class TunnelSet(
         lock (_lock)
             _sessions.Remove(session);
         // A newer credential may still be accepted. While another tunnel works, this node may only have outdated records.
-        if (end.Error == TunnelError.Unauthorized && !session.IsOutdated && Connected.Length == 0)
+        if (end.Error == TunnelError.Unauthorized && !session.IsOutdated && !Array.Exists(Sessions, static other => other.ProvesAccess))
             SessionTable.WithdrawWaiting();
         Statistics.CountEnded(session.Tunnel, end.Error);
         _nodes.Release(session);

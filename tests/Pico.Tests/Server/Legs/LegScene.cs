@@ -93,9 +93,10 @@ internal sealed class LegScene : IAsyncDisposable
     }
 
     /// <summary>Starts an agent of the customer, with a tunnel to each server. The first one is there from the start.</summary>
-    public void StartAgent(params Uri[] servers)
+    public void StartAgent(Uri server, params Uri[] others)
     {
         var endpoints = EndpointSpecParser.Parse([$"{Endpoint}/tcp://{_service.LocalEndpoint}{_settings}"], []);
+        Uri[] servers = [server, .. others];
         var agent = new AgentOptions { Endpoints = endpoints, Servers = [.. servers], Connections = servers.Length, TokenFile = _folder.File("secret") };
         (agent.GracePeriod, agent.ServiceConnectTimeout) = (TimeSpan.Zero, Patience);
         _agents.Add(new(agent, Log));

@@ -8,6 +8,7 @@ using static Pico.Tests.Server.Hosting.Ports.PortClients;
 namespace Pico.Tests.Server.Legs;
 
 /// <summary>A session waits for its forwarder, whose node has crashed. Meanwhile a node dismisses or refuses the agent.</summary>
+[Slow(OnlyWaits = true)]
 public sealed class WaitingSessionTests
 {
     private const int ClientsNode = 1;
@@ -28,6 +29,21 @@ public sealed class WaitingSessionTests
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task Session_OfASuspendedCustomer_Ends_AlsoIfAnotherTunnelWaitsForItsNode()
+    {
+        await using var scene = await LegScene.StartAsync(ClientsNode);
+        await UseTwoTunnelsAsync(scene);
+        await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
+        var session = await CutOffForwarderAsync(scene);
+        scene.ForAgents.Silence();
+
+        scene.Change(record => record with { IsSuspended = true }, 0, LegScene.Spare);
+
+        await Eventually.TrueAsync(() => session.Error != StreamError.None);
+        Assert.Equal(StreamError.AccessWithdrawn, session.Error);
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task Session_WhoseAgentIsDismissedForAReplacedCredential_GoesOn()
     {
         await using var scene = await LegScene.StartAsync(ClientsNode);
@@ -35,9 +51,10 @@ public sealed class WaitingSessionTests
         await CutOffForwarderAsync(scene);
         var former = Assert.Single(scene.Agent.Tunnels.Sessions);
         var next = CustomerSecret.Create();
-        scene.ForAgents.Target = null;
+        scene.Change(record => record with { Credentials = [.. record.Credentials, new(CustomerSecret.Hash(next))] }, 0, LegScene.Spare);
         scene.WriteSecret(next);
         await Eventually.TrueAsync(() => former.IsOutdated);
+        scene.ForAgents.Target = null; // the agent has tested the new secret, but gets no tunnel with it yet
 
         scene.Change(record => record with { Credentials = [new(CustomerSecret.Hash(next))] }, 0, LegScene.Spare);
 
@@ -50,9 +67,7 @@ public sealed class WaitingSessionTests
     public async Task Session_WhoseAgentIsDismissedByOnlyOneOfItsNodes_GoesOn()
     {
         await using var scene = await LegScene.StartAsync(ClientsNode);
-        await scene.StopAgentAsync();
-        scene.StartAgent(scene.ForAgents.Url, new($"ws://{scene.Nodes[LegScene.Spare].Server.UpstreamAddress}"));
-        await scene.Nodes.KnowAsync(LegScene.Endpoint, upstreams: 2);
+        await UseTwoTunnelsAsync(scene);
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
         await CutOffForwarderAsync(scene);
         var ends = Array.ConvertAll(scene.Agent.Tunnels.Sessions, static session => session.Tunnel.Completion);
@@ -82,6 +97,13 @@ public sealed class WaitingSessionTests
             scene.ForAgents.Target = scene.Nodes[0].Server.UpstreamAddress;
             return true;
         }
+    }
+
+    private static async Task UseTwoTunnelsAsync(LegScene scene)
+    {
+        await scene.StopAgentAsync();
+        scene.StartAgent(scene.ForAgents.Url, new Uri($"ws://{scene.Nodes[LegScene.Spare].Server.UpstreamAddress}"));
+        await scene.Nodes.KnowAsync(LegScene.Endpoint, upstreams: 2);
     }
 
     /// <summary>Returns the agent's end of the session, once it has no leg.</summary>
