@@ -1,12 +1,13 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
 using Pico.Tunnel;
 using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Tls;
 
 /// <summary>
-/// The input under Kestrel's TLS, which keeps expensive handshake steps off the socket thread. After the handshake it only delegates.
+/// The input under Kestrel's TLS, which keeps expensive handshake steps off the socket thread.
 /// If the port checks client certificates, handshake reads complete on the thread pool, as in <see cref="HandshakeStream"/>.
 /// </summary>
 internal sealed class HandshakeReader(PipeReader input) : PipeReader
@@ -23,6 +24,12 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
     /// <summary>True once no client certificate remains to be checked.</summary>
     public bool IsOver { get; set; }
 
+    /// <summary>Makes later reads set <see cref="HasReadEof"/>. Only relayed connections need that.</summary>
+    public bool TracksEof { get; set; }
+
+    /// <summary>True once TLS has read the transport's EOF, which it does not do after close_notify.</summary>
+    public bool HasReadEof { get; private set; }
+
     /// <summary>
     /// Call this after the first ClientHello. If TLS requests another key share, as it does from Pico's own programs, the expensive work follows a second
     /// ClientHello. That message is held until it is complete and <paramref name="waitForTurn"/> has finished.
@@ -32,6 +39,8 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         var reading = _waitForTurn is { } waitForTurn ? ReadSecondFlightAsync(waitForTurn, cancellationToken) : input.ReadAsync(cancellationToken);
+        if (TracksEof)
+            return TrackEofAsync(reading);
         return IsOver ? reading : EndOnPoolAsync(reading);
     }
 
@@ -69,6 +78,14 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
     {
         var result = await reading;
         await PoolThread.Enter();
+        return result;
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<ReadResult> TrackEofAsync(ValueTask<ReadResult> reading)
+    {
+        var result = await reading;
+        HasReadEof = result.IsCompleted && result.Buffer.IsEmpty;
         return result;
     }
 

@@ -31,6 +31,7 @@ public sealed class EndDuringDownloadTests
     [InlineData("plain", ToGeneralPath + Upgrade)]
     public async Task ResetsAndHalfCloses_ReachTheService_AsWhatTheyAre(string path, string requests)
     {
+        HiddenResetTests.SkipOnOtherKernels();
         var random = TestSeed.CreateRandom();
         using var folder = new TempFolder();
         using var log = new RecordingLogger();

@@ -1,11 +1,11 @@
 using System.Buffers;
 using System.Net.Security;
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
 using Pico.Server.Hosting;
+using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Tcp;
 using Pico.Server.Tls;
@@ -22,7 +22,7 @@ namespace Pico.Tests.DeadEnds;
 /// <summary>A peer resets, with or without an orderly end before. The tests consume the socket's error, as a partial send does, so reads return EOF.</summary>
 public sealed class HiddenResetTests
 {
-    public HiddenResetTests() => Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux tells whether a FIN has arrived.");
+    public HiddenResetTests() => SkipOnOtherKernels();
 
     [Theory]
     [InlineData(false, false)]
@@ -111,7 +111,8 @@ public sealed class HiddenResetTests
         using var transport = ListeningPorts.CreateTransport(NullLoggerFactory.Instance);
         await ResetAsync(pair, sendsFin);
         await using var connection = transport.Create(pair.Near);
-        var eof = await WatchEndedAsync(connection, pair.Near);
+        await Eventually.TrueAsync(() => connection.ConnectionClosed.IsCancellationRequested);
+        var eof = new TransportEof(connection, pair.Near);
 
         connection.Transport.Output.Write("late"u8);
         await connection.Transport.Output.FlushAsync(Stop);
@@ -120,37 +121,43 @@ public sealed class HiddenResetTests
         Assert.Equal(sendsFin, eof.FindHiddenReset() is null);
     }
 
-    /// <summary>If the transport has seen the reset, only close_notify can have made TLS return EOF.</summary>
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Eof_OfAClientWithTls_IsAReset_OnlyIfTheTransportHasReturnedEofToo(bool isErrorTaken)
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public async Task Eof_OfAClientWithTls_IsOrderlyOnlyAfterCloseNotifyOrAFin(bool sendsCloseNotify, bool sendsFin)
     {
         using var pair = await ConnectAsync();
-        using var transport = ListeningPorts.CreateTransport(NullLoggerFactory.Instance);
-        await ResetAsync(pair, sendsFin: false, isErrorTaken);
-        await using var connection = transport.Create(pair.Near);
-        connection.Features.Set(new HandshakeReader(connection.Transport.Input));
+        pair.Peer.NoDelay = true;
+        using var certificate = TestCertificate.Create("localhost");
+        await using var connection = new DirectConnection(pair.Near); // it does not read ahead, so the test gets the error first
+        var belowTls = new HandshakeReader(connection.Input);
+        connection.Features.Set(belowTls);
+        await using var tls = new SslStream(new PipeStream(new DuplexPipe(belowTls, connection.Output)));
+        var accepting = tls.AuthenticateAsServerAsync(new() { ServerCertificateContext = TestTls.Context(certificate) }, Stop);
+        await using var client = await TlsClient.AuthenticateAsync(new NetworkStream(pair.Peer), "localhost", new() { Insecure = true }, Stop);
+        await accepting;
+        var eof = new TransportEof(connection, pair.Near);
+        if (sendsCloseNotify)
+            await client.HalfCloseAsync();
 
-        var eof = await WatchEndedAsync(connection, pair.Near);
+        await ResetAsync(pair, sendsFin);
 
-        Assert.Equal(isErrorTaken, eof.FindHiddenReset() is not null);
+        Assert.Equal(0, await tls.ReadAsync(new byte[1], Stop));
+        Assert.Equal(sendsCloseNotify || sendsFin, eof.FindHiddenReset() is null);
     }
 
-    private static async Task<TransportEof> WatchEndedAsync(ConnectionContext connection, Socket socket)
-    {
-        await Eventually.TrueAsync(() => connection.ConnectionClosed.IsCancellationRequested);
-        return new(connection, socket);
-    }
+    /// <summary>gVisor reports an older version too.</summary>
+    internal static void SkipOnOtherKernels() =>
+        Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.OSVersion.Version >= new Version(5, 4), "This kernel does not report a FIN.");
 
-    private static async Task ResetAsync(SocketPair pair, bool sendsFin, bool isErrorTaken = true)
+    private static async Task ResetAsync(SocketPair pair, bool sendsFin)
     {
-        Assert.NotNull(pair.Near.RemoteEndPoint); // .NET keeps it, as for an accepted socket; the kernel forgets it at the reset
+        _ = pair.Near.RemoteEndPoint; // .NET keeps it, as for an accepted socket; the kernel forgets it at the reset
         if (sendsFin)
             pair.Peer.Shutdown(SocketShutdown.Send);
         pair.Peer.Close(timeout: 0);
         await Eventually.TrueAsync(() => TcpState.IsOver(pair.Near));
-        if (isErrorTaken)
-            TcpState.TakeError(pair.Near);
+        TcpState.TakeError(pair.Near);
     }
 }

@@ -159,6 +159,34 @@ public sealed class SocketWatchTests : IDisposable
     }
 
     [Fact]
+    public async Task ClosedClient_BehindABacklogThatMovesSlowly_IsKept()
+    {
+        _watch.LimitStandstill(10 * SocketWatcher.Interval);
+        _peer.Shutdown(SocketShutdown.Send);
+        await ResetAsync();
+
+        for (var piece = 0; piece < 5; piece++)
+        {
+            using var wait = _watch.BeginWait();
+            await PollAsync(10);
+        }
+
+        Assert.False(_watch.IsEnded);
+    }
+
+    [Fact]
+    public async Task HalfClosedClient_BehindABacklogThatNeverMoves_IsKept()
+    {
+        _watch.LimitStandstill(10 * SocketWatcher.Interval);
+        using var wait = _watch.BeginWait();
+        _peer.Shutdown(SocketShutdown.Send);
+
+        await PollAsync(50);
+
+        Assert.False(_watch.IsEnded);
+    }
+
+    [Fact]
     public void UpgradedStream_OfTheGeneralPath_ThatBroke_WaitsForItsClientOnlyWhileThatTakesBytes()
     {
         using var clock = new ExchangeClock(new ProxyOptions(), _time, CancellationToken.None);

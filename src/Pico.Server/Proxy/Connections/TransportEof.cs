@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Pico.Server.Tls;
@@ -8,18 +7,19 @@ namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
 /// Tells a client's orderly end from a reset that Kestrel's transport has reported as EOF (<see cref="TcpFin"/>).
-/// The transport reads ahead, and disposes of the socket when a send fails. So the kernel is asked as soon as the transport stops reading.
+/// The transport reads ahead, and disposes of the socket when a send fails. So the kernel is also asked when the transport reports its EOF.
 /// </summary>
 internal sealed class TransportEof
 {
-    private readonly ConnectionContext _connection;
+    private readonly HandshakeReader? _belowTls;
     private readonly Socket _socket;
     private volatile bool _wasOrderly;
 
     /// <summary>Watches <paramref name="connection"/>, which must be the transport's own, for as long as it lives.</summary>
     public TransportEof(ConnectionContext connection, Socket socket)
     {
-        _connection = connection;
+        _belowTls = connection.Features.Get<HandshakeReader>();
+        _belowTls?.TracksEof = true;
         _socket = socket;
         connection.ConnectionClosed.UnsafeRegister(static eof => ((TransportEof)eof!).OnReadingStopped(), this);
     }
@@ -28,29 +28,14 @@ internal sealed class TransportEof
     public Exception? FindHiddenReset()
     {
         // TLS also returns EOF for close_notify, which is an orderly end even if a reset follows in place of a FIN.
-        if (_connection.Features.Get<HandshakeReader>() is { } belowTls && !HasReturnedEof(belowTls))
+        if (_belowTls is { HasReadEof: false })
             return null;
         return IsOrderly() || _wasOrderly ? null : new SocketException((int)SocketError.ConnectionReset);
     }
 
-    private static bool HasReturnedEof(PipeReader input)
-    {
-        try
-        {
-            if (!input.TryRead(out var read))
-                return false;
-            input.AdvanceTo(read.Buffer.Start);
-            return read.IsCompleted;
-        }
-        catch (Exception e) when (e.IsConnectionEnd())
-        {
-            return false;
-        }
-    }
-
     private void OnReadingStopped() => _wasOrderly = IsOrderly();
 
-    /// <summary>A disposed socket counts as reset, because a send has failed or this node has aborted the connection.</summary>
+    /// <summary>A socket that was disposed of before anyone could ask counts as reset, because a send has failed or this node has aborted it.</summary>
     private bool IsOrderly()
     {
         if (_socket.SafeHandle.IsClosed)
