@@ -31,7 +31,36 @@ public sealed class KitTests
         Assert.DoesNotContain("docker build", output, StringComparison.Ordinal);
     }
 
-    private static async Task<string> RunUntilTheCompilerAsync(string system, string machine, long mebibytes, string command)
+    /// <summary>Podman can be installed under the name docker. Each of the two refuses the other's fields in <c>info</c>.</summary>
+    [Theory]
+    [InlineData("{{.Host.MemTotal}}", true)]
+    [InlineData("{{.MemTotal}}", false)]
+    public async Task Kit_WhenComplete_AdvisesToClearTheBuildCache_OnlyWithDocker(string refusedField, bool isDocker)
+    {
+        var engine = $"""
+            *'{refusedField}'*) exit 1 ;;
+            info*) echo {4L << 30} x86_64 ;;
+            cp*)
+              mkdir -p "$3/bin" && cd "$3" && touch bin/pico ../pico-1.2.3.tgz
+              for part in server agent; do touch pico-$part-1.2.3-linux-x64.oci.tar pico-$part-1.2.3-linux-x64.oci.tar.cdx.json; done ;;
+            """;
+
+        var output = await RunWithEngineAsync("Linux", "x86_64", engine, "make kit VERSION=1.2.3");
+
+        Assert.Contains("docker volume rm pico-kit", output, StringComparison.Ordinal);
+        Assert.Equal(isDocker, output.Contains("docker builder prune", StringComparison.Ordinal));
+    }
+
+    private static Task<string> RunUntilTheCompilerAsync(string system, string machine, long mebibytes, string command)
+    {
+        var engine = $"""
+            *.Host.* | create*) exit 1 ;;
+            info*) echo {mebibytes << 20} {machine} ;;
+            """;
+        return RunWithEngineAsync(system, machine, engine, $"! {command} 2>&1");
+    }
+
+    private static async Task<string> RunWithEngineAsync(string system, string machine, string engineCases, string command)
     {
         using var folder = new TempFolder();
         folder.Write("helm", "#!/bin/sh\n");
@@ -40,15 +69,15 @@ public sealed class KitTests
             #!/bin/sh
             echo "docker $*" >&2
             case "$*" in
-            *.Host.* | create*) exit 1 ;;
-            info*) echo {mebibytes << 20} {machine} ;;
+            {engineCases}
             esac
             """);
         return await RunAsync(folder, $"""
             chmod +x docker helm uname
             for part in Makefile Directory.Build.props release charts; do cp -R '{Repository.Root}'/$part .; done
             unset MAKEFLAGS ENGINE DOCKER_DEFAULT_PLATFORM
-            ! PATH=$PWD:$PATH {command} 2>&1
+            PATH=$PWD:$PATH
+            {command}
             """);
     }
 }
