@@ -20,6 +20,15 @@ public sealed class GeneratedPagesTests
     public void Runbook_IsWhatTheErrorsAndTheAlertsGive() =>
         Check("docs/runbook.md", RunbookParts.Fill(File.ReadAllText(Path.Combine(Repository.Root, "docs", "runbook.md"))));
 
+    [Fact]
+    public void ChartReadme_IsWhatTheValuesGive()
+    {
+        var chart = Path.Combine(Repository.Root, "charts", "pico");
+        var tables = ChartValueTables.Write(File.ReadAllText(Path.Combine(chart, "values.yaml")));
+
+        Check("charts/pico/README.md", GeneratedSection.Replace(File.ReadAllText(Path.Combine(chart, "README.md")), "values.yaml", tables));
+    }
+
     private static void Check(string path, string text) => StoredFile.Check(path, text, "Run `make docs`.");
 
     private static async Task<string> PrintAsync(params string[] arguments)

@@ -8,18 +8,9 @@ namespace Pico.Tests.Docs;
 /// <summary>Writes the parts of docs/runbook.md that the code and the chart know: the error codes of requests, and the alerts.</summary>
 internal static partial class RunbookParts
 {
-    private const string End = "<!-- end of generated -->";
-
     /// <summary>The page with both parts written anew, between their markers.</summary>
-    public static string Fill(string page) => Replace(Replace(page, "ProblemRemedies.cs", WriteErrors()), "alerts.yaml", WriteAlerts());
-
-    private static string Replace(string page, string source, string text)
-    {
-        var marker = $"<!-- generated: from {source}, by `make docs`; do not edit -->\n";
-        if (page.Split(marker) is not [var before, var rest] || rest.Split(End, 2) is not [_, var after])
-            throw new InvalidDataException($"The runbook must have these lines once:\n{marker}{End}");
-        return $"{before}{marker}{text}\n{End}{after}";
-    }
+    public static string Fill(string page) =>
+        GeneratedSection.Replace(GeneratedSection.Replace(page, "ProblemRemedies.cs", WriteErrors()), "alerts.yaml", WriteAlerts());
 
     private static string WriteErrors() => string.Concat(
         from error in Enum.GetValues<ProxyError>()
