@@ -8,7 +8,8 @@ public sealed partial class DocsTests
 {
     public static TheoryData<string> Pages { get; } =
         [.. Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md", SearchOption.AllDirectories).Concat(Directory.EnumerateFiles(Repository.Root, "*.md"))
-            .Select(path => Path.GetRelativePath(Repository.Root, path)).Order(StringComparer.Ordinal)];
+            .Select(path => Path.GetRelativePath(Repository.Root, path)).Concat(["charts/pico/README.md", "manifests/README.md"])
+            .Order(StringComparer.Ordinal)];
 
     private static readonly Lazy<string[]> Sources = new(() =>
     [
@@ -86,6 +87,7 @@ public sealed partial class DocsTests
     [InlineData("aspnetcore.md", "ListenOnPico")]
     [InlineData("benchmarks.md", "resident memory")]
     [InlineData("chart.md", "## The controller")]
+    [InlineData("clustering.md#join-a-single-server", "cluster.join", "private networks")]
     [InlineData("concepts.md", "What happens to a request")]
     [InlineData("configuration.md", "pico server")]
     [InlineData("customers.md", "pico-agent install", "pico-agent check", "pico-agent status", "pico-agent uninstall", "pico-agent stop")]
@@ -101,6 +103,7 @@ public sealed partial class DocsTests
     [InlineData("operations.md#configure-a-server-and-an-agent", "# server.yaml", "# agent.yaml")]
     [InlineData("operations.md#read-files-again", "SIGHUP")]
     [InlineData("overview.md", "(concepts.md)", "(expose.md)", "(operations.md)")]
+    [InlineData("picoendpoint.md", "serviceRef")]
     [InlineData("records.md", "pico check-customers")]
     [InlineData("remote-services.md", "pico invite", "(kubernetes.md#publish-the-port-for-agents)")]
     [InlineData("rolls.md", "sessionGracePeriod")]

@@ -2,13 +2,14 @@ using System.Text.RegularExpressions;
 
 namespace Pico.Tests;
 
-/// <summary>The README's figures follow the benchmarks. Whether they are a fair choice, no test can tell.</summary>
+/// <summary>The README's figures follow the benchmarks, and its manifests the sample. Whether the figures are a fair choice, no test can tell.</summary>
 public sealed partial class ReadmeTests
 {
     [Fact]
     public void Figure_OfTheReadme_StandsInTheSectionOfTheBenchmarksThatItsLineLinksTo()
     {
-        var claims = Code().Replace(Read("README.md"), "").Split('\n').Where(line => Figures(line).Length > 0).ToArray();
+        var performance = Assert.Single(Read("README.md").Split("\n## "), section => section.StartsWith("Performance\n", StringComparison.Ordinal));
+        var claims = Code().Replace(performance, "").Split('\n').Where(line => Figures(line).Length > 0).ToArray();
         var sections = Read("docs/benchmarks.md").Split("\n## ").ToDictionary(section => section.Split('\n')[0].ToLowerInvariant().Replace(' ', '-'));
 
         Assert.InRange(claims.Length, 1, 3); // more belong in the benchmarks
@@ -17,6 +18,28 @@ public sealed partial class ReadmeTests
             var section = Assert.Contains(BenchmarkLink().Match(claim).Groups["anchor"].Value, sections);
             Assert.Empty(Figures(claim).Except(Figures(section)));
         });
+    }
+
+    [Theory]
+    [InlineData("README.md")]
+    [InlineData("docs/getting-started.md")]
+    public void QuickStart_ItsManifests_AreExcerptsOfTheSamples(string page)
+    {
+        var samples = Unindent(Read("manifests/examples/quickstart/shop.yaml") + Read("manifests/examples/quickstart/customer.yaml"));
+        var excerpts = Read(page).Split("```yaml\n").Skip(1).Select(rest => Unindent(rest.Split("```")[0])).ToArray();
+
+        Assert.NotEmpty(excerpts);
+        Assert.All(excerpts, excerpt => Assert.Contains(excerpt, samples, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("README.md")]
+    [InlineData("docs/getting-started.md")]
+    public void QuickStart_ItsCommands_NameThisVersion(string page)
+    {
+        var version = Assert.Single(NamedVersion().Matches(Read(page)).Select(match => match.Value).Distinct());
+
+        Assert.Contains($"<Version>{version}</Version>", Read("Directory.Build.props"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -30,6 +53,11 @@ public sealed partial class ReadmeTests
     private static string Read(string path) => File.ReadAllText(Path.Combine(Repository.Root, path));
 
     private static string[] Figures(string text) => [.. Figure().Matches(text).Select(match => match.Value)];
+
+    private static string Unindent(string text) => string.Join('\n', text.Split('\n', StringSplitOptions.TrimEntries));
+
+    [GeneratedRegex(@"(?<=pico-|pico-agent:|VERSION=)\d+\.\d+\.\d+")]
+    private static partial Regex NamedVersion();
 
     // A number that is no part of a name such as x64, HTTP/1.1 or .NET 10.
     [GeneratedRegex(@"(?<![\w/.,]|\.NET )\d+(,\d{3})*(\.\d+)?")]

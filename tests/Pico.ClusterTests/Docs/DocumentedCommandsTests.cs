@@ -14,19 +14,24 @@ namespace Pico.ClusterTests.Docs;
 [RunsLast(3)]
 public sealed partial class DocumentedCommandsTests(PicoRelease pico)
 {
+    private const string FirstPage = "docs/getting-started.md";
     private const string CustomerPage = "docs/remote-services.md";
     private const string LastPage = "docs/observability.md";
 
-    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+
+    /// <summary>Their examples need the samples of the first page, so they run before that page cleans up.</summary>
+    private static readonly string[] SamplePages = ["docs/picoendpoint.md", "docs/sidecars.md", "docs/clustering.md"];
 
     /// <summary>In this order: each page builds on what the one before has left.</summary>
-    private static readonly string[] Pages = ["docs/getting-started.md", "docs/kubernetes.md", CustomerPage, LastPage];
+    private static readonly string[] ProductionPages = ["docs/kubernetes.md", CustomerPage, LastPage];
+
+    private static readonly string[] Pages = [FirstPage, .. SamplePages, .. ProductionPages];
 
     /// <summary>Pages whose commands are not run here, beside those of <see cref="Remote.Page"/>.</summary>
     private static readonly Dictionary<string, string> NotHere = new()
     {
-        ["README.md"] = "repeats commands of the other pages",
+        ["README.md"] = "begins with a new installation: QuickStartTests",
         ["docs/install.md"] = "needs the files of a release: PackagedChartTests",
         ["docs/upgrade.md"] = "needs the files of two releases: UpgradeTests",
         ["docs/sign-up.md"] = "needs the sample and a browser: SignUpTests",
@@ -38,7 +43,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     /// <summary>Commands that are not run here, by how they begin.</summary>
     private static readonly (string Pattern, string Why)[] Left =
     [
-        ("^(make|cd|export|kind) ", "builds the images again, and loads them: CloneTests of Pico.IntegrationTests"),
+        ("^(make|kind) ", "builds the images again, and loads them: CloneTests of Pico.IntegrationTests"),
         ("saved-", "needs a release with customers: RestoreTests"),
         ("pico-upstream-certificate", "needs cert-manager"),
     ];
@@ -47,43 +52,29 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     public async Task EveryCommand_FromTheChartToAJobThatQueriesACustomer_WorksAsItIsWritten()
     {
         var kubectl = await pico.ClusterWithoutItAsync();
-        using var folder = new TempFolder();
         await using var database = await PostgresService.StartAsync();
-        var standIns = await FindStandInsAsync(kubectl, database.Port);
-        var environment = new Dictionary<string, string>(kubectl.Environment)
-        {
-            ["PATH"] = ProgramFolder.Fill(folder.File("programs")),
-            ["VERSION"] = Images.Version,
-        };
-        var chart = Path.Combine(Repository.Root, "charts", "pico");
-        (await pico.HelmAsync("package", chart, "--version", Images.Version, "--destination", folder.Path)).Succeeded();
-        var staying = new List<BackgroundProcess>();
+        await using var terminal = await Terminal.OpenAsync(pico, await FindStandInsAsync(kubectl, database.Port));
+        var setUp = Commands(FirstPage).TakeWhile(c => !c.Text.StartsWith("kubectl delete ", StringComparison.Ordinal)).ToArray();
         try
         {
-            foreach (var page in Pages)
+            await FollowAsync(terminal, FirstPage, setUp);
+            foreach (var page in SamplePages)
+                await FollowAsync(terminal, page, Commands(page));
+            await FollowAsync(terminal, FirstPage, Commands(FirstPage).Skip(setUp.Length));
+            foreach (var page in ProductionPages)
             {
-                foreach (var (name, text) in DocumentedCommand.FilesOf(page))
-                    folder.Write(name, Localize(text));
-                foreach (var command in Commands(page))
-                {
-                    var said = await RunAsync(command with { Text = Localize(command.Text) }, folder, environment, staying);
-                    if (command.Text.StartsWith("kubectl logs job/", StringComparison.Ordinal))
-                        Assert.Contains("PostgreSQL ", said, StringComparison.Ordinal);
-                }
-
-                await EndAsync(staying);
+                await terminal.StopJobsAsync();
+                await FollowAsync(terminal, page, Commands(page));
             }
         }
         finally
         {
-            await EndAsync(staying);
-            await kubectl.TryAsync("delete", "namespace", "shop", "jobs", "--ignore-not-found", "--wait=false");
-            await kubectl.TryAsync("delete", "picocustomer/acme", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
+            await terminal.StopJobsAsync();
+            await kubectl.TryAsync(["delete", "namespace", .. QuickStartTests.Namespaces, "jobs", "--ignore-not-found"]);
+            await kubectl.TryAsync("delete", "picocustomer/acme", "picoendpoint/partner-db", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
             await pico.ClusterWithoutItAsync();
             await kubectl.TryAsync("delete", "secret/agents-tls", "configmap/pico-ca", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
         }
-
-        string Localize(string text) => standIns.Aggregate(text, (result, standIn) => result.Replace(standIn.Shown, standIn.Here, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -96,29 +87,22 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         Assert.Empty(elsewhere);
         Assert.Contains(run, text => text.StartsWith("kubectl logs job/", StringComparison.Ordinal));
         Assert.All(Left, left => Assert.Contains(Pages.SelectMany(DocumentedCommand.Of), c => Regex.IsMatch(c.Text, left.Pattern)));
-        Assert.All(DocumentedCommand.Of("README.md").Where(c => c.Text.Contains("kubectl ", StringComparison.Ordinal) || NeedsCluster().IsMatch(c.Text)),
-            c => Assert.Contains(c.Text.Split('#')[0].TrimEnd(), run));
     }
 
     private static IEnumerable<DocumentedCommand> Commands(string page) => page switch
     {
         // RemoteServiceTests run the rest of that page, which begins with a second invitation.
         CustomerPage => DocumentedCommand.Of(page).TakeWhile((c, index) => index == 0 || !c.Text.StartsWith("pico invite", StringComparison.Ordinal)),
-        LastPage => DocumentedCommand.Of(page).Where(c => NeedsCluster().IsMatch(c.Text)),
+        LastPage or "docs/clustering.md" => DocumentedCommand.Of(page).Where(c => NeedsCluster().IsMatch(c.Text)),
         _ => DocumentedCommand.Of(page).Where(c => !Left.Any(l => Regex.IsMatch(c.Text, l.Pattern))),
     };
 
-    /// <summary>What this cluster has in the place of public images, a name in DNS, a balancer, spare cores and a database's usual port.</summary>
+    /// <summary>What this cluster has in the place of a name in DNS, a balancer, spare cores and a database's usual port.</summary>
     private static async Task<(string Shown, string Here)[]> FindStandInsAsync(Kubectl kubectl, int databasePort)
     {
         var node = (await kubectl.RunAsync("get", "nodes", "--output", """jsonpath={..addresses[?(@.type=="InternalIP")].address}""")).Split()[0];
-        var images = string.Join(' ', Images.ChartValues.Select(value => $"--set {value}"));
         return
         [
-            ("nginxinc/nginx-unprivileged", Images.Service),
-            ("postgres:17", Images.Clients),
-            ("helm install ", $"helm install {images} "),
-            ("helm upgrade ", $"helm upgrade {images} "),
             ("cpu: 500m", "cpu: 100m"),
             ("tcp://localhost:5432", $"tcp://localhost:{databasePort}"),
             ("wss://agents.example.com", $"wss://{node}:30443"),
@@ -126,46 +110,41 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         ];
     }
 
-    private static async Task EndAsync(List<BackgroundProcess> staying)
+    private static async Task FollowAsync(Terminal terminal, string page, IEnumerable<DocumentedCommand> commands)
     {
-        foreach (var process in staying)
-            await process.DisposeAsync();
-        staying.Clear();
+        await terminal.SaveFilesAsync(page);
+        foreach (var command in commands)
+        {
+            if (command.Kind is "forward" or "agent")
+                await terminal.StartJob(command).WaitForLogAsync(command.Kind == "agent" ? "Registered " : "Forwarding from");
+            else
+                await RunAsync(terminal, command);
+        }
     }
 
-    private static async Task<string> RunAsync(
-        DocumentedCommand command, TempFolder folder, Dictionary<string, string> environment, List<BackgroundProcess> staying)
+    private static async Task RunAsync(Terminal terminal, DocumentedCommand command)
     {
-        if (command.Kind is "forward" or "agent")
-        {
-            var process = BackgroundProcess.Start(Tool.Bash.Require(), ["-c", $"cd {folder.Path} && exec {command.Text.TrimEnd(' ', '&')}"], environment);
-            staying.Add(process);
-            var sign = command.Kind == "agent" ? "Registered " : "Forwarding from";
-            await process.WaitUntilAsync($"{command.Where} says '{sign}'", () => process.Log.Contains(sign, StringComparison.Ordinal));
-            return process.Log;
-        }
-
-        var run = new Command(Tool.Bash, "-o", "pipefail", "-c", command.Text) { Environment = environment, WorkingDirectory = folder.Path, Timeout = Longest };
-        var result = await run.RunAsync();
+        var output = await terminal.RunAsync(command);
         // Servers and agents take a moment to tell each other, less than a reader.
         var start = TimeProvider.System.GetTimestamp();
-        while (IsRequest(command) && !Gives(command, result.Text) && TimeProvider.System.GetElapsedTime(start) < Patience)
-            result = await run.RunAsync();
+        while (OnlyReads().IsMatch(command.Text) && !Gives(command, output) && TimeProvider.System.GetElapsedTime(start) < Patience)
+            output = await terminal.RunAsync(command);
 
-        var what = $"{command.Where}: {command.Text}: exit code {result.ExitCode}\n{result.Error}{result.Text}";
-        TestContext.Current.SendDiagnosticMessage(what);
-        Assert.True(result.ExitCode == 0 && Gives(command, result.Text), $"{what}\nThe page shows:\n{string.Join('\n', command.Shown)}");
-        return result.Text;
+        Assert.True(Gives(command, output), $"{command.Where}: {command.Text}\n{output}\nThe page shows:\n{string.Join('\n', command.Shown)}");
+        if (command.Text.StartsWith("kubectl logs job/", StringComparison.Ordinal))
+            Assert.Contains("PostgreSQL ", output, StringComparison.Ordinal);
     }
 
-    private static bool IsRequest(DocumentedCommand command) => command.Text.StartsWith("curl", StringComparison.Ordinal);
-
-    private static bool Gives(DocumentedCommand command, string text) =>
-        command.Shown.Where(l => l != "…" && (IsRequest(command) || Outcome().IsMatch(l))).All(l => text.Contains(l, StringComparison.Ordinal));
+    // In a page's output, an ellipsis stands for any text, and columns may have any width.
+    private static bool Gives(DocumentedCommand command, string output) => command.Shown.All(line =>
+    {
+        var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Regex.Escape);
+        return Regex.IsMatch(output, string.Join(" +", words).Replace("…", ".*", StringComparison.Ordinal));
+    });
 
     [GeneratedRegex("^(kubectl|helm) ")]
     private static partial Regex NeedsCluster();
 
-    [GeneratedRegex("(created|patched|exposed|deleted|uninstalled|condition met|successfully rolled out)$")]
-    private static partial Regex Outcome();
+    [GeneratedRegex(@"^(curl|pico status|kubectl -n \S+ get)\b")]
+    private static partial Regex OnlyReads();
 }

@@ -18,6 +18,8 @@ public sealed class DocumentedCommandsTests
     {
         ["docs/kubernetes.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
+        ["docs/picoendpoint.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
+        ["docs/sidecars.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
         ["docs/sign-up.md"] = "needs a cluster: SignUpTests of Pico.ClusterTests",
         ["docs/public-url.md"] = "needs a cluster: PublicUrlTests of Pico.ClusterTests",
@@ -38,8 +40,9 @@ public sealed class DocumentedCommandsTests
     [
         ("^(kubectl|helm) ", "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests"),
         ("^pico-agent agent --server wss://agents.example.com ", "needs a published port: RemoteServiceTests of Pico.ClusterTests"),
+        ("artifacts/acme.yaml|^curl --retry .*x-pico-endpoint: orders", "needs the samples: QuickStartTests of Pico.ClusterTests"),
         ("^make ", "builds; .ci/run does all of them, and DemoTests what `make run` shows"),
-        ("^(cd artifacts/kit|export VERSION=|kind )", "needs what `make kit` builds: CloneTests"),
+        ("^(cd artifacts/kit|export .*artifacts/kit|kind )", "needs what `make kit` builds: CloneTests"),
         ("^psql ", "needs a database: PostgresTests go through `pico forward` to one"),
         ("^open ", "needs a desktop: StatusPageTests open it in Chromium"),
     ];

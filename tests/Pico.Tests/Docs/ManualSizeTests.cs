@@ -22,6 +22,9 @@ public sealed partial class ManualSizeTests
         Assert.True(tooLong.Length == 0, $"These pages have more than {MaxWordsOfPage} words: {string.Join(", ", tooLong)}. {Remedy}");
     }
 
+    [Fact]
+    public void Readme_StaysUnder900Words() => Assert.InRange(CountWords("README.md"), 1, 899);
+
     private static string[] ListPagesForUsers()
     {
         var pages = Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md").Select(path => $"docs/{Path.GetFileName(path)}");
@@ -34,7 +37,7 @@ public sealed partial class ManualSizeTests
         return Word().Count(written);
     }
 
-    // The markers of RunbookParts.
+    // The markers of GeneratedSection.
     [GeneratedRegex("<!-- generated: .*?<!-- end of generated -->", RegexOptions.Singleline)]
     private static partial Regex GeneratedPart();
 
