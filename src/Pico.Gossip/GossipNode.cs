@@ -104,8 +104,8 @@ public sealed class GossipNode : IAsyncDisposable
         _resolver.SetDefaultPort(port.Bound.Port);
         var targets = await _resolver.ResolveAsync(cancellation);
         var address = _options.Advertise ?? AdvertisedAddress.Find(port.Bound, targets);
-        if (_options.Advertise is null && targets.Length == 0 && AdvertisedAddress.IsAny(port.Bound.Address))
-            _shell.GuessedFor = port.Bound;
+        if (_options.Advertise is null && AdvertisedAddress.IsAny(port.Bound.Address))
+            _shell.AddressTracker = new(isGuess: targets.Length == 0, other => AdvertisedAddress.Towards(other, port.Bound), AdvertisedAddress.IsLocal);
         if (address.Port == 0)
             address = new IPEndPoint(address.Address, port.Bound.Port);
         _shell.Change(core => core.Relocate(address), wake: false);
@@ -215,7 +215,9 @@ public sealed class GossipNode : IAsyncDisposable
 
     private void UseAddresses(IPEndPoint[] addresses) => _shell.Change(core =>
     {
-        _shell.LearnAddress(addresses);
+        // A member changes its address only for a node that it has heard from. A route alone does not prove that it is reached.
+        if (!core.HasMet)
+            _shell.LearnAddress(addresses);
         return core.SetJoinAddresses(addresses);
     });
 

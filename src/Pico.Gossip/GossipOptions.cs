@@ -16,7 +16,7 @@ public sealed record GossipOptions
 
     /// <summary>
     /// Where others reach this node, UDP and TCP alike. Null finds it: the bound address if that is a single one, else the local address of the way to the first target that
-    /// resolves, else that of the first network interface that is up, until the first node that greets this one shows by which way others come.
+    /// resolves, else that of the first network interface that is up. <see cref="Network.AddressTracker"/> corrects the last two later.
     /// </summary>
     public IPEndPoint? Advertise { get; init; }
 

@@ -78,6 +78,9 @@ internal sealed partial class GossipCore
     /// <summary>Where it looks for members.</summary>
     public IReadOnlyList<IPEndPoint> JoinAddresses => _joinAddresses;
 
+    /// <summary>True once another member has been up.</summary>
+    public bool HasMet => _hasMet;
+
     /// <summary>The known members.</summary>
     public MemberTable Table => _table;
 
@@ -158,9 +161,16 @@ internal sealed partial class GossipCore
         return true;
     }
 
-    /// <summary>Changes this node's advertised address. Call it before the node has announced itself.</summary>
+    /// <summary>
+    /// Changes this node's advertised address. Members keep an instance's first address, so a known node continues as a later instance,
+    /// with its values and another tag. To the others, that is a restart. Returns false if the node is leaving.
+    /// </summary>
     public bool Relocate(IPEndPoint address)
     {
+        if (_isLeaving)
+            return false;
+        if (_hasMet)
+            _table.RenameSelf(Self.Record.Life with { Start = Self.Record.Life.Start + 1 });
         Self.Relocate(address);
         _broadcasts.Add(UpdateKind.Alive, Self.Tag, Self.Incarnation, Self.Record);
         return true;

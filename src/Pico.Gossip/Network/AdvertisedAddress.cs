@@ -10,24 +10,47 @@ internal static class AdvertisedAddress
     /// <summary>
     /// The bound address if it is a single one; else the local address of the way to one of the targets; else the address of the first interface that is up; else loopback.
     /// </summary>
-    public static IPEndPoint Find(IPEndPoint bound, IEnumerable<IPEndPoint> targets)
+    public static IPEndPoint Find(IPEndPoint bound, IReadOnlyList<IPEndPoint> targets)
     {
-        var address = bound.Address;
-        if (!IsAny(address))
+        if (!IsAny(bound.Address))
             return bound;
-        var allowed = bound.AddressFamily == AddressFamily.InterNetworkV6 ? (AddressFamily?)null : AddressFamily.InterNetwork;
-        var found = targets.Select(LocalAddressTowards).FirstOrDefault(a => a is not null && IsUsable(a, allowed)) ?? FirstOfInterfaces(allowed) ?? IPAddress.Loopback;
+        var found = TowardsFirst(targets, bound) ?? FirstOfInterfaces(FamilyOf(bound)) ?? IPAddress.Loopback;
+        // Debian and Ubuntu map a machine's own name to 127.0.1.1, and all nodes usually share one list of names.
+        if (IPAddress.IsLoopback(found))
+            found = TowardsFirst(targets.Where(target => !IsLocal(target.Address)), bound) ?? found;
         return new IPEndPoint(found, bound.Port);
     }
 
-    /// <summary>
-    /// The local address of the way to <paramref name="other"/>; null if there is none that everybody could use: who comes over loopback reaches every other address of this machine too.
-    /// </summary>
-    public static IPEndPoint? Towards(IPEndPoint other, IPEndPoint bound) =>
-        LocalAddressTowards(other) is { } address && IsUsable(address, allowed: null) && !IPAddress.IsLoopback(address) ? new IPEndPoint(address, bound.Port) : null;
+    /// <summary>The local address on the route to <paramref name="other"/>; null if there is none that other nodes could use.</summary>
+    public static IPAddress? Towards(IPEndPoint other, IPEndPoint bound) =>
+        LocalAddressTowards(other) is { } address && IsUsable(address, FamilyOf(bound)) ? address : null;
+
+    /// <summary>False if the kernel says that this machine does not have <paramref name="address"/>. Nothing is sent.</summary>
+    public static bool IsLocal(IPAddress address)
+    {
+        if (IPAddress.IsLoopback(address))
+            return true;
+        try
+        {
+            using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Bind(new IPEndPoint(address, 0));
+            socket.Connect(socket.LocalEndPoint!); // with ip_nonlocal_bind, only this fails
+            return true;
+        }
+        catch (SocketException exception)
+        {
+            return exception.SocketErrorCode is not (SocketError.AddressNotAvailable or SocketError.NetworkUnreachable or SocketError.InvalidArgument);
+        }
+    }
 
     /// <summary>True if a socket bound to <paramref name="address"/> is reached at every address of the machine.</summary>
     public static bool IsAny(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+
+    private static IPAddress? TowardsFirst(IEnumerable<IPEndPoint> targets, IPEndPoint bound) =>
+        targets.Select(target => Towards(target, bound)).FirstOrDefault(address => address is not null);
+
+    // A socket for IPv6 takes both families.
+    private static AddressFamily? FamilyOf(IPEndPoint bound) => bound.AddressFamily == AddressFamily.InterNetworkV6 ? null : AddressFamily.InterNetwork;
 
     /// <summary>A UDP socket that is connected has chosen its local address, and sent nothing.</summary>
     private static IPAddress? LocalAddressTowards(IPEndPoint target)

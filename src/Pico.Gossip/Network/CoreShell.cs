@@ -61,8 +61,8 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
     /// <summary>Asks for an exchange of state; set before the port is opened.</summary>
     public Action<IPEndPoint, ulong>? OnSynchronize { get; set; }
 
-    /// <summary>Where the port is bound, while the address that this node tells of itself is a guess; else null. Set before the port is opened, then under the gate.</summary>
-    public IPEndPoint? GuessedFor { get; set; }
+    /// <summary>Corrects the advertised address; null if that is configured. Set before the port is opened.</summary>
+    public AddressTracker? AddressTracker { get; set; }
 
     /// <summary>Milliseconds since the node was made.</summary>
     public long Now => (long)_time.GetElapsedTime(_epoch).TotalMilliseconds;
@@ -170,27 +170,18 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
         }
     }
 
-    /// <summary>
-    /// Others are at these addresses: the way to them shows at which of its own this node is reached, where that was a guess. Under the gate. Once another node is up, it knows this one by its address,
-    /// which stays.
-    /// </summary>
+    /// <summary>Changes the advertised address if the routes to <paramref name="others"/> show that it is wrong. Under the gate.</summary>
     public void LearnAddress(params ReadOnlySpan<IPEndPoint> others)
     {
-        if (GuessedFor is not { } bound || others.Length == 0)
-            return;
-        if (Core.Table.Up.Count > 1)
-        {
-            GuessedFor = null;
-            return;
-        }
-
+        var current = Core.Self.Record.Address;
         foreach (var other in others)
         {
-            if (AdvertisedAddress.Towards(other, bound) is not { } address)
+            if (AddressTracker?.Choose(current.Address, other, Core.HasMet, Now) is not { } chosen)
                 continue;
-            if (!address.Equals(Core.Self.Record.Address))
+            var address = new IPEndPoint(chosen, current.Port);
+            if (!address.Equals(current) && Core.Relocate(address))
             {
-                Core.Relocate(address);
+                _sealer.SetTag(Core.Self.Tag);
                 GossipLog.Relocated(_logger, address, other);
             }
 
@@ -261,7 +252,7 @@ internal sealed class CoreShell : IGossipOutput, IDisposable
             return;
         }
 
-        if (opened.IsGreeting)
+        if (opened.Sender != Core.Self.Tag)
             LearnAddress(from);
         var start = Core.Self.Record.Life.Start;
         Core.Receive(Now, from, opened.Sender, opened.IsGreeting, _payload.AsSpan(0, opened.Length));
