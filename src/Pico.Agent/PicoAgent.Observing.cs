@@ -13,6 +13,6 @@ public sealed partial class PicoAgent
     internal AgentMetrics CreateMetrics() => new(_options, _table, _tunnels, _traffic, () => _readiness.IsReady, _time);
 
     // Unlike LogDraining, this mentions no second signal, because the host application handles signals.
-    [LoggerMessage(3400, LogLevel.Information, "Draining: open streams have {Seconds} s to finish")]
-    private partial void LogApplicationDraining(double seconds);
+    [LoggerMessage(3400, LogLevel.Information, DrainingMessage)]
+    private partial void LogApplicationDraining(double seconds, double aloneSeconds);
 }

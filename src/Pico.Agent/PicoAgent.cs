@@ -21,6 +21,10 @@ public sealed partial class PicoAgent : IAsyncDisposable
     /// <summary>Where a server takes tunnels.</summary>
     internal const string TunnelPath = "/pico/v1/tunnel";
 
+    private const string DrainingMessage =
+        "Draining: open streams have {Seconds} s to finish if another agent takes over. Otherwise only HTTP requests do: "
+        + "TCP connections, WebSockets and event streams, including new ones, can be closed {AloneSeconds} s from now";
+
     /// <summary>
     /// How long a drained agent waits for a stop signal before it exits, so that its supervisor can restart it.
     /// </summary>
@@ -218,10 +222,12 @@ public sealed partial class PicoAgent : IAsyncDisposable
     private void BeginDrain()
     {
         _readiness.SetDraining();
+        var seconds = _options.GracePeriod.TotalSeconds;
+        var aloneSeconds = Math.Min(seconds, DrainTimes.LongStreamGrace.TotalSeconds);
         if (_options.Endpoints.Any(endpoint => endpoint.InProcess is not null))
-            LogApplicationDraining(_options.GracePeriod.TotalSeconds);
+            LogApplicationDraining(seconds, aloneSeconds);
         else
-            LogDraining(_options.GracePeriod.TotalSeconds);
+            LogDraining(seconds, aloneSeconds);
     }
 
     private static void Require(IReadOnlyList<string> errors)
@@ -233,8 +239,8 @@ public sealed partial class PicoAgent : IAsyncDisposable
     [LoggerMessage(3001, LogLevel.Information, "Agent {Name} connects to {Servers} and serves: {Endpoints}")]
     private partial void LogStarted(string name, string servers, string endpoints);
 
-    [LoggerMessage(3002, LogLevel.Information, "Draining: open streams have {Seconds} s to finish. A second signal stops the agent at once")]
-    private partial void LogDraining(double seconds);
+    [LoggerMessage(3002, LogLevel.Information, DrainingMessage + ". A second signal stops the agent at once")]
+    private partial void LogDraining(double seconds, double aloneSeconds);
 
     [LoggerMessage(3003, LogLevel.Information, "The agent has stopped")]
     private partial void LogStopped();

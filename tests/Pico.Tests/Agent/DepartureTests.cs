@@ -30,4 +30,15 @@ public sealed class DepartureTests
         Assert.Equal("200", (await answer).Outcome);
         await stopped.WaitAsync(Site.Patience, PacedClock.Shared, cancel);
     }
+
+    [Fact]
+    public async Task Agent_ThatStops_LogsHowSoonItCanCloseTcpConnections()
+    {
+        await using var site = await Site.StartAsync();
+        var agent = await site.AddAgentAsync("db", await site.AddServiceAsync(), scheme: "tcp");
+
+        await agent.StopAsync();
+
+        await site.AgentLog.WaitForAsync("TCP connections, WebSockets and event streams, including new ones, can be closed 3 s from now", Site.Patience);
+    }
 }
