@@ -31,6 +31,13 @@ internal sealed class FileChanges
         ?? Array.Find([agent.PreviousConfig, agent.EarlierHashes], File.Exists)
         ?? (File.Exists(program) && WouldReplace(program, File.ReadAllBytes(source)) ? program : null);
 
+    /// <summary>Creates a folder that everyone may enter, unless it exists.</summary>
+    public static void CreateFolder(string path)
+    {
+        if (!Directory.Exists(path))
+            SetMode(Directory.CreateDirectory(path).FullName, Executable);
+    }
+
     /// <summary>Atomically replaces <paramref name="path"/>. A process that runs or reads the old file keeps the old content.</summary>
     public void Write(string path, byte[] content, UnixFileMode mode)
     {
@@ -56,8 +63,8 @@ internal sealed class FileChanges
     // Modes are set after creation, since root's umask may be strict.
     private static void Replace(string path, byte[] content, UnixFileMode mode)
     {
-        if (Path.GetDirectoryName(path) is { } folder && !Directory.Exists(folder))
-            SetMode(Directory.CreateDirectory(folder).FullName, Executable);
+        if (Path.GetDirectoryName(path) is { } folder)
+            CreateFolder(folder);
         var next = path + ".written-by-install"; // not ".new", which could be the administrator's own file
         File.Delete(next);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };

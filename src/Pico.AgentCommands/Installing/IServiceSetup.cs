@@ -36,6 +36,12 @@ internal interface IServiceSetup
     Task WriteConfigAsync(byte[] config, byte[]? previous);
 
     /// <summary>
+    /// Completes the installation without a restart, if the service certainly runs with this program, <paramref name="config"/> and the files that it names.
+    /// Otherwise changes nothing, and returns false.
+    /// </summary>
+    Task<bool> TryKeepRunningAsync(AgentSettings settings, byte[] config) => Task.FromResult(false);
+
+    /// <summary>
     /// Writes the files and a copy of this program, starts the agent anew, and waits until <paramref name="isStarted"/> holds.
     /// It backs up the <paramref name="previous"/> configuration, if there is one. If anything fails, it puts back what was there before.
     /// </summary>

@@ -3,7 +3,9 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Pico.Agent;
 using Pico.Agent.Dialing;
+using Pico.Agent.Local;
 using Pico.AgentCommands.Checking;
+using Pico.AgentCommands.Status;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
 using Pico.Options;
@@ -35,6 +37,7 @@ internal static class InstallVerb
                 + "are registered. If the file has no secret, it makes one and prints its hash. Run it again with a new file or program: HTTP requests "
                 + "wait for the restart, and TCP connections end. It shows what changes, asks if access widens, and keeps the previous file. If anything "
                 + "fails, the earlier agent stays. A file with only a secret replaces the installed token, and keeps all other settings. It needs root. "
+                + "Under systemd, a connected agent is not restarted if nothing has changed. "
                 + "On Windows it needs an administrator, and the service is pico-agent-NAME.",
             Examples =
             [
@@ -103,10 +106,7 @@ internal static class InstallVerb
 
             if (!await plan.ConfirmAsync(agent, install.IfWider, context))
                 return context.Fail("access would widen, so nothing was changed. Correct what the lines with WIDENS name, or give --if-wider install.");
-            var exitCode = await InstallAsync(agent, setup, settings, config, plan, install.IsForced, context);
-            if (exitCode == ExitCode.Clean)
-                await RememberAsync();
-            return exitCode;
+            return await InstallAsync(agent, setup, settings, config, plan, install.IsForced, RememberAsync, context);
 
             Task RememberAsync() => earlier.After(token) is { } hashes ? setup.WriteSecretAsync(agent.EarlierHashes, hashes) : Task.CompletedTask;
         }
@@ -121,7 +121,8 @@ internal static class InstallVerb
     }
 
     private static async Task<int> InstallAsync(
-        InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] config, InstallPlan plan, bool isForced, VerbContext context)
+        InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] config, InstallPlan plan, bool isForced, Func<Task> onInstalled,
+        VerbContext context)
     {
         var options = settings.Agent;
         var secretFile = agent.SecretFor(options.Servers);
@@ -155,8 +156,13 @@ internal static class InstallVerb
             return context.Fail($"{agent.Service} is connected, and stays as it is. Run this again when the operator has added the hash.");
 
         var mustRegister = report.Failed.Count == 0;
-        var state = await setup.InstallAsync(settings, config, plan.Previous, state => state.IsRegistered || !mustRegister); // (5)
+        Predicate<AgentState> isStarted = state => state.IsRegistered || !mustRegister;
+        var kept = await TryKeepAsync(agent, setup, settings, config, isStarted); // (5)
+        var state = kept ?? await setup.InstallAsync(settings, config, plan.Previous, isStarted);
+        await onInstalled(); // before any output, which fails if the restart has closed the terminal
         await context.Out.WriteLineAsync($"\n{agent.Service} runs, and starts at each boot. Its configuration is {agent.Config}.");
+        if (kept is not null)
+            await context.Out.WriteLineAsync("It was not restarted, because it already runs with this program and these files.");
         if (setup.FindWarning(settings) is { } warning)
             context.Warn(warning);
         if (plan.Previous is not null)
@@ -168,6 +174,15 @@ internal static class InstallVerb
         else if (awaitsOperator)
             await context.Out.WriteLineAsync("It connects within a minute after the operator has added the hash.");
         return ExitCode.Clean;
+    }
+
+    // Returns the running agent's state if it needs no restart, or null. Configuration management runs install again and again.
+    private static async Task<AgentState?> TryKeepAsync(
+        InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] config, Predicate<AgentState> isStarted)
+    {
+        if (await agent.AskAsync() is not { IsServing: true } state || !isStarted(state) || state.Config?.Digest != ConfigDigest.Of(config))
+            return null;
+        return await setup.TryKeepRunningAsync(settings, config) ? state : null;
     }
 
     // Returns why this build cannot be installed, or null. Only the executable is copied, and the systemd unit forbids JIT compilation.

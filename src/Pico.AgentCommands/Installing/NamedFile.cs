@@ -20,7 +20,10 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
     public string Place => Endpoint is null ? Option : $"{Option} of {Endpoint.Id}";
 
     /// <summary>The files to which <paramref name="settings"/> give access, by the declarations of its options and endpoint settings.</summary>
-    public static IEnumerable<NamedFile> ListIn(AgentSettings settings)
+    public static IEnumerable<NamedFile> ListIn(AgentSettings settings) => ListAll(settings).Where(file => file.Use != FileUse.Read || NetworkPath.Is(file.Path));
+
+    /// <summary>All files that <paramref name="settings"/> name, including those that give no access, such as CA files.</summary>
+    public static IEnumerable<NamedFile> ListAll(AgentSettings settings)
     {
         var ofOptions =
             from file in OptionsFile.ListFiles(AgentSettings.Definitions, settings)
@@ -31,7 +34,7 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
             from setting in SettingDefinition.All
             where setting.Rule.File != FileUse.None
             select new NamedFile(setting.Name, setting.Value(endpoint) as string ?? "", setting.Rule.File, endpoint);
-        return ofOptions.Concat(ofEndpoints).Where(file => file.Path.Length > 0 && (file.Use != FileUse.Read || NetworkPath.Is(file.Path)));
+        return ofOptions.Concat(ofEndpoints).Where(file => file.Path.Length > 0);
     }
 
     /// <summary>The client certificates and keys of all endpoints.</summary>

@@ -53,6 +53,9 @@ internal sealed class AgentState
     /// <summary>True if the agent is connected and not draining, and a node has accepted each endpoint.</summary>
     public bool IsRegistered => IsConnected && !_isDraining && !_hasUnregistered;
 
+    /// <summary>True if the agent is connected, is not draining, and has no problem of its own. Its services may be down.</summary>
+    public bool IsServing => IsConnected && !_isDraining && _problems.Count == 0;
+
     /// <summary>True if the agent is registered, each service answers, and it has no other problem.</summary>
     public bool IsWell => IsRegistered && !_hasUnreachable && _problems.Count == 0;
 

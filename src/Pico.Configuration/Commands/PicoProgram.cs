@@ -104,8 +104,21 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
         }
         catch (Exception e)
         {
-            await error.WriteLineAsync($"{name}: {(e is IOException or TimeoutException or UnauthorizedAccessException or HttpRequestException ? e.Message : e)}");
+            await ReportAsync(e, error);
             return ExitCode.Failure;
+        }
+    }
+
+    private async Task ReportAsync(Exception failure, TextWriter error)
+    {
+        var isExpected = failure is IOException or TimeoutException or UnauthorizedAccessException or HttpRequestException;
+        try
+        {
+            await error.WriteLineAsync($"{name}: {(isExpected ? failure.Message : failure)}");
+        }
+        catch (IOException)
+        {
+            // The terminal is gone. An unhandled exception would dump the process's memory, with its secrets.
         }
     }
 

@@ -18,6 +18,8 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     private const string AllFiles =
         "find /etc /usr /opt /var/lib /run/pico* /run/credentials -xdev 2>/dev/null | grep -v /var/lib/systemd/ | sort; cat /etc/passwd";
     private const string Process = "systemctl show --property MainPID --value pico-agent@acme";
+    private const string NotRestarted = "It was not restarted";
+    private const string UntilWell = "until pico-agent status >/dev/null 2>&1; do sleep 0.2; done";
 
     private readonly TempFolder _folder = new();
     private readonly string _secret = CustomerSecret.Create();
@@ -102,18 +104,78 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("systemctl is-enabled pico-agent@acme || systemctl is-active pico-agent@acme", exitCode: 3, "disabled\ninactive");
     }
 
+    [Theory]
+    [InlineData(252)]
+    [InlineData(239)]
+    public async Task Install_ThatChangesNothing_KeepsAConnection_ButAnyChangeRestarts(int systemd)
+    {
+        const string Unit = "/etc/systemd/system/pico-agent@acme.service";
+        const string Restart = "systemctl restart pico-agent@acme";
+        const string Reload = "systemctl daemon-reload";
+        await PretendSystemdAsync(systemd);
+        WriteFile("token-file: /etc/token\nserver-tls: {ca-file: /etc/ca.pem}", "tcp://localhost:");
+        await RunAsync($"echo {_secret} >/etc/token; install -m 644 /etc/ssl/certs/ca-certificates.crt /etc/ca.pem; ./pico-agent install acme.yaml");
+        await RunAsync($"{Restart}; {UntilWell}; systemctl disable pico-agent@acme");
+        using (var client = await ConnectAsync())
+        {
+            await client.GetStream().WriteAsync("GET / HTTP/1.0\r\n"u8.ToArray());
+            await RunAsync("./pico-agent install acme.yaml; systemctl is-enabled pico-agent@acme", part: NotRestarted);
+            await client.GetStream().WriteAsync("\r\n"u8.ToArray());
+            using var reader = new StreamReader(client.GetStream());
+            Assert.EndsWith("web", await reader.ReadToEndAsync(), StringComparison.Ordinal);
+        }
+
+        string[] changes =
+        [
+            "echo '# edited' | tee -a acme.yaml /etc/pico-agent/acme.yaml",
+            "echo >>/etc/token",
+            "echo >>/etc/ca.pem; touch -d yesterday /etc/ca.pem",
+            "echo newer >>pico-agent; cp --remove-destination pico-agent /usr/local/bin/pico-agent@acme",
+            $"cp -p {Unit} unit; sed -i /^ProtectHome/d {Unit}; {Reload}; {Restart}; {UntilWell}; cp -p unit {Unit}; {Reload}",
+            $"touch /etc/variables; printf '[Service]\\nEnvironmentFile=/etc/variables\\n' >{Unit}.d/own.conf; {Reload}",
+            "echo A=1 >/etc/variables",
+            $"rm {Unit}.d/own.conf; {Reload}",
+            "systemctl stop pico-agent@acme",
+        ];
+        foreach (var change in changes)
+        {
+            await RunAsync($"{change}; old=$({Process}); ./pico-agent install acme.yaml; test $old != $({Process})");
+            await RunAsync($"old=$({Process}); ./pico-agent install acme.yaml; test $old = $({Process})", part: NotRestarted);
+        }
+    }
+
+    [Theory]
+    [InlineData("acme.yaml")]
+    [InlineData("/etc/pico-agent/acme.yaml")]
+    public async Task Commands_WhoseTerminalClosesWithTheAgent_StillUpdateRollBackAndUninstall(string file)
+    {
+        WriteFile($"token: {_secret}", "tcp://localhost:");
+        await RunAsync($"./pico-agent install acme.yaml; echo 'name: renamed' >>{file}");
+        await RunAndHangUpAsync($"install {file} --if-wider install");
+        await RunAsync("pico-agent status", part: "renamed");
+
+        await RunAsync($"echo 'bind-addr: 127.0.0.1:{_web.Port}' >>{file}");
+        Assert.Equal("1\n", await RunAndHangUpAsync($"install {file} --if-wider install"));
+        await RunAsync($"grep bind-addr {file}; until pico-agent status | grep ', registered'; do sleep 0.2; done");
+        await RequestAsync();
+
+        await RunAndHangUpAsync("uninstall acme");
+        await RunAsync("test ! -e /etc/pico-agent");
+    }
+
     [Fact]
     public async Task File_WithoutASecret_GetsOneThatStaysHere_AndConnectsOnceTheRecordHasItsHash()
     {
         WriteFile("");
         var hash = Hash().Match(await RunAsync("./pico-agent install acme.yaml")).Groups[1].Value;
         await RunAsync("sleep 1; pico-agent status acme", exitCode: 1, "NOT CONNECTED");
+        await RunAsync($"old=$({Process}); ./pico-agent install acme.yaml; test $old != $({Process})");
 
         _folder.Write("customers.yaml", Customers.RecordOfHashes("acme", [hash], ["web"]));
 
         await RunAsync("until pico-agent status >/dev/null; do sleep 0.5; done; pico-agent check --config acme.yaml");
         await RequestAsync();
-        await RunAsync("pico-agent install acme.yaml", part: hash);
+        Assert.Contains(NotRestarted, await RunAsync("pico-agent install acme.yaml", part: hash), StringComparison.Ordinal);
         await RunAsync("test $(stat -c %a%U /etc/pico-agent/acme.*.secret) = 600root; if journalctl | grep -f /etc/pico-agent/acme.*.secret; then false; fi");
 
         // Another vendor's file of the same name gets neither the service nor the secret.
@@ -240,11 +302,30 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         chmod +x /bin/systemctl
         """);
 
+    // Returns the exit code. The open connection delays the agent's stop, so that systemctl gets the SIGHUP too.
+    private async Task<string> RunAndHangUpAsync(string arguments)
+    {
+        using var client = await ConnectAsync();
+        return await RunAsync($"""
+            rm -f code; old=$({Process})
+            env --default-signal=HUP script -qc '(trap : HUP; ./pico-agent {arguments}; echo $? >code); true' /dev/null >/dev/null 2>&1 & disown
+            while systemctl -q is-active pico-agent@acme && [ $old = $({Process}) ]; do sleep 0.02; done
+            kill -KILL $! || true
+            until [ -s code ]; do sleep 0.1; done; cat code
+            """);
+    }
+
+    private async Task<TcpClient> ConnectAsync()
+    {
+        var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, _port);
+        return client;
+    }
+
     // The request's body never comes, so its connection to the service stays open.
     private async Task StopWithARunningRequestAsync()
     {
-        using var client = new TcpClient();
-        await client.ConnectAsync(IPAddress.Loopback, _port);
+        using var client = await ConnectAsync();
         await client.GetStream().WriteAsync("POST / HTTP/1.1\r\nHost: web\r\nContent-Length: 9\r\n\r\n"u8.ToArray());
         await client.GetStream().ReadExactlyAsync(new byte[1]);
 
@@ -276,9 +357,9 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         Assert.Equal(running, await RunAsync(Process));
     }
 
-    private void WriteFile(string lines) => File.WriteAllText(
+    private void WriteFile(string lines, string host = "") => File.WriteAllText(
         _root.File("/root/acme.yaml"),
-        $"server: wss://localhost:{_server.Upstream.Port}\nconnection-log: stdout\nendpoints: [acme-web/{_web.Port}]\n{lines}\n");
+        $"server: wss://localhost:{_server.Upstream.Port}\nconnection-log: stdout\nendpoints: [acme-web/{host}{_web.Port}]\n{lines}\n");
 
     private async Task RequestAsync()
     {

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace Pico.AgentCommands.Installing.Systemd;
 
@@ -43,6 +44,21 @@ internal static class Machine
     /// <summary>Loads the BBR module, which the service has no permission to do. Returns false in a container, or if the kernel lacks the module.</summary>
     public static async Task<bool> TryLoadBbrAsync() =>
         !File.Exists("/run/systemd/container") && (await RunAsync("modprobe", BbrModule, CommandTimeout)).IsDone;
+
+    /// <summary>
+    /// Lets this process outlive its terminal, which may be an SSH session through the agent that it stops.
+    /// Unlike a handler, an ignored signal is inherited by <c>systemctl</c>, which gets the terminal's SIGHUP too.
+    /// </summary>
+    public static void IgnoreHangUp()
+    {
+        const int HangUp = 1;
+        const nint Ignore = 1;
+        _ = SetSignalAction(HangUp, Ignore);
+    }
+
+    [DllImport("libc", EntryPoint = "signal")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern nint SetSignalAction(int signal, nint action);
 
     private static async Task<(bool IsDone, string Output)> RunAsync(string program, string arguments, TimeSpan limit)
     {

@@ -26,19 +26,10 @@ internal static class ServiceUnit
     /// <summary>The unit's text. <see cref="ServiceFiles"/> must have found nothing wrong with <paramref name="settings"/>.</summary>
     public static string Write(SystemdAgent agent, AgentSettings settings, SystemdVersion systemd)
     {
-        (string Option, string Path)[] files =
-        [
-            ("config", agent.Config),
-            ("token-file", settings.Agent.TokenFile),
-            ("server-tls.key-file", settings.Agent.ServerTls.KeyFile),
-            ("server-tls.certificate-file", settings.Agent.ServerTls.CertificateFile), // copied too, or after a renewal it would not match the copied key
-        ];
         var folder = systemd.HasCredentials ? "${CREDENTIALS_DIRECTORY}" : agent.Copies;
         var (flags, credentials) = (new StringBuilder(), new StringBuilder());
-        foreach (var (option, path) in files)
+        foreach (var (option, path) in ListOptionFiles(agent, settings))
         {
-            if (path.Length == 0)
-                continue;
             flags.Append(" --").Append(option).Append(' ').Append(folder).Append('/').Append(option);
             // The + runs the command as root.
             credentials.Append(
@@ -103,14 +94,32 @@ internal static class ServiceUnit
             ? line.Split(':', 2) is [_, var source] && source == path
             : line.StartsWith("ExecStartPre=", StringComparison.Ordinal) && line.Split(' ') is [.., var original, _] && original == path);
 
+    /// <summary>The files that the unit copies for the service at each start, with the names of the copies.</summary>
+    public static (string Name, string Path)[] ListCredentials(SystemdAgent agent, AgentSettings settings) =>
+        [.. ListOptionFiles(agent, settings), .. ListClientFiles(settings)];
+
+    private static (string Option, string Path)[] ListOptionFiles(SystemdAgent agent, AgentSettings settings)
+    {
+        (string Option, string Path)[] files =
+        [
+            ("config", agent.Config),
+            ("token-file", settings.Agent.TokenFile),
+            ("server-tls.key-file", settings.Agent.ServerTls.KeyFile),
+            ("server-tls.certificate-file", settings.Agent.ServerTls.CertificateFile), // copied too, or after a renewal it would not match the copied key
+        ];
+        return Array.FindAll(files, file => file.Path.Length > 0);
+    }
+
+    private static IEnumerable<(string Name, string Path)> ListClientFiles(AgentSettings settings) =>
+        NamedFile.ListClientFiles(settings).Select(file => file.Path).Distinct().Select(path => (ClientCertificate.NameOfCopy(path), path));
+
     // The agent derives each copy's name from the original path. SetCredential and the "-" prefix make the files optional,
     // so that a missing certificate or key does not take down the other endpoints.
     private static string HandOverClientFiles(SystemdAgent agent, AgentSettings settings, SystemdVersion systemd)
     {
         var lines = new StringBuilder();
-        foreach (var path in NamedFile.ListClientFiles(settings).Select(file => file.Path).Distinct())
+        foreach (var (name, path) in ListClientFiles(settings))
         {
-            var name = ClientCertificate.NameOfCopy(path);
             var line = systemd.HasCredentials
                 ? $"\nLoadCredential={name}:{path}\nSetCredential={name}:missing"
                 : $"\nExecStartPre=-+/usr/bin/install -D -m 0444 {path} {agent.Copies}/{name}";

@@ -17,6 +17,9 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
     /// <summary>The unit file's path.</summary>
     public string Unit => $"{Units}/{Service}.service";
 
+    /// <summary>The folder that <c>systemctl edit</c> writes to. <c>install</c> creates it, so that it can tell when a drop-in has been removed.</summary>
+    public string DropIns => $"{Unit}.d";
+
     /// <summary>The path of this agent's executable.</summary>
     public string Program => $"{Command}@{Name}";
 

@@ -47,23 +47,34 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
         return Task.CompletedTask;
     }
 
+    public async Task<bool> TryKeepRunningAsync(AgentSettings settings, byte[] config)
+    {
+        if (!await new RunningService(agent).HasAsync(settings, config, Encoding.UTF8.GetBytes(ServiceUnit.Write(agent, settings, Version))))
+            return false;
+        var changes = new FileChanges();
+        WriteConfig(changes, config, previous: null); // which restores its owner and mode
+        await EnableAsync(changes, settings);
+        LinkCommand();
+        return true;
+    }
+
     public async Task<AgentState> InstallAsync(AgentSettings settings, byte[] config, byte[]? previous, Predicate<AgentState> isStarted)
     {
         var unit = ServiceUnit.Write(agent, settings, Version);
-        var wantsBbr = settings.Agent.CongestionControl == CongestionControl.Default;
         var wasInstalled = agent.IsInstalled;
         var wasEnabled = await StartsAtBootAsync();
         var wasActive = await IsRunningAsync();
+        var inForce = wasActive && File.Exists(agent.ConfigInForce) ? await File.ReadAllBytesAsync(agent.ConfigInForce) : null;
         var changes = new FileChanges();
         var isRestarted = false;
+        Machine.IgnoreHangUp();
         try
         {
             changes.Write(agent.Program, await File.ReadAllBytesAsync(Environment.ProcessPath!), FileChanges.Executable);
             WriteConfig(changes, config, previous);
             changes.Write(agent.Unit, Encoding.UTF8.GetBytes(unit), FileChanges.Public);
-            if (wantsBbr && await Machine.TryLoadBbrAsync())
-                changes.Write(agent.Modules, Encoding.UTF8.GetBytes(Machine.BbrModule + "\n"), FileChanges.Public);
-            await Machine.SystemctlAsync($"enable {agent.Service}"); // this also makes systemd read the unit again
+            FileChanges.CreateFolder(agent.DropIns);
+            await EnableAsync(changes, settings);
             isRestarted = true;
             await Machine.SystemctlAsync($"restart {agent.Service}", LongestStop);
             var state = await WaitAsync(isStarted);
@@ -79,15 +90,27 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
                 await StopAsync();
             changes.Undo();
             await TidyAsync();
-            if (isRestarted && wasActive)
+            var outcome = wasInstalled ? agent.DescribeUndo(config, previous) : "Nothing is installed.";
+            if (isRestarted && inForce is not null && FileChanges.WouldReplace(agent.Config, inForce))
+            {
+                await RestartWithAsync(inForce);
+                outcome = $"{agent.Config} was edited in place, and still has your edits. They are NOT IN FORCE: the agent has its earlier settings again. "
+                    + "Correct that file and install it, or the agent may stay down after its next restart.";
+            }
+            else if (isRestarted && wasActive)
+            {
                 await Machine.SystemctlAsync($"restart {agent.Service}", LongestStop);
-            throw new IOException($"{e.Message}\n{(wasInstalled ? agent.DescribeUndo(config, previous) : "Nothing is installed.")}", e);
+            }
+
+            throw new IOException($"{e.Message}\n{outcome}", e);
         }
     }
 
     public async Task EndAccessAsync()
     {
-        // Disable first, because this command may run in a remote shell through the agent, and die with it. The final disable reports any failure.
+        Machine.IgnoreHangUp();
+
+        // Disable first, because this command may run in a remote shell through the agent, and be killed with it. The final disable reports any failure.
         await Machine.TrySystemctlAsync($"disable --no-reload {agent.Service}");
 
         // "stop" sends SIGTERM and prevents a restart. Agents of every version exit at once on a second signal.
@@ -109,8 +132,8 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
 
         foreach (var file in agent.Files.Where(File.Exists))
             File.Delete(file);
-        if (Directory.Exists($"{agent.Unit}.d"))
-            Directory.Delete($"{agent.Unit}.d", recursive: true);
+        if (Directory.Exists(agent.DropIns))
+            Directory.Delete(agent.DropIns, recursive: true);
         LinkCommand();
         await TidyAsync();
     }
@@ -122,15 +145,38 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
         changes.Write(agent.Config, config, FileChanges.Private);
     }
 
+    private async Task EnableAsync(FileChanges changes, AgentSettings settings)
+    {
+        if (settings.Agent.CongestionControl == CongestionControl.Default && await Machine.TryLoadBbrAsync())
+            changes.Write(agent.Modules, Encoding.UTF8.GetBytes(Machine.BbrModule + "\n"), FileChanges.Public);
+        await Machine.SystemctlAsync($"enable {agent.Service}"); // this also makes systemd read the unit again
+    }
+
+    // The service gets its copy of the file at its start, so the administrator's edits can return right afterwards.
+    private async Task RestartWithAsync(byte[] config)
+    {
+        var changes = new FileChanges();
+        WriteConfig(changes, config, previous: null);
+        try
+        {
+            await Machine.SystemctlAsync($"restart {agent.Service}", LongestStop);
+        }
+        finally
+        {
+            changes.Undo();
+        }
+    }
+
     private async Task StopAsync()
     {
         await Machine.SystemctlAsync($"stop {agent.Service}", LongestStop);
         await Machine.TrySystemctlAsync($"reset-failed {agent.Service}");
     }
 
-    private static Task TidyAsync()
+    private Task TidyAsync()
     {
-        foreach (var folder in (string[])[SystemdAgent.PreviousFolder, SystemdAgent.Folder])
+        string[] own = agent.IsInstalled ? [] : [agent.DropIns];
+        foreach (var folder in (string[])[.. own, SystemdAgent.PreviousFolder, SystemdAgent.Folder])
         {
             if (Directory.Exists(folder) && Directory.GetFileSystemEntries(folder).Length == 0)
                 Directory.Delete(folder);
