@@ -20,7 +20,8 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
     public string Place => Endpoint is null ? Option : $"{Option} of {Endpoint.Id}";
 
     /// <summary>The files to which <paramref name="settings"/> give access, by the declarations of its options and endpoint settings.</summary>
-    public static IEnumerable<NamedFile> ListIn(AgentSettings settings) => ListAll(settings).Where(file => file.Use != FileUse.Read || NetworkPath.Is(file.Path));
+    public static IEnumerable<NamedFile> ListIn(AgentSettings settings) =>
+        ListAll(settings).Where(file => file.Use != FileUse.Read || NetworkPath.Is(file.Path));
 
     /// <summary>All files that <paramref name="settings"/> name, including those that give no access, such as CA files.</summary>
     public static IEnumerable<NamedFile> ListAll(AgentSettings settings)

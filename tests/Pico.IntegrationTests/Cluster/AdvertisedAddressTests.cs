@@ -98,12 +98,13 @@ public sealed class AdvertisedAddressTests : IAsyncLifetime
     {
         var name = $"{(site == _first ? "first" : "second")}-{port}";
         var server = await site.StartAsync(
-            "and advertises",
+            "listens for clients",
             [
                 .. PicoProgram.Pico, "server", "--node-id", name, "--proxy.bind-addr", $":{port}", "--upstream.bind-addr", $":{port + 1}",
                 "--cluster.bind-addr", $":{port + 2}", "--admin.bind-addr", $":{port + 3}", .. options,
             ]);
-        await site.StartAsync("", [.. PicoProgram.Pico, "agent", $"{name}/{port + 3}", "--server", $"ws://127.0.0.1:{port + 1}", "--connections", "1"]);
+        IReadOnlyList<string> agent = PicoProgram.NativeAgent is { } native ? [native] : PicoProgram.Pico;
+        await site.StartAsync("", [.. agent, "agent", $"{name}/{port + 3}", "--server", $"ws://127.0.0.1:{port + 1}", "--connections", "1"]);
         return new(site, port, name, server);
     }
 

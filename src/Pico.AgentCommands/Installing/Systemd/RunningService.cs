@@ -10,7 +10,7 @@ namespace Pico.AgentCommands.Installing.Systemd;
 /// after its start. The program and the credentials are compared with the process's copies. Files of which it has no copy must be older than its start.
 /// </summary>
 [SupportedOSPlatform("linux")]
-internal sealed class RunningService(SystemdAgent agent)
+internal sealed class RunningService(SystemdAgent agent, TimeProvider time)
 {
     // These constants are for statx(2), whose structure has the same layout on all architectures.
     private const int WorkingDirectory = -100;
@@ -31,11 +31,12 @@ internal sealed class RunningService(SystemdAgent agent)
             var isInstalled = HasContent(agent.Program, program) && HasContent(agent.Unit, unit) && HasContent(agent.Config, config);
             var started = ReadChangeTime(agent.ConfigInForce); // each start makes this copy
             return isInstalled
+                && started <= time.GetUtcNow() // or else the clock was set back
                 && HasContent($"/proc/{process}/exe", program)
                 && HasCurrentCopies(settings)
                 && Array.TrueForAll(ListUncopied(settings, properties), path => ReadChangeTime(path) < started);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or EntryPointNotFoundException)
         {
             return false;
         }

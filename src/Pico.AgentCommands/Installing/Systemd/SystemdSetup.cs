@@ -49,7 +49,7 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
 
     public async Task<bool> TryKeepRunningAsync(AgentSettings settings, byte[] config)
     {
-        if (!await new RunningService(agent).HasAsync(settings, config, Encoding.UTF8.GetBytes(ServiceUnit.Write(agent, settings, Version))))
+        if (!await new RunningService(agent, time).HasAsync(settings, config, Encoding.UTF8.GetBytes(ServiceUnit.Write(agent, settings, Version))))
             return false;
         var changes = new FileChanges();
         WriteConfig(changes, config, previous: null); // which restores its owner and mode
