@@ -6,8 +6,11 @@ namespace Pico.Tunnel.Proxying;
 /// <summary>The messages of HTTP CONNECT (RFC 9110, section 9.3.6). Only the request line and the login count.</summary>
 public static class HttpConnect
 {
-    /// <summary>The longest head of a request.</summary>
+    /// <summary>The longest head of a request that needs no login.</summary>
     public const int MaxLength = 8 * 1024;
+
+    /// <summary>The longest head of a request that needs a login. A token may have 16 KiB, and Basic authentication adds a third.</summary>
+    public const int MaxLengthWithLogin = 32 * 1024;
 
     private const string Usage =
         "This endpoint is a proxy that speaks SOCKS5 and HTTP CONNECT only. With curl, use -x socks5h://HOST:PORT, or add --proxytunnel.";
@@ -21,15 +24,18 @@ public static class HttpConnect
         "unauthorized",
         "Log in with the endpoint's ID as the user, and a token that names this ID as the password.");
 
+    /// <summary>Parses a request of at most <see cref="MaxLength"/> bytes.</summary>
+    public static ProxyRequest? Parse(ReadOnlySpan<byte> bytes) => Parse(bytes, MaxLength);
+
     /// <summary>Parses a request; null while it is incomplete. It refuses another protocol at the first byte that differs.</summary>
-    public static ProxyRequest? Parse(ReadOnlySpan<byte> bytes)
+    public static ProxyRequest? Parse(ReadOnlySpan<byte> bytes, int maxLength)
     {
-        bytes = bytes[..Math.Min(bytes.Length, MaxLength)];
+        bytes = bytes[..Math.Min(bytes.Length, maxLength)];
         var head = bytes.TrimStart("\r\n"u8); // RFC 9112, section 2.2
         if (!Method.StartsWith(head[..Math.Min(head.Length, Method.Length)]))
             return Refuse("405 Method Not Allowed\r\nAllow: CONNECT", Usage, "the client speaks neither SOCKS5 nor HTTP CONNECT");
         if (HeadLength(head) is not { } length)
-            return bytes.Length < MaxLength ? null : BadRequest($"the request has more than {MaxLength} bytes");
+            return bytes.Length < maxLength ? null : BadRequest($"the request has more than {maxLength} bytes");
 
         var lines = Encoding.Latin1.GetString(head[..length]).Split('\n');
         if (lines[0].TrimEnd('\r').Split(' ') is not [_, { Length: <= ProxyRequest.MaxTargetLength } target, "HTTP/1.1" or "HTTP/1.0"])
@@ -81,13 +87,11 @@ public static class HttpConnect
     // The head ends with an empty line. A line may end without CR (RFC 9112, section 2.2).
     private static int? HeadLength(ReadOnlySpan<byte> bytes)
     {
-        for (var start = 0; bytes[start..].IndexOf((byte)'\n') is >= 0 and var length; start += length + 1)
-        {
-            if (bytes.Slice(start, length) is [] or [(byte)'\r'])
-                return start + length + 1;
-        }
-
-        return null;
+        var withCr = bytes.IndexOf("\n\r\n"u8);
+        var withoutCr = bytes.IndexOf("\n\n"u8);
+        if (withoutCr >= 0 && (withCr < 0 || withoutCr < withCr))
+            return withoutCr + 2;
+        return withCr >= 0 ? withCr + 3 : null;
     }
 
     private static ProxyRequest BadRequest(string reason) => Refuse("400 Bad Request", $"Bad request: {reason}.", reason);

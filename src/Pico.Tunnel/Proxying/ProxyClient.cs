@@ -13,6 +13,8 @@ public sealed class ProxyClient(ISpliceEnd client)
 {
     private const string NotAdmitted = "the client's login is missing or was refused";
 
+    private int _maxLength;
+
     private delegate ProxyRequest? Parser(ReadOnlySpan<byte> bytes);
 
     /// <summary>True once the client has sent a byte.</summary>
@@ -26,6 +28,7 @@ public sealed class ProxyClient(ISpliceEnd client)
     /// <param name="cancellationToken">Cancels the handshake.</param>
     public async Task<ProxyRequest?> ReadRequestAsync(Func<ProxyLogin, ValueTask<bool>>? admit, CancellationToken cancellationToken)
     {
+        _maxLength = admit is null ? HttpConnect.MaxLength : HttpConnect.MaxLengthWithLogin;
         var message = await ReadAsync(bytes => ParseFirst(bytes, needsLogin: admit is not null), cancellationToken);
         if (message is not { Refusal: null })
             return message;
@@ -73,7 +76,7 @@ public sealed class ProxyClient(ISpliceEnd client)
             return null;
         HasSpoken = true;
         SpeaksSocks = Socks5.Begins(bytes[0]);
-        return SpeaksSocks ? Socks5.ParseGreeting(bytes, needsLogin) : HttpConnect.Parse(bytes);
+        return SpeaksSocks ? Socks5.ParseGreeting(bytes, needsLogin) : HttpConnect.Parse(bytes, _maxLength);
     }
 
     // Partial messages are consumed and copied, because a session's sender may wait for their acknowledgement before sending more.
@@ -84,7 +87,7 @@ public sealed class ProxyClient(ISpliceEnd client)
         {
             var result = await client.ReadAsync(cancellationToken);
             var before = begun.WrittenCount;
-            foreach (var segment in result.Buffer.Slice(0, Math.Min(result.Buffer.Length, HttpConnect.MaxLength - before)))
+            foreach (var segment in result.Buffer.Slice(0, Math.Min(result.Buffer.Length, _maxLength - before)))
                 begun.Write(segment.Span);
             var message = parse(begun.WrittenSpan);
             client.Advance(message is { Refusal: null } ? result.Buffer.Slice(0, message.Length - before) : result.Buffer);

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
+using Pico.Server.Auth;
 using Pico.Tests.Server.Auth;
 using Pico.Tunnel.Tls;
 using static Pico.Tests.Server.Door.DoorCaller;
@@ -40,6 +41,18 @@ public sealed class DoorProtocolTests
             var answers = protocol == Socks ? "\u0005\u0002\u0001\0\u0005\0\0\u0001\0\0\0\0\0\0" : "HTTP/1.1 200 Connection established\r\n\r\n";
             Assert.Equal($"{answers}hello{Encoding.Latin1.GetString(data)}", await reading);
         }
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Connect_WithATokenNearTheLongestAsItsPassword_IsAdmitted()
+    {
+        await using var scene = await DoorScene.StartAsync(o => o.Proxy.Auth.PublicKey = TokenMint.PublicKeys);
+        await scene.AddCustomerAsync("acme");
+        string[] endpoints = ["acme-net", .. Enumerable.Range(0, 500).Select(i => $"customer-{i:D7}-net")];
+        var token = TokenMint.Create("ES256", scene.Date.GetUtcNow(), new { endpoints });
+
+        Assert.InRange(token.Length, TokenVerifier.MaxTokenLength * 9 / 10, TokenVerifier.MaxTokenLength);
+        Assert.Equal(Open, await scene.AskAsync(Connect, "acme-net", token));
     }
 
     [Fact(Timeout = 120_000)]
@@ -98,7 +111,7 @@ public sealed class DoorProtocolTests
     [InlineData("\u0005\u0001\0", 0, "\u0005\u00FF")]
     [InlineData("\u0004\u0001\0P\u007F\0\0\u0001\0", 0, "\0[")]
     [InlineData("CONNECT wiki.corp HTTP/1.1\r\n\r\n", 0, "HTTP/1.1 400 ")]
-    [InlineData("CONNECT wiki.corp:80 HTTP/1.1\r\nx: ", 20_000, "HTTP/1.1 400 ")]
+    [InlineData("CONNECT wiki.corp:80 HTTP/1.1\r\nx: ", 40_000, "HTTP/1.1 400 ")]
     public async Task Handshake_WithoutALoginMethod_OrMalformed_OrTooLong_IsRefusedAtOnce(string sent, int padding, string answer)
     {
         await using var scene = await DoorScene.StartAsync(o => o.Proxy.RequestHeadTimeout = TimeSpan.Zero);
