@@ -33,12 +33,16 @@ internal static class ContextRewrite
             ForwardedProto = Believed(ForwardedHeader.Proto),
         };
         rewrite.Begin(admitted.Endpoint!, admitted.Policy, facts, headers.ContainsKey(HeadRewrite.NextAction), admitted.Pass);
+        if (rewrite.Host is not null && !hop.IsTrusted)
+            rewrite.ReadUntrustedHost(Sent(ForwardedHeader.Host), Sent(ForwardedHeader.Forwarded));
         foreach (var field in rewrite.RequestFields)
             Rewrite(headers, field, rewrite.ToService);
         context.Features.Set(rewrite);
         context.Response.OnStarting(RewriteResponseAsync, context);
 
-        byte[] Believed(ForwardedHeader header) => hop.IsTrusted ? Bytes(headers[ForwardedHeaderNames.Name(header)]) : [];
+        byte[] Believed(ForwardedHeader header) => hop.IsTrusted ? Sent(header) : [];
+
+        byte[] Sent(ForwardedHeader header) => Bytes(headers[ForwardedHeaderNames.Name(header)]);
     }
 
     private static Task RewriteResponseAsync(object state)

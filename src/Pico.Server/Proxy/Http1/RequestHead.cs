@@ -145,6 +145,18 @@ internal sealed class RequestHead(HeaderList fields)
         return false;
     }
 
+    /// <summary>The value of the first field of that kind; empty if there is none.</summary>
+    public ReadOnlySpan<byte> FirstValue(ReadOnlySpan<byte> head, KnownHeader header)
+    {
+        foreach (ref readonly var field in Fields)
+        {
+            if (field.Known == header)
+                return field.Value(head);
+        }
+
+        return default;
+    }
+
     /// <summary>
     /// Parses <paramref name="head"/>, a complete head that <see cref="HeadScanner"/> found. <see cref="HeadStatus.Malformed"/> is to be answered with 400.
     /// </summary>

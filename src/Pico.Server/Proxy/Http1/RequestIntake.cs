@@ -247,6 +247,8 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
                 RequestObservation.FactsOf(Request, head, target, client.Hop, readsFields: client.Hop.IsTrusted) with { Client = Client.Address },
                 isNextAction: Policy.Origin is not null && Request.Has(head, HeadRewrite.NextAction),
                 client.Pass);
+            if (Rewrite is { Host: not null } && !client.Hop.IsTrusted)
+                Rewrite.ReadUntrustedHost(Request.FirstValue(head, KnownHeader.XForwardedHost), Request.FirstValue(head, KnownHeader.Forwarded));
             Head.Begin(head.Length + RoomForForwarded);
             var loopMember = LoopCount.NeedsMember(_isForwarded, Policy) ? Endpoint!.EndpointId : "";
             ParentAt = RequestHeadWriter.Write(Head, Request, head, target, trail, loopMember, watch, Rewrite);

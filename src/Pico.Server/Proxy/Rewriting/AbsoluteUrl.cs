@@ -21,8 +21,11 @@ internal readonly record struct AbsoluteUrl(bool IsHttps, string Authority, stri
     }
 
     /// <summary>True if it names <paramref name="authority"/>. The ports 80 and 443 count as none, since services behind TLS confuse them.</summary>
-    public bool IsAt(string? authority) =>
-        !string.IsNullOrEmpty(authority) && WithoutUsualPort(Authority).Equals(WithoutUsualPort(authority), StringComparison.OrdinalIgnoreCase);
+    public bool IsAt(string? authority) => !string.IsNullOrEmpty(authority) && IsSameAuthority(Authority, authority);
+
+    /// <summary>Compares two authorities as <see cref="IsAt"/> does.</summary>
+    public static bool IsSameAuthority(ReadOnlySpan<char> one, ReadOnlySpan<char> other) =>
+        WithoutUsualPort(one).Equals(WithoutUsualPort(other), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>True if it names the host of <paramref name="authority"/>, with any port.</summary>
     public bool IsAtHostOf(string authority) => WithoutPort(Authority).Equals(WithoutPort(authority), StringComparison.OrdinalIgnoreCase);

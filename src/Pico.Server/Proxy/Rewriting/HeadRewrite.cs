@@ -17,7 +17,7 @@ namespace Pico.Server.Proxy.Rewriting;
 ///                    Destination       the service's scheme and host, if it names the client's address (WebDAV)
 ///   to the client    Location          the client's scheme and host, if it names either address;
 ///                                      http inside the door, where the agent adds the service's TLS
-///                    Refresh, Content-Location   the same, if the endpoint has a host
+///                    Refresh, Content-Location   the same, if the endpoint has a host (but see <see cref="ReadUntrustedHost"/>)
 ///                    Set-Cookie        no Domain, if that covers only the endpoint's host
 ///   both ways        the session's field (<see cref="ClientSession"/>)
 /// </code>
@@ -36,6 +36,9 @@ internal sealed class HeadRewrite
     private const string Refresh = "Refresh";
     private const string SetCookie = "Set-Cookie";
 
+    /// <summary>The length of the longest DNS name with a port.</summary>
+    private const int MaxAuthorityLength = 260;
+
     private static readonly string[] OnlyLocation = [Location];
     private static readonly string[] FieldsWithHost = [Location, ContentLocation, Refresh, SetCookie];
 
@@ -46,6 +49,7 @@ internal sealed class HeadRewrite
     private EndpointPolicy _policy = EndpointPolicy.None;
     private bool _isHttps;
     private bool _isServicePlain;
+    private bool _isHostPublic;
     private DoorPass? _pass;
 
     /// <summary>The request's session; null if its endpoint has none.</summary>
@@ -58,7 +62,15 @@ internal sealed class HeadRewrite
     public List<string> RequestFields { get; } = [];
 
     /// <summary>The names of the response's fields that pass through <see cref="ToClient"/>, besides that of the session.</summary>
-    public string[] ResponseFields => Host is not null ? FieldsWithHost : _isHttps || IsTlsAddedBehindDoor ? OnlyLocation : [];
+    public string[] ResponseFields
+    {
+        get
+        {
+            if (Host is not null)
+                return _isHostPublic ? OnlyLocation : FieldsWithHost;
+            return _isHttps || IsTlsAddedBehindDoor ? OnlyLocation : [];
+        }
+    }
 
     /// <inheritdoc cref="EndpointPolicy.ForwardsOnlyAddress"/>
     public bool ForwardsOnlyAddress => _policy.ForwardsOnlyAddress;
@@ -81,6 +93,7 @@ internal sealed class HeadRewrite
     {
         (_policy, _pass) = (policy, pass);
         _isServicePlain = endpoint.IsPlain;
+        _isHostPublic = false;
         _isHttps = RequestedUrl.IsHttps(facts);
         _authority.ResetWrittenCount();
         _authority.Write(RequestedUrl.AuthorityOf(facts));
@@ -96,6 +109,13 @@ internal sealed class HeadRewrite
         if (Session?.RequestField is { } field)
             RequestFields.Add(field);
     }
+
+    /// <summary>
+    /// Takes <c>X-Forwarded-Host</c> and <c>Forwarded</c> of a peer that is not trusted, after <see cref="Begin"/>. If one names <see cref="Host"/>, the
+    /// browser uses that name, and a gateway has replaced it. Only an absolute Location is corrected then. The values serve no other purpose.
+    /// </summary>
+    public void ReadUntrustedHost(ReadOnlySpan<byte> forwardedHost, ReadOnlySpan<byte> forwarded) =>
+        _isHostPublic = NamesHost(new() { ForwardedHost = forwardedHost }) || NamesHost(new() { Forwarded = forwarded });
 
     /// <summary>The one of <see cref="RequestFields"/> that has this name; null if there is none.</summary>
     public string? FindRequestField(ReadOnlySpan<byte> name)
@@ -148,11 +168,18 @@ internal sealed class HeadRewrite
     private static bool MayChange(string field, ReadOnlySpan<byte> value) =>
         field == SetCookie ? CookieDomain.MayBeIn(value) : !value.StartsWith("/"u8) || value.StartsWith("//"u8);
 
+    private bool NamesHost(in RequestFacts facts)
+    {
+        Span<char> authority = stackalloc char[MaxAuthorityLength];
+        return Encoding.Latin1.TryGetChars(RequestedUrl.AuthorityOf(facts), authority, out var length)
+            && AbsoluteUrl.IsSameAuthority(authority[..length], Host);
+    }
+
     private string CorrectUrl(string value)
     {
         var authority = Authority;
         // A URL without a scheme takes that of the page.
-        if (authority.Length > 0 && value.StartsWith("//", StringComparison.Ordinal))
+        if (authority.Length > 0 && !_isHostPublic && value.StartsWith("//", StringComparison.Ordinal))
             return AbsoluteUrl.Parse($"http:{value}") is { } named && named.IsAt(Host) ? $"//{authority}{named.Rest}" : value;
         if (authority.Length == 0 || AbsoluteUrl.Parse(value) is not { } url)
             return value;

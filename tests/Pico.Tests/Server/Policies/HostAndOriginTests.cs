@@ -63,6 +63,40 @@ public sealed class HostAndOriginTests
 
     [Theory]
     [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
+    public async Task PublicName_ThatAnUntrustedGatewayHasReplaced_StaysInTheResponse(string way)
+    {
+        await using var site = await Site.StartAsync(way);
+        await site.AddAgentAsync("web?host=app.shop.test", await site.AddServiceAsync());
+        (string Field, string Sent, string Corrected)[] fields =
+        [
+            ("set-cookie", "id=1; Domain=shop.test", "id=1"),
+            ("refresh", "0; url=http://app.shop.test/a", "0; url=http://web.example.com/a"),
+            ("content-location", "http://app.shop.test/a", "http://web.example.com/a"),
+            ("location", "//app.shop.test/a", "//web.example.com/a"),
+        ];
+        (string Header, bool NamesHost)[] gateways =
+        [
+            ("X-Forwarded-Host: app.shop.test", true),
+            ("X-Forwarded-For: 192.0.2.7", false),
+            ("X-Forwarded-Host: APP.shop.test:443, inner.test", true),
+            ("X-Forwarded-Host: other.shop.test", false),
+            ("Forwarded: for=192.0.2.7;host=\"app.shop.test\"", true),
+            ($"Forwarded: host={new string('a', 300)}", false),
+        ];
+
+        foreach (var (header, namesHost) in gateways)
+        {
+            foreach (var (field, sent, corrected) in fields)
+                Assert.Equal(namesHost ? sent : corrected, (await site.AskAsync("GET web", header, $"say-{field}: {sent}"))[field]);
+
+            var redirect = await site.AskAsync("GET web", header, "say-location: http://app.shop.test/a");
+            Assert.Equal("http://web.example.com/a", redirect["location"]);
+            Assert.Equal("web.example.com", redirect["got-x-forwarded-host"]);
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
     public async Task Origin_OfAForeignPage_StaysForeign(string way)
     {
         await using var site = await Site.StartAsync(way, configure: o => o.Proxy.TrustedProxies = ["127.0.0.1"]);
