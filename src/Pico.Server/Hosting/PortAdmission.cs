@@ -13,7 +13,8 @@ using Pico.Tunnel.Transports;
 namespace Pico.Server.Hosting;
 
 /// <summary>Decides from when a port accepts, and which new connections the process can afford. Clients are refused first, then agents, the admin port last.</summary>
-internal sealed partial class PortAdmission(ProxyOptions options, NodeLifecycle lifecycle, LimitMetrics limits, TimeProvider time, ILogger<PortAdmission> logger)
+internal sealed partial class PortAdmission(
+    ProxyOptions options, NodeLifecycle lifecycle, LimitMetrics limits, MemoryReserve memory, TimeProvider time, ILogger<PortAdmission> logger)
 {
     /// <summary>Room for fewer clients than this is worth a warning, also where nobody has set <c>proxy.max-connections</c>.</summary>
     private const int Ample = 10_000;
@@ -22,7 +23,6 @@ internal sealed partial class PortAdmission(ProxyOptions options, NodeLifecycle 
     private const int MaxAdminInReserve = 16;
 
     private readonly List<Socket> _adminInReserve = []; // only the admin port's accept loop uses it
-    private readonly MemoryReserve _memory = new(time);
     private readonly string _noMemory = $"all connections together: the process is near its limit of {MemoryReserve.Limit >> 20} MiB of memory";
     private readonly string _noDescriptors = $"all connections together: the process is near its limit of {FileDescriptors.Limit} file descriptors (ulimit -n, LimitNOFILE)";
 
@@ -41,7 +41,7 @@ internal sealed partial class PortAdmission(ProxyOptions options, NodeLifecycle 
     public bool Admits(Socket socket, ServerPort port, EndpointPort? owner)
     {
         var priority = port.IsForClients ? SocketPriority.Low : port == ServerPort.Admin ? PriorityOfAdmin(socket) : SocketPriority.Normal;
-        var lack = !FileDescriptors.MayKeep(socket, priority) ? _noDescriptors : port.IsForClients && _memory.IsReached() ? _noMemory : null;
+        var lack = !FileDescriptors.MayKeep(socket, priority) ? _noDescriptors : port.IsForClients && memory.IsReached() ? _noMemory : null;
         if (lack is null)
             return true;
 

@@ -14,6 +14,7 @@ using Pico.Server.Proxy.General.Http1Client;
 using Pico.Server.Proxy.General.Uploads;
 using Pico.Server.Proxy.Http1;
 using Pico.Server.Proxy.Routing;
+using Pico.Tunnel.Buffers;
 
 namespace Pico.Server.Proxy;
 
@@ -27,6 +28,7 @@ internal static partial class ProxyServices
     {
         // Connections
         services.AddSingleton(ReadTrustedNetworks);
+        services.AddSingleton<MemoryReserve>();
         services.AddSingleton<DroppedHeaders>();
         services.AddSingleton<ProxyProtocolMiddleware>();
         services.AddSingleton<PlainHttpAtTls>();

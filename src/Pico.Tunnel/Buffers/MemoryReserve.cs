@@ -12,28 +12,38 @@ public sealed class MemoryReserve(TimeProvider time)
     private readonly long _threshold = Limit / 3 * 2;
     private readonly Lock _collecting = new();
     private long _nextCollection; // timestamp; under _collecting
-    private bool _wasReached; // under _collecting
+    private long _live; // the bytes that the last collection left; under _collecting
 
     /// <summary>The bytes that the heap may have: by default three quarters of a container's limit, else the machine's memory.</summary>
     public static long Limit { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>True while new clients are to be refused.</summary>
-    public bool IsReached()
+    /// <param name="extra">Bytes to add to the memory in use, to ask what would happen then. It may be negative.</param>
+    public bool IsReached(long extra = 0)
     {
-        if (Limit <= 0 || GC.GetTotalMemory(forceFullCollection: false) < _threshold)
+        if (Limit <= 0 || GC.GetTotalMemory(forceFullCollection: false) + extra < _threshold)
             return false;
 
         // Garbage must refuse nobody, and a process that refuses everybody would not collect it by itself.
         lock (_collecting)
         {
             var began = time.GetTimestamp();
+            // A flood does not wait for the next collection.
             if (began < _nextCollection)
-                return _wasReached || GC.GetTotalMemory(forceFullCollection: false) >= Limit / 4 * 3; // a flood does not wait for the next collection
+                return _live + extra >= _threshold || GC.GetTotalMemory(forceFullCollection: false) + extra >= Limit / 4 * 3;
             BlockPool.Medium.Clear();
             BlockPool.Large.Clear();
             GC.Collect();
             _nextCollection = began + (PauseFactor * (time.GetTimestamp() - began));
-            return _wasReached = GC.GetTotalMemory(forceFullCollection: false) >= _threshold;
+            _live = GC.GetTotalMemory(forceFullCollection: false);
+            return _live + extra >= _threshold;
         }
+    }
+
+    /// <summary>Records that the caller has released <paramref name="bytes"/>, so that clients need not wait for the next collection.</summary>
+    public void RecordFreed(long bytes)
+    {
+        lock (_collecting)
+            _live -= bytes;
     }
 }

@@ -8,12 +8,31 @@ namespace Pico.IntegrationTests.Trouble;
 [Collection(nameof(Alone))]
 public sealed class StalledUploadsTests
 {
+    private static readonly Surroundings HeapOf256MiB = new() { Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "10000000" } };
+
+    [Fact(Timeout = 240_000)]
+    public async Task Uploads_ThatMoveAndFillOverAThirdOfTheHeap_AllFinish()
+    {
+        const int Clients = 100;
+        using var folder = new TempFolder();
+        await using var service = await WebService.StartAsync(app => app.MapPost("/", (HttpContext context) => context.Request.Body.CopyToAsync(Stream.Null)));
+        await using var server = ServerProcess.Launch(ServerAddresses.Free([]), HeapOf256MiB, ["--cluster.bind-addr", "", "--proxy.connect-timeout", "3m"]);
+        await server.WaitUntilReadyAsync();
+        await using var agent = await AgentProcess.StartAsync(server.Upstream, $"files/{service.Port}", "--max-bandwidth", "5MB/s");
+        var file = folder.Write("upload", new string('x', 1_500_000));
+
+        await using var clients = BackgroundProcess.Start(
+            Tool.H2Load.Require(), [$"-c{Clients}", $"-n{Clients}", "-d", file, "-H", "x-pico-endpoint: files", $"{server.Proxy}"]);
+
+        Assert.Equal(0, await clients.WaitForExitAsync(TimeSpan.FromMinutes(3)));
+        Assert.Contains($"status codes: {Clients} 2xx", clients.Log, StringComparison.Ordinal);
+    }
+
     [Fact(Timeout = 240_000)]
     public async Task Server_WithMoreStalledUploadsThanFit_ResetsThemAndServesAnotherEndpoint()
     {
         const int Connections = 70, UploadsOfEach = 8;
         using var folder = new TempFolder();
-        var heapOf256MiB = new Surroundings { Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "10000000" } };
         await using var service = await WebService.StartAsync(app =>
         {
             // Without a timer, the collector would close a connection whose input is full, because Kestrel holds it weakly.
@@ -21,7 +40,7 @@ public sealed class StalledUploadsTests
             app.MapPost("/", () => "ok");
         });
         string[] options = ["--cluster.bind-addr", "", "--proxy.connect-timeout", "3m", "--proxy.access-log.enabled"];
-        await using var server = ServerProcess.Launch(ServerAddresses.Free([]), heapOf256MiB, options);
+        await using var server = ServerProcess.Launch(ServerAddresses.Free([]), HeapOf256MiB, options);
         await server.WaitUntilReadyAsync();
         await using var agent = await AgentProcess.StartAsync(server.Upstream, $"busy/{service.Port},hooks/{service.Port}");
         var file = folder.Write("upload", new string('x', 20_000_000));

@@ -3,9 +3,10 @@ namespace Pico.Server.Proxy.General.Uploads;
 /// <summary>
 /// Chooses HTTP/2 uploads to reset when their unread bytes hold window or memory that other requests need. It has no clock and no I/O.
 /// <code>
-///   a connection's window   stalled uploads hold half of it, and a request of another endpoint waits for its bytes
-///   the node's memory       the uploads of all connections hold more than their budget
+///   a connection's window   it is used up, stalled uploads hold half of it, and a request of another endpoint waits for its bytes
+///   the node's memory       stalled uploads hold more than their budget, or the node would have to refuse new clients
 /// </code>
+/// Before a window is used up, <see cref="ShouldRetire"/> moves the client's next requests to a new connection.
 /// </summary>
 internal static class StallRules
 {
@@ -25,6 +26,9 @@ internal static class StallRules
     /// <summary>A request with at most this many unread bytes is never reset. Even 256 such requests cannot exhaust a connection's window.</summary>
     private const int FewBytes = 4 * 1024;
 
+    /// <summary>A window of this size is used up, because a client may reserve a byte of it for each of its streams.</summary>
+    private const int UsedUpWindow = 256;
+
     /// <summary>For this long after a reset, that endpoint's uploads time out after <see cref="ShortPatience"/>.</summary>
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(10);
 
@@ -42,29 +46,81 @@ internal static class StallRules
     /// <summary>How long a request must wait for its client's bytes to count as blocked. A shorter wait may be network latency.</summary>
     private static readonly TimeSpan LeastWait = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long an upload must wait for its service to count towards a GOAWAY. It is short, because new requests arrive meanwhile.</summary>
+    private static readonly TimeSpan RetireAfter = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>True if a connection should take no new requests, because one more waiting upload could use up its window.</summary>
+    /// <param name="uploads">All uploads of that connection.</param>
+    /// <param name="retired">How many retired connections still have active uploads.</param>
+    /// <param name="limit">The heap's limit.</param>
+    public static bool ShouldRetire(UploadSample[] uploads, int retired, long limit)
+    {
+        // Each new connection brings another window. Retired ones get half of the budget, so that they do not cause resets for memory.
+        var hasMemory = retired < StalledBudget(limit) / 2 / ConnectionWindow;
+        return hasMemory && uploads.Where(upload => upload.Still >= RetireAfter).Sum(upload => upload.Unread) > StreamWindow;
+    }
+
+    /// <summary>How much of the heap's <paramref name="limit"/> stalled uploads may hold.</summary>
+    public static long StalledBudget(long limit) => limit / 4;
+
     /// <summary>The indexes of the <paramref name="uploads"/> that keep their connection's window closed.</summary>
     /// <param name="uploads">All uploads of one connection.</param>
-    /// <param name="silence">The time since any upload received data. While data arrives, the window is open.</param>
+    /// <param name="window">How many bytes the client may still send on the connection.</param>
+    /// <param name="silence">The time since any upload received data.</param>
     /// <param name="lastReset">The endpoint whose uploads were last reset for this window, if that was within <see cref="RepeatPeriod"/>.</param>
-    public static List<int> ChooseForWindow(UploadSample[] uploads, TimeSpan silence, string? lastReset = null)
+    public static List<int> ChooseForWindow(UploadSample[] uploads, long window, TimeSpan silence, string? lastReset = null)
     {
+        if (window > UsedUpWindow)
+            return [];
+
         var chosen = ChooseAfter(Patience, uploads, silence);
         if (chosen.Count > 0 || lastReset is null)
             return chosen;
         return ChooseAfter(ShortPatience, Array.ConvertAll(uploads, upload => upload.EndpointId == lastReset ? upload : upload with { Unread = 0 }), silence);
     }
 
+    /// <summary>Chooses uploads to reset for memory. Those that move are chosen only if the node would otherwise refuse new clients.</summary>
+    /// <param name="connections">The uploads of each connection.</param>
+    /// <param name="limit">The heap's limit.</param>
+    /// <param name="wouldRefuse">Whether the node would refuse clients with so many more bytes in use. Asking can cost a garbage collection.</param>
+    public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit, Func<long, bool> wouldRefuse)
+    {
+        var held = connections.Sum(uploads => uploads.Sum(upload => upload.Unread));
+        var excess = Math.Max(0, held - LowMemoryBudget(limit));
+        // If the usual budgets do not free enough, uploads get only a quarter of them.
+        if (held > StalledBudget(limit / 4) && wouldRefuse(-excess))
+            return ChooseOverBudget(connections, limit / 4, isMemoryLow: true);
+
+        var untilNextPoll = limit / 32;
+        var isMemoryLow = excess > 0 && (IsOvercommitted(connections, limit) || wouldRefuse(untilNextPoll));
+        return ChooseOverBudget(connections, limit, isMemoryLow);
+    }
+
+    /// <summary>How much of the heap's <paramref name="limit"/> all uploads may hold while memory is low. Their connections can need as much again.</summary>
+    private static long LowMemoryBudget(long limit) => limit / 3;
+
     /// <summary>
-    /// Chooses uploads to reset for memory, beginning with the endpoint that holds most. Stalled uploads may fill a quarter of the heap's
-    /// <paramref name="limit"/>, and all uploads together a third. Their connections and requests can need as much again.
+    /// True if the windows granted to waiting uploads, with their overhead, reach the two thirds of the heap at which clients are refused.
+    /// A window cannot be taken back, and a burst fills the rest of the heap faster than resets free it.
     /// </summary>
-    public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit)
+    private static bool IsOvercommitted(UploadSample[][] connections, long limit) =>
+        connections.Sum(uploads => Math.Min(ConnectionWindow, uploads.Sum(CountCommitted))) > limit / 5 * 3;
+
+    private static long CountCommitted(UploadSample upload) => upload switch
+    {
+        { WaitsForClient: false, Remaining: { } remaining } => Math.Min(remaining, StreamWindow),
+        { WaitsForClient: false, Unread: > FewBytes } => StreamWindow,
+        _ => upload.Unread,
+    };
+
+    /// <summary>Chooses uploads until the rest keep their budget, beginning with the endpoint that holds most.</summary>
+    private static List<(int Connection, int Upload)> ChooseOverBudget(UploadSample[][] connections, long limit, bool isMemoryLow)
     {
         var all = connections.SelectMany(uploads => uploads);
         var held = all.Sum(upload => upload.Unread);
         var stalled = all.Where(upload => IsStalled(upload, Patience)).Sum(upload => upload.Unread);
-        var isFull = held > limit / 3;
-        var excess = isFull ? held - (limit / 3) : stalled - (limit / 4);
+        var isFull = isMemoryLow && held > LowMemoryBudget(limit);
+        var excess = isFull ? held - LowMemoryBudget(limit) : stalled - StalledBudget(limit);
         if (excess <= 0)
             return [];
 

@@ -25,6 +25,7 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     // Under _lock.
     private Step _step;
     private long _unread;
+    private long? _remaining = context.Request.ContentLength;
     private bool _hasBegun;
     private bool _hasMoved = true;
     private bool _isEnded;
@@ -85,7 +86,10 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     public void Advance(long bytes)
     {
         lock (_lock)
+        {
             (_step, _hasMoved, _unread) = (Step.Unattended, true, _unread - bytes);
+            _remaining -= bytes;
+        }
     }
 
     /// <summary>Returns the upload's state at <paramref name="now"/>. Null if it has ended, or neither holds nor awaits bytes.</summary>
@@ -111,6 +115,7 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
             return new(endpointId, _unread, now - _movedAt)
             {
                 LongestPause = _longestPause,
+                Remaining = _remaining,
                 WaitsForClient = _step == Step.Reading,
                 MayBeIdle = _isStream && (_hasBegun || body is null),
             };

@@ -1,4 +1,6 @@
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
 using Pico.Tunnel;
@@ -7,10 +9,10 @@ using Pico.Tunnel.Buffers;
 namespace Pico.Server.Proxy.General.Uploads;
 
 /// <summary>
-/// Resets the uploads that <see cref="StallRules"/> choose. Kestrel has no event for a closed window, so this polls the HTTP/2 connections
+/// Carries out what <see cref="StallRules"/> decide. Kestrel has no event for a closed window, so this polls the HTTP/2 connections
 /// that may hold bytes for a service. While none does, it has no timer.
 /// </summary>
-internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> logger)
+internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILogger<UploadWatcher> logger)
 {
     private const string ForMemory =
         "An upload was reset: the service did not keep up with it, and unread uploads take too much of this node's memory.";
@@ -18,21 +20,25 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
     /// <summary>The poll interval. It is short because clients can send a hundred megabytes between two polls.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>The poll interval while uploads hold so much that they could fill the heap within <see cref="Interval"/>.</summary>
+    private static readonly TimeSpan ShortInterval = TimeSpan.FromMilliseconds(25);
+
     /// <summary>Caps the time counted for one interval, so that a pause of this process is not blamed on a service.</summary>
     private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
 
-    private readonly MemoryReserve _reserve = new(time);
     private readonly Lock _lock = new();
     private HashSet<ConnectionUploads> _queued = []; // under _lock
     private bool _isPolling; // under _lock
     private TimeSpan _now; // the sum of all intervals
+    private long _held; // the unread bytes of all uploads at the last poll
 
     /// <summary>Connection middleware in front of Kestrel's HTTP/2.</summary>
     public Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        var uploads = new ConnectionUploads(this);
+        var uploads = new ConnectionUploads(this, connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>());
         connection.Features.Set(uploads);
-        connection.Transport = new DuplexPipe(new DataCounter(connection.Transport.Input, uploads.RecordData), connection.Transport.Output);
+        connection.Transport = new DuplexPipe(
+            new DataCounter(connection.Transport.Input, uploads.RecordData), new WindowUpdateCounter(connection.Transport.Output, uploads.RecordWindowUpdate));
         return next(connection);
     }
 
@@ -55,7 +61,7 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
         do
         {
             var startedAt = time.GetTimestamp();
-            await Task.Delay(Interval, time);
+            await Task.Delay(_held > StallRules.StalledBudget(MemoryReserve.Limit) ? ShortInterval : Interval, time);
             var elapsed = time.GetElapsedTime(startedAt);
             _now += elapsed < LongestInterval ? elapsed : LongestInterval;
             Poll();
@@ -70,7 +76,7 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
         {
             lock (_lock)
                 (connections, _queued) = (_queued, []);
-            ResetStalled(connections);
+            ApplyRules([.. connections]);
         }
         catch (OutOfMemoryException)
         {
@@ -83,16 +89,23 @@ internal sealed class UploadWatcher(TimeProvider time, ILogger<UploadWatcher> lo
         }
     }
 
-    private void ResetStalled(HashSet<ConnectionUploads> connections)
+    private void ApplyRules(ConnectionUploads[] connections)
     {
         var polled = connections.Select(connection => connection.Poll(_now)).ToList();
         UploadSample[][] samples = [.. polled.Select(connection => connection.Samples)];
-        // While the node refuses new clients for lack of memory, uploads get only a quarter of their budgets.
-        var chosen = StallRules.ChooseForMemory(samples, MemoryReserve.Limit / 4);
-        if (chosen.Count > 0 && !_reserve.IsReached())
-            chosen = StallRules.ChooseForMemory(samples, MemoryReserve.Limit);
-        foreach (var (connection, index) in chosen)
+        _held = samples.Sum(uploads => uploads.Sum(upload => upload.Unread));
+        foreach (var (connection, index) in StallRules.ChooseForMemory(samples, MemoryReserve.Limit, memory.IsReached))
+        {
             polled[connection].Uploads[index].Reset(ForMemory);
+            memory.RecordFreed(samples[connection][index].Unread);
+        }
+
+        var retired = connections.Count(connection => connection.IsRetired);
+        for (var i = 0; i < connections.Length; i++)
+        {
+            if (StallRules.ShouldRetire(samples[i], retired, MemoryReserve.Limit) && connections[i].TryRetire())
+                retired++;
+        }
     }
 
     private bool KeepsPolling()

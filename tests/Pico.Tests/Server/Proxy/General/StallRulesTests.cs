@@ -22,8 +22,29 @@ public sealed class StallRulesTests
         Assert.Empty(Choose(stalled));
         Assert.Empty(Choose([.. stalled, Unread("modest", 999), Waiting("busy", 999)]));
         Assert.Empty(Choose(stalled[0], Waiting("hooks", 999)));
-        Assert.Empty(StallRules.ChooseForWindow([.. stalled, Waiting("hooks", 999)], silence: TimeSpan.Zero));
+        Assert.Empty(StallRules.ChooseForWindow([.. stalled, Waiting("hooks", 999)], window: 0, silence: TimeSpan.Zero));
     }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(3, 1)]
+    [InlineData(1000, 0)]
+    [InlineData(434_000, 0)]
+    public void Uploads_AreReset_OnlyIfTheWindowIsUsedUp(int window, int resets)
+    {
+        UploadSample[] uploads = [Unread("busy", 999), Unread("busy", 999), Waiting("hooks", 999)];
+
+        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, window, TimeSpan.FromMinutes(9), lastReset: "busy").Count);
+    }
+
+    [Theory]
+    [InlineData(2, 1, 2, true)]
+    [InlineData(1, 999, 1, false)]
+    [InlineData(4, 0, 4, false)]
+    [InlineData(4, 1, 23, true)]
+    [InlineData(4, 1, 24, false)]
+    public void Connection_IsRetired_IfSeveralUploadsWait_AndMemoryAllowsAnother(int count, int waited, int retired, bool isRetired) =>
+        Assert.Equal(isRetired, StallRules.ShouldRetire([.. Enumerable.Repeat(Unread("busy", waited), count)], retired, 768 * MiB));
 
     [Theory]
     [InlineData(7, 99, false, 0)]
@@ -42,7 +63,7 @@ public sealed class StallRulesTests
     {
         UploadSample[] uploads = [Unread("busy", 1), Unread("busy", 1), Waiting("hooks", 1)];
 
-        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, TimeSpan.FromSeconds(1), lastReset).Count);
+        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, window: 0, TimeSpan.FromSeconds(1), lastReset).Count);
     }
 
     [Theory]
@@ -63,16 +84,20 @@ public sealed class StallRulesTests
         Assert.Equal(resets, Choose(Unread("busy", stalled), Unread("busy", stalled), Unread("busy", 0), Waiting("hooks", 99)).Count);
 
     [Theory]
-    [InlineData(47, 999, 47)]
-    [InlineData(60, 8, 47)]
-    [InlineData(63, 0, 63)]
-    [InlineData(200, 0, 63)]
-    public void Memory_OfTheChart_KeepsSoManyFullConnections_AndAModestEndpoint(int count, int stalled, int kept)
+    [InlineData(47, 999, 240, 47)]
+    [InlineData(60, 8, 300, 47)]
+    [InlineData(100, 8, 480, 47)]
+    [InlineData(100, 0, 480, 100)]
+    [InlineData(100, 0, 500, 63)]
+    [InlineData(100, 0, 700, 15)]
+    [InlineData(63, 0, 500, 63)]
+    [InlineData(63, 0, 520, 15)]
+    public void Memory_OfTheChart_KeepsSoManyFullConnections_AndAModestEndpoint(int count, int stalled, int usedMiB, int kept)
     {
         UploadSample[] full = [.. Enumerable.Repeat(Unread("busy", stalled), 4)];
         UploadSample[][] connections = [[.. Enumerable.Repeat(Unread("modest", stalled), 4)], .. Enumerable.Repeat(full, count)];
 
-        var chosen = StallRules.ChooseForMemory(connections, 768 * MiB);
+        var chosen = StallRules.ChooseForMemory(connections, 768 * MiB, WithHeap(usedMiB));
 
         Assert.DoesNotContain(chosen, upload => upload.Connection == 0);
         Assert.Equal((count - kept) * full.Length, chosen.Count);
@@ -83,14 +108,28 @@ public sealed class StallRulesTests
     {
         UploadSample[][] connections = [[Unread("modest", 99)], .. Enumerable.Repeat<UploadSample[]>([Unread("busy", 0)], 250)];
 
-        Assert.Empty(StallRules.ChooseForMemory(connections, 768 * MiB));
+        Assert.Empty(StallRules.ChooseForMemory(connections, 768 * MiB, WithHeap(500)));
+    }
+
+    [Theory]
+    [InlineData(20 * MiB, false, 88)]
+    [InlineData(null, false, 88)]
+    [InlineData(MiB / 2, false, 0)]
+    [InlineData(20 * MiB, true, 0)]
+    public void Uploads_ThatStillFit_AreResetOnlyIfTheBytesOnTheirWayCannot(int? remaining, bool serviceKeepsUp, int resets)
+    {
+        var upload = Unread("busy", 0) with { Unread = MiB / 2, Remaining = remaining, WaitsForClient = serviceKeepsUp };
+
+        Assert.Equal(resets, StallRules.ChooseForMemory([.. Enumerable.Repeat<UploadSample[]>([upload], 600)], 768 * MiB, WithHeap(400)).Count);
     }
 
     [Fact]
     public void Request_ThatHoldsAFewBytes_IsNotResetWithTheOthers() =>
         Assert.Equal([1], Choose(Unread("busy", 99) with { Unread = 20 }, Unread("busy", 9), Unread("busy", 8), Waiting("hooks", 5)));
 
-    private static List<int> Choose(params UploadSample[] uploads) => StallRules.ChooseForWindow(uploads, silence: TimeSpan.FromMinutes(1));
+    private static List<int> Choose(params UploadSample[] uploads) => StallRules.ChooseForWindow(uploads, window: 0, silence: TimeSpan.FromMinutes(1));
+
+    private static Func<long, bool> WithHeap(int usedMiB) => extra => (usedMiB * MiB) + extra >= 512 * MiB;
 
     private static UploadSample Unread(string endpoint, int seconds) => new(endpoint, MiB, TimeSpan.FromSeconds(seconds));
 
