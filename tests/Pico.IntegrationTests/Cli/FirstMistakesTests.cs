@@ -99,5 +99,16 @@ public sealed class FirstMistakesTests(SharedServer shared) : IDisposable
         Assert.Equal("[]", result.Succeeded().Text.Trim());
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Watch_WhosePipeIsIdleButOpen_KeepsRunning()
+    {
+        var server = await shared.StartedAsync();
+        var script = $"exec < <(\"$@\" status customers --watch --output json --timeout 1m --server {server.Admin}); read; read -t 2; echo $?";
+
+        var result = await Command.RunAsync(Tool.Bash, ["-c", script, "bash", .. PicoProgram.Pico]);
+
+        Assert.Equal("142", result.Succeeded().Text.Trim()); // the second read timed out; a closed pipe would give 1
+    }
+
     private static Task<CommandResult> StatusAsync(ServerProcess server) => PicoProgram.RunAsync("status", "--server", $"{server.Admin}", "--timeout", "1m");
 }

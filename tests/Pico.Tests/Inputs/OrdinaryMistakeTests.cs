@@ -95,6 +95,12 @@ public sealed class OrdinaryMistakeTests : IDisposable
     }
 
     [Theory]
+    [InlineData("pico server --proxy.auth.secret /k3Jx0bQ/9ZrT1uVwYy2+Aa4Cc6Ee8Gg0Ii2Kk4Mm6o=")]
+    [InlineData("pico server --proxy.auth.secret a-long-(secret)-that-goes-on…and-on-and-on")]
+    [InlineData("pico agent a/1 --token /tmp")]
+    public Task Secret_ThatOnlyResemblesAFileOrAHiddenValue_IsAccepted(string line) => _folder.ExpectAsync($"{line} --print-config", 0, "'(secret)'");
+
+    [Theory]
     [InlineData("proxy.auth.secret", true)]
     [InlineData("upstream.auth.public-key-files", true)]
     [InlineData("upstream.auth.issuers", true)]
@@ -186,6 +192,14 @@ public sealed class OrdinaryMistakeTests : IDisposable
         _folder.Write("customers.yaml", "apiVersion: pico.dev/v1alpha1\nkind: PicoCustomer\nmetadata:\n\u00A0\u00A0name: acme\n");
 
         return _folder.ExpectAsync("pico check-customers @customers.yaml", 2, "line 4: a no-break space");
+    }
+
+    [Fact]
+    public void CustomersFile_WithPastedTextInACommentOrAValue_IsRead()
+    {
+        const string Yaml = "# Acme\u00A0Inc.\nname: Acme\u00A0Inc.\nnote: |\n  ```\n  contact\u00A0: Ann\n  ```\n";
+
+        Assert.Null(Assert.Single(YamlDocuments.Read(Yaml)).Mistake);
     }
 
     [Fact]

@@ -29,6 +29,16 @@ public sealed class FirstBytesTests
         Assert.Equal(FirstBytesKind.Http1, FirstBytes.Decide(new ReadOnlySequence<byte>(Encoding.ASCII.GetBytes(start))));
 
     [Theory]
+    [InlineData("GET /caf\u00E9 HTTP/1.1\r\n")]
+    [InlineData("\r\nBASELINE-CONTROL / HTTP/1.0\r\n")]
+    [InlineData("rpc_in_data.of+an~unusual!length / HTTP/1.1\r\n")]
+    public void Request_ThatArrivesByteByByte_IsNeverTakenForAnotherProtocol(string line)
+    {
+        for (var length = 1; length <= line.Length; length++)
+            Assert.Equal(FirstBytesKind.Http1, FirstBytes.Decide(new ReadOnlySequence<byte>(Encoding.Latin1.GetBytes(line[..length]))));
+    }
+
+    [Theory]
     [InlineData("\u0017")]
     [InlineData("\0\0\0\b\u0004\u00D2\u0016/")] // PostgreSQL
     [InlineData("*1\r\n$4\r\nPING\r\n")] // Redis
