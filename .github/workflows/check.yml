@@ -48,5 +48,5 @@ jobs:
       - run: dotnet tests/Pico.IntegrationTests/bin/Release/net10.0/Pico.IntegrationTests.dll -trait Runs=OnWindows -failSkips
         shell: pwsh
         env:
-          PICO_TEST_KINDS: slow
+          PICO_TEST_KINDS: windows
           PICO_TEST_WINDOWS_AGENT: ${{ github.workspace }}\artifacts\windows\pico-agent.exe

@@ -24,7 +24,7 @@ public sealed class OnRequestFramework : XunitTestFramework
             IXunitTestMethod testMethod, ITestFrameworkDiscoveryOptions discoveryOptions, Func<ITestCase, ValueTask<bool>> discoveryCallback)
         {
             var className = testMethod.TestClass.TestClassName;
-            var reason = TestRequest.FindSkipReason(className, testMethod.Traits.ContainsKey("Runs"), _requested);
+            var reason = TestRequest.FindSkipReason(className, testMethod.Traits.GetValueOrDefault("Runs") ?? [], _requested);
             if (reason is null || testMethod.FactAttributes.Count == 0)
                 return base.FindTestsForMethod(testMethod, discoveryOptions, discoveryCallback);
 

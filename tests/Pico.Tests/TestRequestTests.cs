@@ -12,7 +12,7 @@ public sealed class TestRequestTests
     [InlineData("Pico.ClusterTests.Load.UpgradeTests", true, "slow no-cluster", "test-cluster")]
     [InlineData("Pico.NewTests.AnyTests", false, null, "test-full")]
     public void Test_WhoseKindIsNotRequested_IsSkippedWithItsCommand(string className, bool isSlow, string? requested, string target) =>
-        Assert.EndsWith($"make {target} ARGS=\"--filter-class {className}\"", TestRequest.FindSkipReason(className, isSlow, requested));
+        Assert.EndsWith($"make {target} ARGS=\"--filter-class {className}\"", TestRequest.FindSkipReason(className, isSlow ? ["Slow"] : [], requested));
 
     [Theory]
     [InlineData("Pico.Tests.Tunnel.StressTests", false, null)]
@@ -20,12 +20,21 @@ public sealed class TestRequestTests
     [InlineData("Pico.ClusterTests.Charts.PodTests", false, "quick")]
     [InlineData("Pico.ClusterTests.Load.UpgradeTests", true, "quick cluster")]
     public void Test_ThatNeedsNothingOrIsRequested_Runs(string className, bool isSlow, string? requested) =>
-        Assert.Null(TestRequest.FindSkipReason(className, isSlow, requested));
+        Assert.Null(TestRequest.FindSkipReason(className, isSlow ? ["Slow"] : [], requested));
+
+    [Fact]
+    public void Test_ThatChangesWindows_NeedsARequestOfItsOwn()
+    {
+        const string Class = "Pico.IntegrationTests.Windows.OnWindowsTests";
+
+        Assert.Contains("PICO_TEST_KINDS=windows", TestRequest.FindSkipReason(Class, ["OnWindows"], "quick slow cluster"));
+        Assert.Null(TestRequest.FindSkipReason(Class, ["OnWindows"], "windows"));
+    }
 
     [Fact]
     public void Reason_OfASkippedTest_IsWhatTheGatesLookFor()
     {
-        var beginning = TestRequest.FindSkipReason("Pico.Tests.AnyTests", isSlow: true, requested: null)!.Split(':')[0];
+        var beginning = TestRequest.FindSkipReason("Pico.Tests.AnyTests", ["Slow"], requested: null)!.Split(':')[0];
 
         Assert.Contains($"'^ *{beginning}:'", File.ReadAllText(Path.Combine(Repository.Root, "tests", "run")), StringComparison.Ordinal);
     }

@@ -12,7 +12,7 @@ internal sealed class ClusterOwnership(Kubectl kubectl)
     private const string RecordName = "pico-test-leftovers";
 
     /// <summary>The namespaces of the manual and the samples, which the tests take over or delete.</summary>
-    private static readonly string[] Namespaces = [PicoRelease.Namespace, "shop", "jobs"];
+    private static readonly string[] Namespaces = [PicoRelease.Namespace, "jobs", .. Docs.QuickStartTests.Namespaces];
 
     /// <summary>Lists the objects that the tests could harm and did not create. It changes nothing.</summary>
     public async Task<IReadOnlyList<string>> FindForeignAsync()

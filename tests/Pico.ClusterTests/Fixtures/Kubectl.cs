@@ -25,7 +25,7 @@ internal sealed class Kubectl : IAsyncDisposable
         Api = new(Start);
     }
 
-    public static Tool Program { get; } = new("kubectl", "kubectl");
+    public static Tool Program { get; } = new("kubectl", "kubectl, or on Debian 12: tests/tools cluster");
 
     /// <summary>The same cluster, without a start of <c>kubectl</c>.</summary>
     public ApiServer Api { get; }

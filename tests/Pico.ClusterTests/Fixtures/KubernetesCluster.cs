@@ -26,8 +26,9 @@ internal sealed class KubernetesCluster : IAsyncDisposable
     /// </summary>
     public static async Task<KubernetesCluster> StartAsync()
     {
-        if (Environment.GetEnvironmentVariable("KUBECONFIG") is { Length: > 0 })
-            return await ConnectAsync();
+        Assert.True(TestRequest.AllowsCluster, "Only make test-cluster may use a cluster, so this test belongs outside the namespace Charts.");
+        if (Environment.GetEnvironmentVariable("KUBECONFIG") is { Length: > 0 } files)
+            return await ConnectAsync(files);
         if (!File.Exists(DockerSocket) && Environment.GetEnvironmentVariable("DOCKER_HOST") is null)
             throw Tool.Lacking("There is no Kubernetes: KUBECONFIG names none, and Docker, in which K3s could run, does not run here.");
 
@@ -50,11 +51,15 @@ internal sealed class KubernetesCluster : IAsyncDisposable
         }
     }
 
-    private static async Task<KubernetesCluster> ConnectAsync()
+    /// <summary>Connects to the current context of the kubeconfig <paramref name="files"/>, unless its cluster is in use.</summary>
+    public static async Task<KubernetesCluster> ConnectAsync(string files)
     {
         // With a copy, the tests stay on the cluster that they have checked, even if the user switches the context meanwhile.
-        var kubeConfig = (await Command.RunAsync(Kubectl.Program, "config", "view", "--minify", "--flatten")).Succeeded().Text;
-        var cluster = new KubernetesCluster(kubeConfig, null);
+        var view = new Command(Kubectl.Program, ["config", "view", "--minify", "--flatten"])
+        {
+            Environment = new Dictionary<string, string> { ["KUBECONFIG"] = files },
+        };
+        var cluster = new KubernetesCluster((await view.RunAsync()).Succeeded().Text, null);
         try
         {
             await cluster.RefuseIfInUseAsync();
@@ -75,7 +80,7 @@ internal sealed class KubernetesCluster : IAsyncDisposable
         Assert.True(foreign.Count == 0, $"""
             The tests refuse the context '{context}': they would uninstall Pico there, delete namespaces and drain nodes.
             They did not create {foreign.Count} of its objects, such as: {string.Join(", ", foreign.Take(10))}.
-            Set KUBECONFIG to a cluster that you can throw away. If an interrupted run has left these objects, remove them first.
+            Set KUBECONFIG to a cluster that you can throw away. If an interrupted run has left these, run helm uninstall, and delete the rest.
             """);
     }
 

@@ -192,17 +192,17 @@ public sealed class PicoRelease : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        if (!_cluster.IsValueCreated || !_cluster.Value.IsCompletedSuccessfully)
+            return;
+        await using var cluster = await _cluster.Value;
         foreach (var server in _servers.Values.Where(s => s.Value.IsCompletedSuccessfully))
             await server.Value.Result.DisposeAsync();
         if (_other.IsValueCreated && _other.Value.IsCompletedSuccessfully)
             await _other.Value.Result.DisposeAsync();
         if (_load.IsValueCreated && _load.Value.IsCompletedSuccessfully)
             await _load.Value.Result.DisposeAsync();
-        if (!_cluster.IsValueCreated || !_cluster.Value.IsCompletedSuccessfully)
-            return;
         if (_isInstalled && !Keeps)
             await UninstallAsync();
-        await _cluster.Value.Result.DisposeAsync();
         _installing.Dispose();
     }
 

@@ -13,7 +13,7 @@ namespace Pico.IntegrationTests.Windows;
 
 /// <summary>
 /// What Wine cannot show: Windows's certificate checks, its key store and its rights. They install a service and add a user,
-/// so they are for a machine that is thrown away, as an administrator: <c>-trait Runs=OnWindows</c>.
+/// so they are for a machine that is thrown away, as an administrator: <c>PICO_TEST_KINDS=windows</c> and <c>-trait Runs=OnWindows</c>.
 /// </summary>
 [Trait("Runs", "OnWindows")]
 [SupportedOSPlatform("windows")]

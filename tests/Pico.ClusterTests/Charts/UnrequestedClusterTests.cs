@@ -1,0 +1,21 @@
+using Pico.ClusterTests.Scenarios;
+using Pico.IntegrationTests.Fixtures;
+
+namespace Pico.ClusterTests.Charts;
+
+/// <summary>Starts this project as an IDE does. It is among the chart's tests because those run without a cluster.</summary>
+public sealed class UnrequestedClusterTests
+{
+    [Fact]
+    public async Task ClusterTest_WithoutARequest_IsSkippedWithItsCommand()
+    {
+        using var folder = new TempFolder();
+        var test = typeof(InstallationTests);
+        var run = new Command(new("dotnet", "dotnet-sdk-10.0"), [test.Assembly.Location, "-noColor", "-class", test.FullName!])
+        {
+            Environment = new Dictionary<string, string> { [TestRequest.Variable] = "", ["KUBECONFIG"] = folder.File("none") },
+        };
+
+        Assert.Contains($"make test-cluster ARGS=\"--filter-class {test.FullName}\"", (await run.RunAsync()).Succeeded().Text, StringComparison.Ordinal);
+    }
+}
