@@ -95,6 +95,7 @@ public sealed partial class DocsTests
     [InlineData("door.md", "--no-services")]
     [InlineData("endpoints.md", "pico-agent agent", "`forward`", "(expose.md)")]
     [InlineData("expose.md", "pico-agent forward")]
+    [InlineData("getting-started.md", "make kit")]
     [InlineData("kubernetes.md", "pico cleanup", "port 8443", "(sidecars.md)", "(chart.md)")]
     [InlineData("metrics.md", "pico_tunnels")]
     [InlineData("observability.md", "pico status")]
@@ -104,6 +105,8 @@ public sealed partial class DocsTests
     [InlineData("operations.md#read-files-again", "SIGHUP")]
     [InlineData("overview.md", "(concepts.md)", "(expose.md)", "(operations.md)")]
     [InlineData("picoendpoint.md", "serviceRef")]
+    [InlineData("permissions.md", "ServiceAccount")]
+    [InlineData("picoendpoint.md", "serviceRef")]
     [InlineData("records.md", "pico check-customers")]
     [InlineData("remote-services.md", "pico invite", "(kubernetes.md#publish-the-port-for-agents)")]
     [InlineData("rolls.md", "sessionGracePeriod")]
@@ -112,6 +115,7 @@ public sealed partial class DocsTests
     [InlineData("sign-up.md", "signUp.serviceAccounts")]
     [InlineData("tcp-balancer.md", "trustedProxies", "proxyProtocol")]
     [InlineData("windows.md", "pico-agent.exe install")]
+    [InlineData("workers.md", "=*")]
     public void Address_ThatAReleasePrints_StillLeadsToItsTopic(string address, params string[] topics)
     {
         AssertIsInTheManual(address);
@@ -128,9 +132,23 @@ public sealed partial class DocsTests
     [InlineData("picoagenttokenexpires picocertificateended picocertificateending picoclustersplit picocontrollernoleader picocontrollerproblem")]
     [InlineData("picocustomeroffline picoendpointdown picoendpointerrors picoendpointslow picoendpointunavailable picogossipdropped picoinjectionfails")]
     [InlineData("picolimitreached picolistbroken picolistsdiffer piconodedrainslong piconodefailed piconodenotready piconoserver picopodsmissed")]
-    [InlineData("picoreconcilesfail picorequestsfornobody picotokensrefused picowebhookcertificateexpires")]
+    [InlineData("picoreconcilesfail picorequestsfornobody picotokensrefused picowebhookcertificateexpires picoconnectionscut picoconnectionsfail")]
+    [InlineData("a-node-cannot-join an-agent-is-not-connected an-endpoint-is-refused the-certificate-of-an-ingress the-controller-reports-a-problem")]
     public void Runbook_HasTheSectionsThatReleasedStatusPagesAndAlertsName(string anchors) =>
         Assert.All(anchors.Split(' '), anchor => AssertIsInTheManual($"runbook.md#{anchor}"));
+
+    [Theory]
+    [InlineData("chart.md", "permissions")]
+    [InlineData("door.md", "limit-a-job")]
+    [InlineData("endpoints.md", "access addresses host-and-origin proxy-endpoints settings time-outs")]
+    [InlineData("public-url.md", "3-publish-the-ports")]
+    [InlineData("records.md", "clients private-endpoints rotate-a-secret")]
+    [InlineData("remote-services.md", "find-a-mistake")]
+    [InlineData("rolls.md", "connections-of-forward keep-sessions-through-a-roll")]
+    [InlineData("security.md", "a-signing-key a-token tokens")]
+    [InlineData("sizing.md", "limits when-resources-run-out")]
+    public void Page_HasTheSectionsThatReleasedRemediesLinkTo(string page, string anchors) =>
+        Assert.All(anchors.Split(' '), anchor => AssertIsInTheManual($"{page}#{anchor}"));
 
     private static void AssertIsInTheManual(string address)
     {
@@ -162,6 +180,8 @@ public sealed partial class DocsTests
                 unique = $"{anchor}-{number}";
         }
 
+        // A renamed heading keeps the anchor that releases print.
+        anchors.UnionWith(FormerAnchor().Matches(File.ReadAllText(page)).Select(match => match.Groups["id"].Value));
         return anchors;
     }
 
@@ -181,6 +201,9 @@ public sealed partial class DocsTests
 
     [GeneratedRegex(@"^#{1,6} +(?<text>.+?)\s*$", RegexOptions.Multiline)]
     private static partial Regex Heading();
+
+    [GeneratedRegex("<a id=\"(?<id>[^\"]+)\"></a>")]
+    private static partial Regex FormerAnchor();
 
     [GeneratedRegex(@"^ *```.*?^ *```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlock();

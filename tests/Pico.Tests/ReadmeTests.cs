@@ -47,7 +47,7 @@ public sealed partial class ReadmeTests
     {
         var newest = Read("CHANGELOG.md").Split('\n').First(line => line.StartsWith("## ", StringComparison.Ordinal));
 
-        Assert.Contains($"<Version>{newest[3..]}</Version>", Read("Directory.Build.props"), StringComparison.Ordinal);
+        Assert.Contains($"<Version>{newest.Split(' ')[1]}</Version>", Read("Directory.Build.props"), StringComparison.Ordinal);
     }
 
     private static string Read(string path) => File.ReadAllText(Path.Combine(Repository.Root, path));

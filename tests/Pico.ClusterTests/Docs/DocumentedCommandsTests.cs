@@ -37,7 +37,8 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         ["docs/sign-up.md"] = "needs the sample and a browser: SignUpTests",
         ["docs/public-url.md"] = "begins with a new installation: PublicUrlTests",
         ["docs/runbook.md"] = "needs a customer: CustomerConditionsTests",
-        ["docs/door.md"] = "creates the same Secret as sign-up.md",
+        ["docs/door.md"] = "needs a customer: RemoteServiceTests",
+        ["docs/security.md"] = "creates the Secret that other guides need: PublicUrlTests and SignUpTests",
     };
 
     /// <summary>Commands that are not run here, by how they begin.</summary>

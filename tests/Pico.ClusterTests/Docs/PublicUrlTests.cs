@@ -10,6 +10,7 @@ namespace Pico.ClusterTests.Docs;
 public sealed class PublicUrlTests(PicoRelease pico)
 {
     private const string Guide = "docs/public-url.md";
+    private const string ProductionPage = "docs/kubernetes.md";
 
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -23,6 +24,9 @@ public sealed class PublicUrlTests(PicoRelease pico)
         using var folder = new TempFolder();
         foreach (var (name, text) in DocumentedCommand.FilesOf(Guide))
             folder.Write(name, text);
+        folder.Write("values.yaml", Remote.Page.Yaml(ProductionPage, "values.yaml").Replace("cpu: 500m", "cpu: 100m", StringComparison.Ordinal));
+        // The guide's own upgrade applies values.yaml too, so that of the production page is left out.
+        var certificates = DocumentedCommand.Of(ProductionPage).TakeWhile(c => !c.Text.StartsWith("helm ", StringComparison.Ordinal));
         var environment = new Dictionary<string, string>(kubectl.Environment) { ["PATH"] = ProgramFolder.Fill(folder.File("programs")) };
         var standIns = FindStandIns();
         var exports = "";
@@ -30,7 +34,7 @@ public sealed class PublicUrlTests(PicoRelease pico)
         var staying = new List<BackgroundProcess>();
         try
         {
-            foreach (var command in DocumentedCommand.Of(Guide))
+            foreach (var command in certificates.Concat(Remote.Page.ClientKeyCommands).Concat(DocumentedCommand.Of(Guide)))
             {
                 var text = standIns.Aggregate(command.Text, (result, standIn) => result.Replace(standIn.Shown, standIn.Here, StringComparison.Ordinal));
                 if (text.StartsWith("export ", StringComparison.Ordinal))
@@ -97,6 +101,6 @@ public sealed class PublicUrlTests(PicoRelease pico)
     }
 
     private static Task<CommandResult> DeleteLeftoversAsync(Kubectl kubectl) => kubectl.TryAsync(
-        "delete", "secret/wildcard", "secret/pico-clients", "secret/pico-test", "configmap/pico-ca",
+        "delete", "secret/agents-tls", "secret/wildcard", "secret/pico-clients", "secret/pico-test", "configmap/pico-ca",
         "--namespace", PicoRelease.Namespace, "--ignore-not-found");
 }

@@ -15,6 +15,10 @@ internal static partial class Page
     public static IEnumerable<string> Recipes =>
         Recipe().Matches(File.ReadAllText(Path.Combine(Repository.Root, RecipePage))).Select(row => row.Groups["argument"].Value);
 
+    /// <summary>The commands that create the client signing key and its Secret.</summary>
+    public static IEnumerable<DocumentedCommand> ClientKeyCommands =>
+        DocumentedCommand.Of("docs/security.md").Where(command => command.Text.Contains("clients", StringComparison.Ordinal));
+
     /// <summary>The one command that begins with <paramref name="start"/>.</summary>
     public static string Command(string start) =>
         Assert.Single(Names.SelectMany(DocumentedCommand.Of), c => c.Text.StartsWith(start, StringComparison.Ordinal)).Text;

@@ -152,7 +152,8 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
         await Kubectl.ApplyAsync(Home, $"apiVersion: v1\nkind: Namespace\nmetadata: {{name: {Home}}}");
         await RemoveOwnAsync();
         await Kubectl.RunAsync("create", "serviceaccount", "portal", "--namespace", "default");
-        await ShellAsync($"{Documented("pico token key")} && {Documented("kubectl create secret")}");
+        foreach (var command in Page.ClientKeyCommands)
+            await ShellAsync(command.Text);
         var values = Folder.Write("signup.yaml", Assert.Single(DocumentedCommand.FilesOf(Guide)).Text);
         await pico.InstallFromAsync(values, ["server.services.upstream.type=NodePort", "server.services.proxy.type=NodePort"]);
         await Kubectl.RunAsync(

@@ -23,7 +23,7 @@ public sealed class DoorGuideTests
         await StartSshAsync(network, acme);
 
         Assert.Equal("acme", await network.OutputAsync(Guide.Script("Give a job a token")));
-        var token = await network.OutputAsync(Guide.Script("End sessions at expiry") + "echo $TOKEN");
+        var token = await network.OutputAsync(Guide.Script("Grant temporary access") + "echo $TOKEN");
         File.Copy(network.WikiTls.Certificate, network.Vendor.Folder.File("acme-ca.pem"));
         Assert.Equal("acme acme acme acme", await network.OutputAsync(Guide.Script("curl"), token));
         Assert.Equal("build host of acme", await network.OutputAsync(Guide.Script("ssh"), token));
@@ -34,7 +34,7 @@ public sealed class DoorGuideTests
 
         await network.Door.WaitForLogAsync("\"destination\":\"build.corp:22\"");
         var logged = Lines(network.Door)[0];
-        foreach (var shown in JsonElement.Parse(Guide.Blocks("See who came", "json")[0]).EnumerateObject())
+        foreach (var shown in JsonElement.Parse(Guide.Blocks("Audit connections", "json")[0]).EnumerateObject())
             Assert.Equal(shown.Name == "client" ? "127.0.0.1" : shown.Value.GetString(), logged.GetProperty(shown.Name).GetString());
         Assert.All(Lines(network.Door), line => Assert.Equal("hub", line.GetProperty("relayNode").GetString()));
 

@@ -59,7 +59,7 @@ internal sealed class DoorNetwork : IAsyncDisposable
     public async Task<int> AddNodeAsync(string name, string proxyAddress, Surroundings? release = null, params string[] options)
     {
         var first = 8000 + (100 * _nodes.Count);
-        var documented = Guide.Blocks("Give the servers the public key")[^1].Trim().Split(' ');
+        var documented = Guide.Blocks("Enable client authentication")[^1].Trim().Split(' ');
         var gossip = Enumerable.Range(0, MaxNodes).Select(node => $"127.0.0.1:{8002 + (100 * node)}");
         var process = await Vendor.StartAsync(
             "",
@@ -97,7 +97,7 @@ internal sealed class DoorNetwork : IAsyncDisposable
             server: ws://{await Vendor.ConnectAsync(site)}:{upstreamPort}
             token: {_secrets[name]}
             connection-log: stdout
-            {Guide.Blocks("Open the door", "yaml")[0].Replace("acme-net", $"{name}-net", StringComparison.Ordinal)}
+            {Guide.Blocks("Add a proxy endpoint", "yaml")[0].Replace("acme-net", $"{name}-net", StringComparison.Ordinal)}
             """;
         var agent = release?.Programs?.Agent is { } program
             ? await site.StartAsync("Registered ", program, "agent", "--config", site.Folder.Write("agent.yaml", file))
@@ -141,7 +141,7 @@ internal sealed class DoorNetwork : IAsyncDisposable
     private async Task OpenAsync(string[] customers)
     {
         await AddProgramAsync("pico", $"exec {string.Join(' ', PicoProgram.Pico)} \"$@\"");
-        (await RunAsync(Guide.Script("Make a key for clients"))).Succeeded();
+        (await RunAsync(Guide.Blocks("Create the client signing key", page: "security.md")[0])).Succeeded();
         WikiTls = await Certificates.MakeAsync(Vendor.Folder, "wiki.corp");
         foreach (var name in customers)
             _secrets[name] = CustomerSecret.Create();

@@ -28,19 +28,19 @@ public sealed class OpeningTheDoorTests
         await RunAsync(site, invite.Text.Replace(" --out", $" --ca-file {tls.Certificate} --out", StringComparison.Ordinal));
         var (invited, file) = (ReadRecord(site), await File.ReadAllTextAsync(site.Folder.File("acme.yaml"), TestContext.Current.CancellationToken));
 
-        var said = (await RunAsync(site, Guide.Script("Open the door"))).Error;
+        var said = (await RunAsync(site, Guide.Script("Add a proxy endpoint"))).Error;
 
         var record = ReadRecord(site);
         Assert.Equal(["acme-db 5432 False", "acme-net  False"], record.Endpoints.Select(entry => $"{entry.Id} {entry.Port} {entry.IsPublic}"));
         Assert.Equal(Assert.Single(invited.Credentials), Assert.Single(record.Credentials));
-        var lines = Guide.Blocks("Open the door", "yaml")[0].Split('\n', 2)[1];
+        var lines = Guide.Blocks("Add a proxy endpoint", "yaml")[0].Split('\n', 2)[1];
         Assert.EndsWith(lines, said, StringComparison.Ordinal);
 
-        await RunAsync(site, Guide.Script("Make a key for clients"));
+        await RunAsync(site, Guide.Blocks("Create the client signing key", page: "security.md")[0]);
         await site.StartAsync(
             "",
             [
-                .. PicoProgram.Pico, .. Guide.Blocks("Give the servers the public key")[^1].Trim().Split(' ')[1..], "--cluster.bind-addr", "127.0.0.1:0",
+                .. PicoProgram.Pico, .. Guide.Blocks("Enable client authentication")[^1].Trim().Split(' ')[1..], "--cluster.bind-addr", "127.0.0.1:0",
                 "--upstream.auth.customers-file", "customers.yaml", "--upstream.bind-addr", ":443",
                 "--upstream.tls.certificate-file", tls.Certificate, "--upstream.tls.key-file", tls.Key,
             ]);

@@ -26,7 +26,8 @@ public sealed class GatewayRulesTests
             "--proxy.trusted-proxies", "127.0.0.1",
         ];
         await using var pico = await Deployment.StartAsync($"hooks/{hooks.Port},app/{app.Port}", options);
-        var recipe = Guide.Blocks("Rules for one name", "nginx", "tcp-balancer.md")[0].Replace("10.0.0.1:8000", pico.Proxy.Authority, StringComparison.Ordinal);
+        var recipe = Guide.Blocks("Authentication at a gateway", "nginx", "tcp-balancer.md")[0]
+            .Replace("10.0.0.1:8000", pico.Proxy.Authority, StringComparison.Ordinal);
         await using var nginx = await NginxService.StartAsync($"server_name hooks.example.com; {recipe}");
         var gateway = new Uri($"http://127.0.0.1:{nginx.Port}");
         var password = issuer.Mint(TimeSpan.FromHours(1), "app");
