@@ -169,7 +169,7 @@ released-images:
 docs:
 	@$(DOTNET_BUILD) tests/Pico.Tests --configuration $(CONFIGURATION)
 	@PICO_TEST_ACCEPT=1 dotnet tests/Pico.Tests/bin/$(CONFIGURATION)/net10.0/Pico.Tests.dll -class Pico.Tests.Docs.GeneratedPagesTests -noLogo -noColor -reporter quiet
-	@echo "docs/configuration.md, metrics.md, reference.json and runbook.md are written."
+	@echo "docs/configuration.md, metrics.md, reference.json, runbook.md and charts/pico/README.md are written."
 
 ## site: the manual as a web site with search, into artifacts/site; fails on a broken link. The first run installs Sphinx from conda-forge
 site:
