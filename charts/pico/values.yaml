@@ -1,10 +1,10 @@
 # Every value of the chart, with its default. `helm show values charts/pico` prints this file.
 
-# -- For `condition: pico.enabled` in an umbrella chart. It switches nothing off by itself.
+# -- For `condition: pico.enabled` in an umbrella chart. It has no effect by itself.
 enabled: true
 # -- Replaces the chart's name in the names of all objects.
 nameOverride: ""
-# -- The whole prefix of all objects' names.
+# -- Replaces the full prefix of all object names.
 fullnameOverride: ""
 # -- Labels and annotations for every object.
 commonLabels: {}
@@ -12,9 +12,9 @@ commonAnnotations: {}
 # -- When the clean-up Job and the test pods are rendered. auto: only when Helm talks to a cluster, so that the output of helm template can be applied as it is.
 # always: for tools that only render but understand Helm's hooks, such as Argo CD.
 hooks: auto
-# -- PreferDualStack or RequireDualStack gives the Services, those of your customers too, an IPv4 and an IPv6 address. SingleStack takes the second one back.
+# -- PreferDualStack or RequireDualStack gives the Services, those of your customers too, an IPv4 and an IPv6 address. SingleStack removes the second one.
 # Empty: Kubernetes gives a new Service one address, and those that exist keep their policy.
-# If the cluster refuses the policy, each resource says AdmissionRefused, and its Service stays as it is.
+# If the cluster refuses the policy, each resource reports AdmissionRefused, and its Service stays as it is.
 ipFamilyPolicy: ""
 
 # -- false leaves runAsUser, runAsGroup and fsGroup to the platform, as OpenShift requires.
@@ -24,11 +24,11 @@ podSecurityContext: {runAsUser: 1654, runAsGroup: 1654, fsGroup: 1654}
 securityContext: {runAsUser: 1654, runAsGroup: 1654}
 
 images:
-  # -- Put before every repository, such as registry.example.com/team.
+  # -- Prefix for every repository, such as registry.example.com/team.
   registry: ""
-  # -- Secrets of the release's namespace for pulling, as a list of names. They are for Pico's own pods.
+  # -- Names of image pull Secrets for Pico's own pods, in the release's namespace.
   pullSecrets: []
-  # -- The same for agents: Secrets of those names in each agent's namespace. The injector adds them to a pod's own.
+  # -- Names of image pull Secrets for agents, in each agent's namespace. The injector adds them to the pod's own.
   agentPullSecrets: []
   # -- Copy those Secrets from the release's namespace to every namespace with an agent. Whoever can create a pod there can then read them.
   copyAgentPullSecrets: false
@@ -47,7 +47,7 @@ images:
 
 # The servers: clients send requests to them, agents hold tunnels to them.
 server:
-  # -- How many servers. Not used while the autoscaler is on.
+  # -- Number of servers. Ignored if autoscaling is enabled.
   replicas: 3
   # -- Options of `pico server` (docs/configuration.md), by level: {proxy: {base-domain: example.com}}. What the chart sets itself is merged over them.
   # If an option opens another port, create a Service for it yourself.
@@ -57,27 +57,29 @@ server:
     format: json
   # -- How long requests and streams in flight may take to finish when a server stops.
   gracePeriod: 60s
-  # -- How long an old server lingers for TCP connections, WebSockets and downloads that are in use, such as 5m; at most 24h. A roll is no slower for it, but
-  # the drain of a node waits for the pod, and clouds limit that (docs/rolls.md). Empty: sessions end within the grace period.
+  # -- Extended drain: how long a stopping server waits for active TCP connections, WebSockets and downloads, such as 5m; at most 24h. This does not slow a
+  # rolling update, but draining a Kubernetes node waits for the pod, and cloud providers limit that wait (docs/rolls.md). If empty, connections end within the
+  # grace period.
   sessionGracePeriod: ""
-  # -- How long a stopping server still accepts connections, until load balancers have noticed; up to three times as long while clients still come. Part of the grace period.
+  # -- How long a stopping server keeps accepting connections, so that load balancers can deregister it; up to three times as long while clients keep arriving.
+  # Part of the grace period.
   drainDelay: 5s
-  # -- What the kubelet waits before it kills: more than the grace period, in seconds. It waits for sessionGracePeriod plus 15 s if that is longer.
+  # -- Seconds before the kubelet kills a stopping server. Must exceed gracePeriod. The chart uses sessionGracePeriod plus 15 s if that is longer.
   terminationGracePeriodSeconds: 75
-  # -- How long a new server must be ready before a roll stops the next old one. Give a load balancer that long to start using it.
+  # -- How long a new server must be ready before a rolling update stops the next old one. Allow enough time for your load balancer to register it.
   minReadySeconds: 0
   ports:
     proxy: 8000
     upstream: 8001
     gossip: 8002
     admin: 8003
-  # -- The servers' ports for the Services of remote PicoEndpoints, one for each. "" switches remote endpoints and PicoCustomers off.
+  # -- The servers' ports for the Services of remote PicoEndpoints, one for each. "" disables remote endpoints and PicoCustomers.
   # A Service whose port falls out of a new range is down until all servers have that range, so only widen it.
   servicePorts: 20000-29999
-  # TLS on the ports: names of Secrets of type kubernetes.io/tls. A renewed Secret is taken up without a restart.
+  # TLS termination: names of Secrets of type kubernetes.io/tls. Renewed certificates are reloaded without a restart.
   tls:
     proxySecret: ""
-    # -- The name that the sidecars of pico.dev/forward and helm test expect in the proxy certificate, such as pico.example.com.
+    # -- The name that forward sidecars and helm test expect in the proxy certificate, such as pico.example.com.
     # Default: upstreamServerName if both ports have the same Secret, else tests.serverName, else the full name of the Service.
     proxyServerName: ""
     upstreamSecret: ""
@@ -89,18 +91,18 @@ server:
     adminSecret: ""
     # -- The name that Prometheus and helm test expect in the admin certificate. Default: RELEASE-admin for Prometheus, RELEASE-admin.NAMESPACE.svc.DOMAIN for helm test.
     adminServerName: ""
-  # What stands in front of the upstream port, so that the status and the logs show an agent's own address (docs/tcp-balancer.md).
+  # Load balancers in front of the upstream port. Set these so that the status and logs show each agent's source address (docs/tcp-balancer.md).
   upstream:
-    # -- The networks of your balancers, as the servers see them. Their X-Forwarded-For header is believed. Leave out the addresses of pods.
+    # -- CIDR ranges of your load balancers, as the servers see them. Their X-Forwarded-For header is trusted. Do not include pod addresses.
     trustedProxies: []
-    # -- Those balancers begin each connection with a PROXY protocol header.
+    # -- Expect a PROXY protocol header from those load balancers.
     proxyProtocol: false
   services:
     proxy:
       type: ClusterIP
       port: 8000
       nodePort: null
-      # -- What a gateway in front should speak, such as kubernetes.io/h2c where the route carries gRPC, or https with a TLS Secret.
+      # -- The protocol that a gateway should use, such as kubernetes.io/h2c for gRPC, or https with a TLS Secret.
       appProtocol: null
       annotations: {}
       loadBalancerClass: null
@@ -143,16 +145,16 @@ server:
     minAvailable: null
     # -- IfHealthyBudget or AlwaysAllow; rendered from Kubernetes 1.27 on.
     unhealthyPodEvictionPolicy: null
-  # -- Spread over nodes and zones as far as that goes. [] switches it off; or give constraints of your own (a missing labelSelector is filled in, and
-  # from Kubernetes 1.27 on, so that a roll ends spread, matchLabelKeys). On nodes without a zone label, the first constraint would switch the second off.
-  # So it becomes a preferred podAntiAffinity, unless you give it a labelSelector.
+  # -- Spreads servers across Kubernetes nodes and zones where possible. Set [] to disable this, or provide your own constraints. The chart adds a missing
+  # labelSelector and, from Kubernetes 1.27, matchLabelKeys, which keeps the spread after a rolling update. On nodes without a zone label, the first constraint
+  # would disable the second, so it becomes a preferred podAntiAffinity unless you give it a labelSelector.
   topologySpreadConstraints:
     - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}
     - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway}
   affinity: {}
   nodeSelector: {}
-  # -- A server keeps nothing, so one on a node that Kubernetes holds to be dead is replaced after half a minute instead of five.
-  # That also moves a replacement that Kubernetes has scheduled on the dead node.
+  # -- Servers are stateless, so a pod on a failed Kubernetes node is replaced after 30 seconds instead of five minutes. This also moves a replacement that was
+  # scheduled on the failed node.
   tolerations:
     - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
     - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
@@ -169,36 +171,38 @@ server:
 
 # How servers find and trust each other.
 cluster:
-  # -- By the Kubernetes API beside the headless Service's DNS name: a deleted pod is a dead node at once, and zones are known. Each works alone when the other is missing.
+  # -- Discover servers through the Kubernetes API as well as the headless Service's DNS name. Servers then detect deleted pods immediately, and know their
+  # zones. Either method works if the other is unavailable.
   kubernetesDiscovery: true
-  # -- Evict a server's pod when the others find its machine dead, within the podDisruptionBudget: Services then send nobody there after seconds instead of a minute.
-  # Needs kubernetesDiscovery. The right to evict cannot be narrowed to some pods: it is for all of the release's namespace.
+  # -- Evict a server's pod when its peers find its Kubernetes node unreachable, so that Services drop it in seconds instead of a minute. Respects the
+  # podDisruptionBudget, and requires kubernetesDiscovery. The eviction permission cannot be limited to specific pods: it covers the release's whole namespace.
   evictUnreachable: true
-  # -- The domain of cluster-internal names.
+  # -- The cluster's DNS domain.
   domain: cluster.local
   gossipKey:
-    # -- A Secret of your own with the gossip's keys. Without it the chart makes one, RELEASE-gossip, at the first install, keeps it over upgrades, and removes it when
-    # the release goes. Where Helm only renders (helm template, most GitOps tools) the controller makes it. A rendered release without a controller
-    # needs a Secret of your own.
+    # -- An existing Secret with the gossip keys. By default, the chart creates RELEASE-gossip on install, keeps it across upgrades, and deletes it on
+    # uninstall. If Helm only renders (helm template, most GitOps tools), the controller creates it. A rendered release without a controller requires an
+    # existing Secret.
     existingSecret: ""
-    # -- Its entries, each with keys (32 bytes in base64), one a line. The first key encrypts, all decrypt.
+    # -- The Secret's data keys to read. Each holds gossip keys (32 bytes in base64), one per line. The first key encrypts, and all keys decrypt.
     entries: [keys]
 
-# Who may connect: names of Secrets with keys that verify tokens, and which of their entries are what. Without a Secret, no token is asked for (of agents: without ServiceAccounts and
-# issuers too).
+# Authentication. Each keysSecret names a Secret with keys that verify tokens, and the values after it select the Secret's data keys. Without a Secret, no token
+# is required. For agents, that is true only if serviceAccounts is disabled and issuers is empty.
 auth:
-  # Agents are known by the tokens of their pods' ServiceAccounts (audience: injector.agent.tokenAudience), without any Secret.
-  # So are the clients that a customer's record lists (audience: pico-clients.NAMESPACE.RELEASE).
+  # Agents authenticate with their pods' ServiceAccount tokens (audience: injector.agent.tokenAudience), and need no Secret. So do the clients that a
+  # PicoCustomer lists (audience: pico-clients.NAMESPACE.RELEASE).
   serviceAccounts:
     enabled: true
-    # -- Who may register an endpoint that no PicoEndpoint claims. open: everyone. prefix: pods of the namespace shop what is called shop or begins with shop-.
+    # -- Who may register an endpoint that no PicoEndpoint claims. open: any pod. prefix: pods in the namespace shop may register shop and IDs that begin with
+    # shop-.
     policy: open
-  # -- Further issuers of agents' tokens, such as other clusters; a token is its issuer's whose key verifies it:
+  # -- Additional issuers of agent tokens, such as other clusters. The verifying key identifies a token's issuer:
   #   - name: eu                        # what it is called here
   #     jwksUrl: https://eu.example.com/keys   # the issuer's own keys; the servers follow their rotation
   #     configMap: eu-keys              # instead, or secret: a copy (kubectl get --raw /openid/v1/jwks), only where keys never rotate: not on EKS
-  #     entry: jwks.json                # which entry of it
-  #     issuer: https://eu.example.com  # the token's iss, if it is to be judged
+  #     entry: jwks.json                # the data key to read
+  #     issuer: https://eu.example.com  # the token's iss, if it should be verified
   #     audience: pico                  # default: injector.agent.tokenAudience
   #     namespaces: {shop: [orders, "shop-*"], "*": ["eu-*"]}   # of another cluster: what the ServiceAccounts of each namespace may register
   #     local: true                     # or: these are ServiceAccounts of this cluster, and PicoEndpoints decide
@@ -212,7 +216,7 @@ auth:
     audience: ""
     # -- A token without the claim pico.endpoints permits nothing instead of everything.
     requireEndpoints: false
-    # -- Tokens that no longer count, each by its subject, jti or fingerprint (sha256:…). A new entry ends what is open, and restarts no server.
+    # -- Revoked tokens, by subject, jti or fingerprint (sha256:…). Adding one closes its open connections without restarting the servers.
     revoked: []
   clients:
     keysSecret: ""
@@ -246,11 +250,11 @@ controller:
   # -- Annotate running pods, so that their agents follow the application's readiness, and take a changed configuration within seconds. It needs to patch pods.
   # With false, agents register whether the application is ready or not, and a change takes up to two minutes.
   refreshPods: true
-  # -- What endpoints' URLs look like in a PicoEndpoint's status, such as https://{endpoint}.example.com. Default: none is shown.
+  # -- Template for the URL in a PicoEndpoint's status, such as https://{endpoint}.example.com. By default, no URL is shown.
   urlTemplate: ""
   # -- Run agents for PicoEndpoints with a serviceRef. With false, the controller may not create Deployments or ServiceAccounts.
   serviceRefs: true
-  # -- Ask agents at their own port whether a request would be answered, for the condition Ready.
+  # -- Base the Ready condition on whether the agents report, at their own port, that they can serve requests.
   checkAgents: true
   # -- For an API server that cannot reach pod addresses, as on EKS with an overlay CNI. The ports below must be free on the nodes, and the namespace must allow
   # privileged pods.
@@ -284,9 +288,9 @@ controller:
   extraVolumes: []
   extraVolumeMounts: []
 
-# What helm uninstall does last: remove what the controller has made (agents of Services, Services of remote endpoints, ConfigMaps, its Lease, its Secrets).
-# While it runs, the Job may delete such objects in all namespaces, also with controller.watchNamespaces, unless the injector is off. If that is too much, set
-# enabled to false and run pico cleanup yourself.
+# A Job that runs on helm uninstall, and deletes what the controller created: agents for Services, Services of remote endpoints, ConfigMaps, its Lease and its
+# Secrets. Unless the injector is disabled, the running Job may delete such objects in all namespaces, even with controller.watchNamespaces. To avoid granting
+# that, set enabled to false and run pico cleanup yourself.
 cleanup:
   enabled: true
   serviceAccount:
@@ -294,10 +298,10 @@ cleanup:
     name: ""
     annotations: {}
 
-# The agent sidecar.
+# Sidecar injection.
 injector:
   enabled: true
-  # -- Namespaces whose pods are looked at, as a label selector, beside the fixed exclusion of kube-system.
+  # -- Label selector for the namespaces in which sidecars are injected. kube-system is always excluded.
   namespaceSelector: {}
   timeoutSeconds: 5
   # -- What happens to a pod that asks for a sidecar while no controller answers. Ignore: it starts without one, and gets an Event later.
@@ -313,22 +317,23 @@ injector:
   agent:
     # -- Where agents connect. Default: the upstream Service of this release.
     server: ""
-    # -- Whom agents trust for a wss:// server: configmap/NAME or secret/NAME, of the namespace of each agent, with the authorities (PEM) under ca.crt; trust-manager
-    # can put one into every namespace. It may come later, and change. Empty: the system's authorities.
-    # The sidecars of pico.dev/forward trust the same for the proxy port. If the two certificates have different authorities, put both into it.
+    # -- The CA bundle that agents trust for a wss:// server: configmap/NAME or secret/NAME in each agent's namespace, with PEM certificates under ca.crt.
+    # trust-manager can distribute it, and it can be created or changed later. If empty, agents use the system's CAs. Forward sidecars use the same bundle for
+    # the proxy port, so include both CAs if the ports' certificates have different ones.
     serverCa: ""
-    # -- The audience of the ServiceAccount tokens that agents show.
+    # -- The audience of the agents' ServiceAccount tokens.
     tokenAudience: pico
     resources:
       requests: {cpu: 10m, memory: 24Mi}
       limits: {memory: 128Mi}
   certificate:
-    # -- self: made and rotated by the controller. cert-manager: by a Certificate of cert-manager. given: a Secret of type kubernetes.io/tls of your own.
+    # -- self: the controller generates and rotates the certificate. cert-manager: cert-manager issues it. given: you provide a Secret of type
+    # kubernetes.io/tls.
     source: self
-    # -- given: the Secret, valid for the webhook Service's name, and the authority (PEM) that signed it.
+    # -- For given: the Secret with a certificate for the webhook Service's name, and the CA (PEM) that signed it.
     existingSecret: ""
     caBundle: ""
-    # -- cert-manager: an issuer of your own. Default: an authority of this release.
+    # -- For cert-manager: an existing issuer. By default, the release has its own CA.
     issuerRef: {}
 
 # The definitions of PicoEndpoint and PicoCustomer. They are kept when the release is uninstalled. A later release with another name adopts them by
@@ -344,11 +349,11 @@ rbac:
 signUp:
   # -- ServiceAccounts of your application, each as {name, namespace}, which may then create and watch PicoCustomers. See docs/sign-up.md.
   serviceAccounts: []
-  # -- They may also change and delete every PicoCustomer, and so name themselves among the clients of any.
+  # -- Also let them update and delete every PicoCustomer. They can then add themselves to any customer's clients.
   mayChange: false
 
 ingress:
-  # Requests of clients.
+  # Client traffic.
   proxy:
     enabled: false
     className: ""
@@ -365,7 +370,7 @@ ingress:
     tls: []
 
 gateway:
-  # -- Whether routes switch the request time-out off. Gateway API 1.1 lacks that field. null: yes, unless Helm finds that the cluster lacks it (needs crd.install).
+  # -- Whether routes disable the request timeout. Gateway API 1.1 lacks that field. null: yes, unless Helm finds that the cluster lacks it (needs crd.install).
   timeouts: null
   # Routes of the Gateway API (HTTPRoute).
   proxy:
@@ -408,21 +413,21 @@ monitoring:
     agents: null
     interval: 30s
     labels: {}
-    # -- How the servers' admin port is asked where auth.operators wants a token, such as {credentials: {name: my-token, key: pico-token}}.
+    # -- Credentials for scraping the admin port if auth.operators requires a token, such as {credentials: {name: my-token, key: pico-token}}.
     authorization: {}
     relabelings: []
   serviceMonitor:
     enabled: false
     interval: 30s
     labels: {}
-    # -- How the servers' admin port is asked where auth.operators wants a token, such as {credentials: {name: my-token, key: pico-token}}.
+    # -- Credentials for scraping the admin port if auth.operators requires a token, such as {credentials: {name: my-token, key: pico-token}}.
     authorization: {}
     relabelings: []
   # -- Alerts (files/alerts.yaml), as a PrometheusRule.
   prometheusRule:
     enabled: false
     labels: {}
-    # -- Where docs/ can be read, such as https://docs.example.com/pico/: what the alerts' runbook_url begins with.
+    # -- Base URL of your copy of docs/, for the alerts' runbook_url, such as https://docs.example.com/pico/.
     runbookBase: ""
   # -- Dashboards (files/dashboards), as ConfigMaps that Grafana's sidecar finds by a label.
   dashboards:
@@ -431,7 +436,7 @@ monitoring:
     # -- Such as {grafana_folder: Pico}.
     annotations: {}
 
-# helm test: a request the whole way, and the servers' status.
+# helm test sends a request end to end, and checks the servers' status.
 tests:
   enabled: true
   # -- Secrets of the release's namespace with a credential under pico-token. agent: instead of a token of the test's ServiceAccount; client and operator: where
@@ -439,7 +444,7 @@ tests:
   agentTokenSecret: ""
   clientTokenSecret: ""
   operatorTokenSecret: ""
-  # -- Whom the test trusts where the ports have TLS, as injector.agent.serverCa, which is the default.
+  # -- The CA bundle that the test trusts for TLS. Has the same format as injector.agent.serverCa, which is the default.
   ca: ""
   # -- The name that the test expects in the certificates of the proxy and upstream ports.
   # Default: server.tls.proxyServerName and upstreamServerName, else the full name of each Service.

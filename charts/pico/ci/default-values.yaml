@@ -1,2 +1,2 @@
-# As installed.
+# The default values.
 {}

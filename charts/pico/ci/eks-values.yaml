@@ -1,14 +1,15 @@
 # EKS with the VPC CNI: an internal load balancer of the AWS Load Balancer Controller. The nodes' security group must let the control plane reach port 8443.
 # With an overlay CNI, add controller: {hostNetwork: true}.
-# Create and label the namespace first, so that a server is ready only when the balancer uses it. Otherwise a roll can stop the old servers too early:
+# Create and label the namespace first, so that a server is ready only when the load balancer uses it.
+# Otherwise a rolling update can stop the old servers too early:
 #   kubectl label namespace pico elbv2.k8s.aws/pod-readiness-gate-inject=enabled
-# The health checks go to the admin port: with networkPolicy.enabled, put the balancer's subnets into adminFrom, as in [{ipBlock: {cidr: 10.0.0.0/20}}].
+# The health checks go to the admin port: with networkPolicy.enabled, put the load balancer's subnets into adminFrom, as in [{ipBlock: {cidr: 10.0.0.0/20}}].
 # That also admits every pod in those subnets, so use subnets without pods, or set auth.operators. With server.tls.adminSecret, the checks need https.
 # With networkPolicy.enabled, the VPC CNI allows 24 ports per source, and each customer's Service takes one. From about 20 Services on, any port of the servers
 # can close. Invite customers with --client, which needs no Service or policy.
 # With server.sessionGracePeriod, stay well below 15m, as with 5m: the update of a managed node group fails if a pod takes 15 minutes to leave.
 server:
-  # The balancer needs a while to start using a server, and to stop.
+  # The load balancer needs a while to start using a server, and to stop.
   minReadySeconds: 60
   drainDelay: 30s
   gracePeriod: 90s
@@ -24,7 +25,7 @@ server:
         service.beta.kubernetes.io/aws-load-balancer-healthcheck-protocol: http
         service.beta.kubernetes.io/aws-load-balancer-healthcheck-port: "8003"
         service.beta.kubernetes.io/aws-load-balancer-healthcheck-path: /ready
-        # A server fails /ready as soon as it drains, and by default the balancer then resets its connections. Keep them for all of those 15 minutes.
+        # A server fails /ready as soon as it drains, and by default the load balancer then resets its connections. Keep them for all of those 15 minutes.
         service.beta.kubernetes.io/aws-load-balancer-target-group-attributes: "\
           target_health_state.unhealthy.connection_termination.enabled=false,\
           target_health_state.unhealthy.draining_interval_seconds=900,\

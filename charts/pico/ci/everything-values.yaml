@@ -1,4 +1,4 @@
-# Every switch on.
+# Every feature enabled.
 commonLabels: {team: edge, audited: true}
 commonAnnotations: {example.com/owner: edge, example.com/account: 123456789012}
 ipFamilyPolicy: PreferDualStack

@@ -1,4 +1,4 @@
-# The webhook's certificate from a Secret of the user's.
+# The webhook's certificate from an existing Secret.
 injector:
   certificate:
     source: given

@@ -1,6 +1,6 @@
 # GKE Autopilot rewrites requests below its minimum, and without bursting it sets limits to requests. The port is for private clusters.
-# For an Ingress or a Gateway. GKE refuses routes with time-outs. Google's balancers keep idle connections for 600 s, and need a while to drop a server.
-# With server.sessionGracePeriod, a balancer and an upgrade of the nodes wait for a server for an hour at most, and a scale-down for 10 minutes.
+# For an Ingress or a Gateway. GKE refuses routes with timeouts. Google's load balancers keep idle connections for 600 s, and need a while to drop a server.
+# With server.sessionGracePeriod, a load balancer and an upgrade of the nodes wait for a server for an hour at most, and a scale-down for 10 minutes.
 # With networkPolicy.enabled, put the addresses of Google's health checkers into networkPolicy.adminFrom. A LoadBalancer Service does not need that.
 gke: {enabled: true}
 gateway: {timeouts: false}

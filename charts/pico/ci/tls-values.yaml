@@ -1,4 +1,4 @@
-# TLS on every port, by an authority of the user's; images from a registry that wants a credential.
+# TLS on every port, with a private CA; images from a registry that requires credentials.
 images: {registry: registry.example.com, pullSecrets: [registry], agentPullSecrets: [registry], copyAgentPullSecrets: true}
 server:
   tls: {proxySecret: pico-tls, upstreamSecret: pico-tls, adminSecret: pico-tls, adminServerName: admin.example.com}

@@ -35,18 +35,18 @@ spec:
           jsonPath: .status.conditions[?(@.type=="Connected")].status
         - name: Since
           type: date
-          description: For how long it has been connected, or not.
+          description: Time since the customer connected or disconnected.
           jsonPath: .status.conditions[?(@.type=="Connected")].lastTransitionTime
         - name: Endpoints
           type: string
-          description: Ready and all endpoints.
+          description: Ready endpoints out of the total.
           jsonPath: .status.readyEndpoints
         - name: Status
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].reason
         - name: Version
           type: string
-          description: Of its first agent.
+          description: Reported by the customer's first agent.
           jsonPath: .status.agents[0].version
         - name: Age
           type: date
@@ -67,7 +67,7 @@ spec:
         openAPIV3Schema:
           description: >-
             A customer whose agents may connect, and the endpoints that they may register. Deleting or suspending it disconnects them.
-            pico invite writes it. It holds no secret, and counts only in Pico's own namespace.
+            pico invite writes it. It holds no secret, and takes effect only in Pico's own namespace.
           type: object
           required: [spec]
           x-kubernetes-validations:
@@ -88,7 +88,7 @@ spec:
               type: object
               properties:
                 credentials:
-                  description: The secrets that admit its agents. Two at once rotate a secret. Removing one ends the tunnels that use it.
+                  description: The secrets that authenticate the customer's agents. List two during a rotation. Removing one closes the tunnels that use it.
                   type: array
                   maxItems: 16
                   items:
@@ -108,7 +108,7 @@ spec:
                         type: string
                         format: date-time
                 endpoints:
-                  description: The entries, one for each endpoint that its agents may register. The ID of an entry is CUSTOMER-NAME.
+                  description: The endpoints that the customer's agents may register. Each has the ID CUSTOMER-NAME.
                   type: array
                   maxItems: 64
                   x-kubernetes-list-type: map
@@ -131,40 +131,41 @@ spec:
                         message: sessionPersistence of type Header needs the header's name as sessionName
                     properties:
                       name:
-                        description: Lower-case letters and digits. Without a hyphen, two records never lead to one ID.
+                        description: Lowercase letters and digits. Hyphens are not allowed, so that two PicoCustomers cannot produce the same ID.
                         type: string
                         minLength: 1
                         maxLength: 61
                       protocol:
-                        description: What the service speaks, as in a PicoEndpoint. Default HTTP with a port; without one, any.
+                        description: The service's protocol, as in a PicoEndpoint. Defaults to HTTP if port is set, and otherwise to any protocol.
                         type: string
                         enum: [HTTP, H2C, HTTPS, H2, TCP]
                       port:
                         description: >-
                           The port of the Service CUSTOMER-NAME, which the controller creates together with a remote PicoEndpoint.
-                          Without it, the entry has no Service. Clients then use pico.dev/forward or the door, or you write that PicoEndpoint yourself.
+                          Without it, there is no Service. Clients then use pico.dev/forward or the SOCKS5 and HTTP proxy,
+                          or you write that PicoEndpoint yourself.
                         type: integer
                         format: int32
                         minimum: 1
                         maximum: 65535
                       public:
                         description: >-
-                          Every client of the proxy port, pico forward and the passthrough port may reach it.
-                          By default, only its Service or own port, the record's clients, and tokens that name its ID in full lead to it.
+                          Allows access by every client of the proxy port, pico forward and the TLS passthrough port. By default, the endpoint is reachable only
+                          through its Service or dedicated port, by the listed clients, and with tokens that name its full ID.
                         type: boolean
                 # No pattern: a wrong item must not hold up the rest of a change, such as a suspension.
                 clients:
                   description: >-
                     The ServiceAccounts whose pods may reach its endpoints, each as NAMESPACE/SERVICEACCOUNT or NAMESPACE/*.
-                    Such a pod connects by the annotation pico.dev/forward, and reaches only agents that have logged in with this record's secret.
-                    Removing an item ends its connections. A wrong item admits nobody. A server before 0.4.0 suspends a record that has this field.
+                    Such a pod connects by the annotation pico.dev/forward, and reaches only agents that have authenticated with this customer's secret.
+                    Removing an item ends its connections. An invalid item admits nobody. A server before 0.4.0 suspends a PicoCustomer that has this field.
                   type: array
                   maxItems: 100
                   items:
                     type: string
                     maxLength: 317
                 suspended:
-                  description: True disconnects its agents and admits none. Its Services stay.
+                  description: If true, the customer's agents are disconnected and cannot reconnect. Its Services are kept.
                   type: boolean
             status:
               type: object
@@ -177,20 +178,20 @@ spec:
                   description: The release of Pico that serves it.
                   type: string
                 ready:
-                  description: True while the condition Ready is.
+                  description: Whether the Ready condition is true.
                   type: boolean
                 connected:
-                  description: True while the condition Connected is.
+                  description: Whether the Connected condition is true.
                   type: boolean
                 heldIds:
-                  description: The endpoint IDs that no workload's PicoEndpoint can take from this record.
+                  description: The endpoint IDs that no workload's PicoEndpoint can take from this PicoCustomer.
                   type: array
                   items: {type: string}
                 readyEndpoints:
-                  description: Ready and all endpoints.
+                  description: Ready endpoints out of the total.
                   type: string
                 endpoints:
-                  description: The state of each entry.
+                  description: The state of each endpoint.
                   type: array
                   items:
                     type: object

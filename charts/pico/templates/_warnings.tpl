@@ -46,7 +46,7 @@ helm test needs a token. Name a Secret that has one in {{ join " and " $lacking 
 {{- $change = "gets another name or CA, so running sidecars may go offline" }}
 {{- end }}
 {{- if and (hasKey $old "--webhook.service-name") $isOwn $change }}
-The {{ $name }} port {{ $change }}. When the servers have rolled, restart every workload that has {{ $port.pods }}.
+The {{ $name }} port {{ $change }}. After the rolling update, restart every workload that has {{ $port.pods }}.
 {{- if and $hasTls $ca }} Its namespace needs {{ $ca }}.{{ end }}
 {{- end }}
 {{- end }}
@@ -69,7 +69,7 @@ The {{ $port }} port has a jwks-url, and also accepts tokens that were issued fo
 {{- range $name := list "proxyFrom" "upstreamFrom" "adminFrom" }}
 {{- $peers := get $.Values.networkPolicy $name | default list }}
 {{- if and $peers (not $.Values.networkPolicy.enabled) }}
-networkPolicy.{{ $name }} keeps nobody out. Set networkPolicy.enabled to true.
+networkPolicy.{{ $name }} has no effect. Set networkPolicy.enabled to true.
 {{- end }}
 {{- $unknown := list }}
 {{- range $peer := $peers }}
@@ -101,12 +101,12 @@ A server may take {{ $stays }} s to stop, but EKS fails the update of a managed 
 {{- else if and (ge $stays 1800) (contains "admissions.enforcer" $annotations) }}
 A server may take {{ $stays }} s to stop, but by default AKS fails an upgrade of its nodes after 1800 s. {{ $shorten }}
 {{- else if and (gt $stays 3600) (or (contains "-gke." $version) (default dict .Values.gke).enabled) }}
-A server may take {{ $stays }} s to stop, but GKE's balancers and node upgrades cut its sessions after 3600 s. {{ $shorten }}
+A server may take {{ $stays }} s to stop, but GKE's load balancers and node upgrades cut its sessions after 3600 s. {{ $shorten }}
 {{- end }}
 {{- if regexMatch "target-type\":\"ip\"" $annotations }}
 {{- $gate := "elbv2.k8s.aws/pod-readiness-gate-inject" }}
 {{- if ne (dig "metadata" "labels" $gate "" (lookup "v1" "Namespace" "" .Release.Namespace)) "enabled" }}
-A roll of the servers can outrun an AWS load balancer. Give the namespace {{ .Release.Namespace }} the label {{ $gate }}=enabled, and restart the servers.
+A rolling update can outpace an AWS load balancer. Give the namespace {{ .Release.Namespace }} the label {{ $gate }}=enabled, and restart the servers.
 {{- end }}
 {{- end }}
 {{- end -}}
@@ -118,7 +118,7 @@ A roll of the servers can outrun an AWS load balancer. Give the namespace {{ .Re
 reach the Services of your customers{{ if $policy.enabled }} that have no from. Set{{ else }}. Set networkPolicy.enabled and{{ end }} networkPolicy.remoteFrom.
 {{- end }}
 {{- if and $policy.remoteFrom (not (or $policy.proxyFrom (include "pico.hasClientAuth" .))) }}
-use the proxy port, which leads to a customer's endpoint if that is public or its agent has a JWT. Set networkPolicy.proxyFrom or auth.clients.
+use the proxy port, which reaches a customer's endpoint if that is public or its agent has a JWT. Set networkPolicy.proxyFrom or auth.clients.
 {{- end }}
 {{- if not (or $policy.enabled .Values.auth.operators.keysSecret (dig "admin" "auth" dict .Values.server.config)) }}
 read the admin port, which lists all customers. Set networkPolicy.enabled or auth.operators.

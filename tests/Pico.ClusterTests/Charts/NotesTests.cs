@@ -65,7 +65,7 @@ public sealed class NotesTests
     {
         var notes = await Helm.NotesAsync(values);
 
-        Assert.Equal(hasDoor, notes.Contains("The door is open", StringComparison.Ordinal));
+        Assert.Equal(hasDoor, notes.Contains("The SOCKS5 and HTTP proxy at", StringComparison.Ordinal));
         Assert.Equal(lacksToken, notes.Contains("tests.clientTokenSecret", StringComparison.Ordinal));
     }
 
