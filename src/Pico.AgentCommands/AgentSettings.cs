@@ -34,8 +34,8 @@ public sealed class AgentSettings
             "YAML file with more endpoints. Reloaded on change. It may be missing at first.", effect: ChangeRule.OfFile(FileUse.Obeyed))
         .Add(
             "pod-labels-file", SharedOptions.File, s => s.PodLabelsFile, (s, v) => s.PodLabelsFile = v,
-            "File with the pod's labels (downward API), for an endpoints file that pods share. An endpoint with a selector is served only "
-            + "if it matches. Reloaded on change. If a file pico-ready lies beside it, the agent registers only while that says true.",
+            "File with the pod's labels (downward API), for an endpoints file that pods share. An endpoint with a selector is served only if it matches. "
+            + "Reloaded on change. If a file pico-ready is in the same directory, the agent registers only while that says true.",
             effect: ChangeRule.Widens.Naming(FileUse.Read))
         .Rule("pod-labels-file", s => s.PodLabelsFile.Length > 0 && s.EndpointsFile.Length == 0 ? "nothing to select from; give --endpoints-file too" : null)
         .Rule("endpoints", s => s.Agent.Endpoints.Count == 0 && s.EndpointsFile.Length == 0 ? "nothing to serve; give --endpoints or --endpoints-file" : null)
@@ -103,7 +103,7 @@ public sealed class AgentSettings
             "Name shown in the servers' status and logs.", defaultText: "the host name", effect: ChangeRule.Harmless("it is only a label"))
         .Add(
             "connections", OptionTypes.Number(1, 16), o => o.Connections, (o, v) => o.Connections = v,
-            "Number of tunnels, to distinct nodes if possible.",
+            "Number of tunnels, to distinct servers if possible.",
             effect: ChangeRule.Harmless("all tunnels share the same servers, endpoints and limits"))
         .Add(
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
@@ -129,26 +129,26 @@ public sealed class AgentSettings
             effect: ChangeRule.Limit<long>((before, after) => after > 0 && (before == 0 || after < before)))
         .Add(
             "server-connect-timeout", OptionTypes.Duration(Moment), o => o.ServerConnectTimeout, (o, v) => o.ServerConnectTimeout = v,
-            "Time-out for connecting to each server address.", effect: OnlyTiming)
+            "Timeout for connecting to each server address.", effect: OnlyTiming)
         .Add(
             "service-connect-timeout", OptionTypes.Duration(Moment), o => o.ServiceConnectTimeout, (o, v) => o.ServiceConnectTimeout = v,
-            "Total time-out for connecting to a service, including TLS.", effect: OnlyTiming)
+            "Total timeout for connecting to a service, including TLS.", effect: OnlyTiming)
         .Add(
             "max-concurrent-connects", OptionTypes.Number(1, ushort.MaxValue), o => o.MaxConcurrentConnects, (o, v) => o.MaxConcurrentConnects = v,
             "Maximum concurrent connection attempts to services, at most half to one service. Others wait.",
             effect: ChangeRule.Limit<int>((before, after) => after < before))
         .Add(
             "bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Address of the agent's own port: /health, /ready, /metrics, /status, /check and /drain. Off if unset.", effect: OpensIfSet)
+            "Address of the agent's own port: /health, /ready, /metrics, /status, /check and /drain. Disabled if unset.", effect: OpensIfSet)
         .Add(
             "status-socket", SharedOptions.File, o => o.StatusSocket, (o, v) => o.StatusSocket = v,
-            "Unix socket with the pages of the agent's own port, but without /drain. pico-agent install sets it. Off if unset.",
+            "Unix socket with the pages of the agent's own port, but without /drain. pico-agent install sets it. Disabled if unset.",
             effect: OpensIfSet.Naming(FileUse.Written))
         .Add(
             "connection-log", OptionTypes.Matching("output", "stdout, or a file's path", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal)),
             o => o.ConnectionLog, (o, v) => o.ConnectionLog = v,
             "Write a line of JSON for each connection to a service, and one more if it lasts: to stdout, or to a file that is reopened after rotation. "
-            + "Off if unset.",
+            + "Disabled if unset.",
             effect: ChangeRule.By<string>("a first log records more", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens)
                 .Naming(FileUse.Written))
         .Warning("connection-log", o => LogFileName.FindDoubt(o.ConnectionLog, toSwitchOff: "leave the option out"))

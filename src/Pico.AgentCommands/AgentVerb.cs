@@ -28,7 +28,7 @@ public static class AgentVerb
                 + "requests in flight finish. If there is no other agent, it keeps serving until they finish.",
             Examples =
             [
-                ("Requests for my-endpoint go to port 4000 on this machine", $"{program} agent my-endpoint/4000 --server wss://pico.example.com:8001"),
+                ("Requests for my-endpoint go to port 4000 on this host", $"{program} agent my-endpoint/4000 --server wss://pico.example.com:8001"),
                 ("Several endpoints: HTTP with a health check, gRPC, PostgreSQL", $"{program} agent --endpoints 'orders/http://localhost:4000?health=/ready,rpc/h2c://localhost:5000,db/tcp://localhost:5432'"),
                 ("A development server that accepts only its own host name", $"{program} agent --endpoints 'web/5173?host=local'"),
                 ("With a credential from a file, through TLS", $"{program} agent --endpoints orders/4000 --server wss://pico.example.com --token-file /run/secrets/pico"),

@@ -35,16 +35,16 @@ public sealed class ForwardSettings
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, OptionTypes.ExistingFile,
-            "Checked for each new connection. A change by another machine can take 5 s.")
+            "Checked for each new connection. A change made on another host can take 5 s.")
         .Add(
             "server-connect-timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), o => o.ServerConnectTimeout, (o, v) => o.ServerConnectTimeout = v,
-            "Time-out for connecting to each server address.")
+            "Timeout for connecting to each server address.")
         .Add(
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
             "Time for connections to finish at shutdown.")
         .Add(
             "probe-addr", OptionTypes.OptionalAddress, o => o.ProbeAddress, (o, v) => o.ProbeAddress = v,
-            "For a sidecar: the address that the commands probe and drain ask. New connections then wait about 10 s for a server. Off if unset.")
+            "For a sidecar: the address that the probe and drain commands connect to. New connections then wait about 10 s for a server. Disabled if unset.")
         .Add(
             "ports-key", OptionTypes.Matching("key", "16 to 256 letters and digits", PortForwarderOptions.IsPortsKey),
             o => o.PortsKey, (o, v) => o.PortsKey = v,
@@ -52,7 +52,7 @@ public sealed class ForwardSettings
             secret: true)
         .Add(
             "ports-file", SharedOptions.File, o => o.PortsFile, (o, v) => o.PortsFile = v,
-            "For PORT=*: the file in which addresses outlive a restart. Its folder must be writable. Without it, workers must ask again.");
+            "For PORT=*: the file that preserves addresses across restarts. Its directory must be writable. Without it, workers must ask again.");
 
     // A sidecar starts without the file, which the kubelet brings when its ConfigMap is made.
     private static bool LacksCaFile(PortForwarderOptions options) =>

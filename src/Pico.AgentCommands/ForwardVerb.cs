@@ -37,7 +37,7 @@ public static class ForwardVerb
                 ("Two ports, one of them to a destination", $"{program} forward 5432=acme-db 8443=acme-net/wiki.corp:443 --token-file /run/secrets/pico"),
                 ("Any customer, for workers that know the key in PICO_PORTS_KEY",
                     $"{program} forward '15432=*' --probe-addr 127.0.0.1:8004 --ports-file /var/lib/pico/ports --token-file /run/secrets/pico"),
-                ("For anyone who can reach this machine, through TLS with a token",
+                ("For anyone who can reach this host, through TLS with a token",
                     $"{program} forward 0.0.0.0:6379=cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
             Docs = "docs/expose.md, docs/workers.md, docs/configuration.md",

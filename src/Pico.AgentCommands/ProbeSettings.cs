@@ -13,7 +13,7 @@ public sealed class ProbeSettings
             "The agent's --bind-addr.")
         .Add(
             "ready", OptionTypes.Switch, s => s.AsksReadiness, (s, v) => s.AsksReadiness = v,
-            "Ask whether the agent is ready, not only whether it runs.");
+            "Check readiness instead of liveness.");
 
     /// <summary>The agent's own port, <c>[host]:port</c>; without a host it is reached on loopback.</summary>
     public string BindAddress { get; set; } = ":8004";

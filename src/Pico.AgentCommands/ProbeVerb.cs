@@ -18,8 +18,8 @@ public static class ProbeVerb
             Name = "probe",
             Summary = "Exit with 0 if the agent on this host runs, or is ready.",
             Details =
-                "Asks a running agent through its own port. It serves as a container's probe where the agent's port cannot be reached from outside, "
-                + "as in a service mesh. An agent that drains passes. One that is starting has 3 s to open its port.",
+                "Checks a running agent through its own port. Use it as an exec probe where the agent's port cannot be reached from outside, as in a "
+                + "service mesh. A draining agent passes. One that is starting has 3 s to open its port.",
             Examples =
             [
                 ("In a container whose agent has --bind-addr :8004, or PICO_BIND_ADDR", $"{program} probe"),

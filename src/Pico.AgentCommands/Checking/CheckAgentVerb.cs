@@ -13,11 +13,11 @@ internal static class CheckAgentVerb
         new VerbText
         {
             Name = "check",
-            Summary = "Try the way to the server and to each service, and name the step that fails.",
+            Summary = "Test connectivity to the server and to each service, and report the step that fails.",
             Details =
-                "Takes the options of agent, and checks the server's name, TCP, the proxy, TLS, WebSocket, the credential, each endpoint's permission "
-                + "and each service. It changes nothing and takes no traffic, so it is safe beside a running agent. It first names the files "
-                + "and health requests of --config, and at a terminal it asks before it uses those that are not in force. It exits with 1 if a step fails, "
+                "Takes the options of agent, and checks the server's name, TCP, the proxy, TLS, WebSocket, the credential, each endpoint's permission and "
+                + "each service. It changes nothing and takes no traffic, so it is safe to run alongside a running agent. It first lists the files and "
+                + "health requests of --config, and at a terminal it asks before it uses those that are not in effect. It exits with 1 if a step fails, "
                 + "or if a running agent's own file has changed since its start.",
             Examples =
             [

@@ -23,15 +23,15 @@ internal sealed class InstallSettings
     public static OptionSet<InstallSettings> Definitions { get; } = new OptionSet<InstallSettings>()
         .Add(
             "force", OptionTypes.Switch, s => s.IsForced, (s, v) => s.IsForced = v,
-            "Install although a step of the check fails, as for a service that starts later. The agent keeps trying.")
+            "Install even if a step of the check fails, as for a service that starts later. The agent keeps trying.")
         .Add(
             "replace", OptionTypes.Switch, s => s.Replaces, (s, v) => s.Replaces = v,
-            "Replace an installed agent of that name although the file leads to another server.")
+            "Replace an installed agent of that name even if the file points to another server.")
         .Add(
             "if-wider", OptionTypes.Choice(("ask", IfWider.Ask), ("install", IfWider.Install), ("refuse", IfWider.Refuse)),
             s => s.IfWider, (s, v) => s.IfWider = v,
-            "What to do if the file allows more than what is installed, names a new file of this machine, or the service is stopped. "
-            + "refuse fails, and install never asks. Without a terminal, ask warns and installs.");
+            "What to do if the file allows more than what is installed, names a new file on this host, or the service is stopped. refuse fails, and "
+            + "install never asks. Without a terminal, ask warns and installs.");
 
     /// <summary>The agent's configuration.</summary>
     public string File { get; set; } = "";

@@ -12,9 +12,9 @@ internal static class StopVerb
             Name = "stop",
             Summary = "End all access through an installed agent at once, and keep its files.",
             Details =
-                "Ends the open connections of the service pico-agent@NAME, stops it, and keeps it from starting at boot. systemctl stop, in contrast, "
-                + "lets the agent serve on while requests are running. To let the vendor in again: systemctl enable --now pico-agent@NAME. It needs root. "
-                + "On Windows it needs an administrator, and prints the command that lets the vendor in again.",
+                "Ends the open connections of the service pico-agent@NAME, stops it, and keeps it from starting at boot. systemctl stop, in contrast, lets "
+                + "the agent keep serving while requests are running. To restore the vendor's access: systemctl enable --now pico-agent@NAME. It needs "
+                + "root. On Windows it needs an administrator, and prints the command that restores the vendor's access.",
             Examples = [("End the access that install acme.yaml has opened", $"{program} stop acme")],
             Docs = "docs/customers.md",
         },

@@ -12,8 +12,8 @@ internal static class UninstallVerb
             Name = "uninstall",
             Summary = "Stop an installed agent, and remove it with its configuration and secret.",
             Details =
-                "Ends all access at once, as stop does. Then removes the service pico-agent@NAME, its program, its configuration and its secret. "
-                + "Its lines in the journal stay. It needs root. On Windows it needs an administrator, and removes the agent's whole folder, with its logs.",
+                "Ends all access at once, as stop does. Then removes the service pico-agent@NAME, its binary, its configuration and its secret. Its "
+                + "journal entries are kept. It needs root. On Windows it needs an administrator, and removes the agent's whole folder, with its logs.",
             Examples = [("Remove what install acme.yaml has set up", $"{program} uninstall acme")],
             Docs = "docs/customers.md",
         },

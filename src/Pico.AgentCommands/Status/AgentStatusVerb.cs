@@ -15,11 +15,10 @@ internal static class AgentStatusVerb
         new VerbText
         {
             Name = "status",
-            Summary = "Show the tunnels, endpoints and traffic of the agents on this machine.",
+            Summary = "Show the tunnels, endpoints and traffic of the agents on this host.",
             Details =
-                "Asks each agent that install has set up, which needs root, or another agent at its own port. "
-                + "It exits with 0 if each is connected, its endpoints are registered, their services answer, its files are in force, "
-                + "and its connection log is written.",
+                "Queries each agent that install has set up, which needs root, or another agent at its own port. It exits with 0 if each is connected, its "
+                + "endpoints are registered, their services answer, its files are in effect, and its connection log is written.",
             Examples =
             [
                 ("All installed agents", $"{program} status"),

@@ -16,24 +16,24 @@ internal static class MetricsPage
         <!-- Generated from the instruments by `make docs`; do not edit. -->
 
         Servers and controllers serve `/metrics` on their admin ports. An agent serves it at its `--bind-addr`.
-        Beside the metrics below, servers and controllers have those of the .NET runtime (`dotnet_*`).
-        They also support the format OpenMetrics, which adds `…_created` series, and exemplars that link durations to traces.
+        In addition to the metrics below, servers and controllers export those of the .NET runtime (`dotnet_*`).
+        They also support the OpenMetrics format, which adds `…_created` series, and exemplars that link durations to traces.
         The chart has [dashboards and alerts](observability.md#dashboards-and-alerts).
 
-        * Each node counts its own traffic from its start, so add up the nodes.
+        * Each server (*node* in the tables) counts its own traffic since it started, so sum across servers.
         * A series with labels can be missing until its first event.
-        * A node counts 1,000 endpoints under their own names, and the rest as `other`.
+        * A server counts 1,000 endpoints under their own names, and the rest as `other`.
           Requests for an offline endpoint keep its name. Requests for an unknown name have an empty label.
         * Counters and histograms forget an endpoint after it has had no upstream and no request for 10 minutes.
         * `pico_tcp_failures_total` and `pico_tcp_cuts_total` begin at 0: eight series for each of 2,000 TCP endpoints, and for `other`.
-          All unknown IDs share one series, with the cause `unknown_endpoint`. The status names the last 100 clients of each node, with three IDs each.
-        * A node that stops has another node count its cuts, which are lost if that one stops before a scrape.
-          A crash hides the cuts that no other node sees, and a broken link counts at both of its ends.
+          All unknown IDs share one series, with the cause `unknown_endpoint`. The status names the last 100 clients of each server, with three IDs each.
+        * A stopping server has a peer count its interrupted connections (*cuts*). They are lost if that peer stops before a scrape.
+          A crash hides the cuts that no other server sees, and a broken link counts at both of its ends.
           `forward` reports its lost sessions itself, so whoever may use an endpoint can raise that endpoint's count.
         * `pico_endpoints_offline` also counts the removed endpoints that the status does not list any more.
-        * The metrics `pico_customer_…` have at most 9,000 series at a node. Up to 1,000 are for offline customers,
+        * The metrics `pico_customer_…` have at most 9,000 series per server. Up to 1,000 are for offline customers,
           and there are four for each of the 2,000 customers with the most traffic.
-        * The buckets of histograms end at 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, and 1, 2.5, 5, 10, 30 and 60 s.
+        * Histogram buckets end at 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, and 1, 2.5, 5, 10, 30 and 60 s.
           The controller's buckets end at 30 s.
 
         """;

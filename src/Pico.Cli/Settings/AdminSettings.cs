@@ -13,12 +13,12 @@ internal sealed class AdminSettings
         .Add("token-file", OptionTypes.ExistingFile, s => s.TokenFile, (s, v) => s.TokenFile = v, "File with the token for the server.")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v,
-            "Time-out for each response.");
+            "Timeout for each response.");
 
     /// <summary>All but TLS, which each verb may use for other ports too.</summary>
     public static OptionSet<AdminSettings> Definitions { get; } = new OptionSet<AdminSettings>()
         .Include(OfServer, s => s)
-        .Add("node", OptionTypes.AnyText, s => s.Node, (s, v) => s.Node = v, "Query this node through the server.");
+        .Add("node", OptionTypes.AnyText, s => s.Node, (s, v) => s.Node = v, "Query the server with this node ID, through --server.");
 
     public string Server { get; set; } = "http://localhost:8003";
 

@@ -23,7 +23,9 @@ internal sealed class BenchSettings
             "rate", OptionTypes.Number(0, MaxRate), s => s.Rate, (s, v) => s.Rate = v,
             "Fixed total of requests per second. Latency counts from when a request was due, so a stall shows in full. Requests that still wait for "
             + "a connection at the end count as not sent. 0: send as fast as responses arrive.")
-        .Add("timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v, "Time-out for a request and its whole response.")
+        .Add(
+            "timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v,
+            "Timeout for a request and its whole response.")
         .Add("method", OptionTypes.Matching("method", "a method of HTTP such as GET or POST", t => t.All(char.IsAsciiLetter)), s => s.Method, (s, v) => s.Method = v, "HTTP method.", defaultText: "GET, or POST with a body")
         .Add("path", StatusCheckSettings.PathType, s => s.Path, (s, v) => s.Path = v, "Path and query.")
         .Add("header", OptionTypes.List("header", "Name: value, each by a flag of its own", ReadHeaders, h => $"{h.Name}: {h.Value}"), s => s.Headers, (s, v) => s.Headers = v, "Additional request headers.")

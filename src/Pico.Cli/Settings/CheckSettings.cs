@@ -34,7 +34,7 @@ internal sealed class CheckSettings
             "Requests that must succeed in a row, each on a new connection.")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1)), s => s.Timeout, (s, v) => s.Timeout = v,
-            "Overall time-out.")
+            "Overall timeout.")
         .Include(LogOptions.Definitions, s => s.Log);
 
     public Uri Server { get; set; } = new("ws://localhost:8001");

@@ -17,10 +17,10 @@ internal sealed class CleanupSettings
             "The controller's Deployment. It is scaled to zero first, so that it recreates nothing.", defaultText: "none, it is stopped already")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1)), s => s.Timeout, (s, v) => s.Timeout = v,
-            "Overall time-out.")
+            "Overall timeout.")
         .Add(
             "best-effort", OptionTypes.Switch, s => s.IsBestEffort, (s, v) => s.IsBestEffort = v,
-            "Say what could not be removed, but exit with 0, so that an uninstallation goes on.")
+            "Report what could not be removed, but exit with 0, so that the uninstall continues.")
         .Include(LogOptions.Definitions, s => s.Log);
 
     public ControllerOptions Controller { get; } = new();

@@ -54,7 +54,7 @@ internal sealed class ControllerSettings
             defaultText: "made of the namespace and the Lease's name")
         .Add(
             "gossip-key.secret-name", Name, o => o.GossipKeySecret, (o, v) => o.GossipKeySecret = v,
-            "The Secret of the servers' gossip key, which the controller makes if it is missing.")
+            "The Secret of the servers' gossip key, which the controller creates if it is missing.")
         .Add(
             "copy-pull-secrets", OptionTypes.List(Name), o => o.CopiedPullSecrets, (o, v) => o.CopiedPullSecrets = v,
             "Pull secrets that the controller copies from its own namespace to the namespaces with agents, whose users can then read them.")
@@ -79,13 +79,13 @@ internal sealed class ControllerSettings
             "The controller's own Deployment. It gets conditions and Events about the problems of the installation.")
         .Add(
             "service-refs", OptionTypes.Switch, o => o.ServiceRefs, (o, v) => o.ServiceRefs = v,
-            "Run agents for PicoEndpoints with a serviceRef. Needs the permission to make Deployments and ServiceAccounts.")
+            "Run agents for PicoEndpoints with a serviceRef. Needs permission to create Deployments and ServiceAccounts.")
         .Add(
             "check-agents", OptionTypes.Switch, o => o.CheckAgents, (o, v) => o.CheckAgents = v,
             "Ask agents whether they are registered and reach their services. Without it a PicoEndpoint is Ready as soon as an agent's container is.")
         .Add(
             "gossip-key.entry", OptionTypes.Matching("name", "a key of a Secret: letters, digits, '-', '_' and '.'", t => t.Length > 0 && t.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')),
-            o => o.GossipKeyEntry, (o, v) => o.GossipKeyEntry = v, "The entry that holds the gossip key in a Secret that the controller makes.")
+            o => o.GossipKeyEntry, (o, v) => o.GossipKeyEntry = v, "The data key that holds the gossip key in a Secret that the controller creates.")
         .Add(
             "workers", OptionTypes.Number(1, MaxWorkers), o => o.Workers, (o, v) => o.Workers = v,
             "Maximum concurrent reconciliations.")
@@ -100,7 +100,7 @@ internal sealed class ControllerSettings
     private static OptionSet<AgentTemplate> OfAgent() => new OptionSet<AgentTemplate>()
         .Add(
             "agent.probe-command", OptionTypes.Switch, o => o.HasProbeCommand, (o, v) => o.HasProbeCommand = v,
-            "Probe sidecars in a service mesh by pico-agent probe. Switch it off for an older image; they then have no probes.")
+            "Probe sidecars in a service mesh with pico-agent probe. Disable this for an older image; they then have no probes.")
         .Add(
             "agent.image", OptionTypes.Matching("image", "a container image", t => t.Length > 0 && !t.Any(char.IsWhiteSpace)), o => o.Image, (o, v) => o.Image = v,
             "The agents' image.")
@@ -167,7 +167,7 @@ internal sealed class ControllerSettings
             "The certificate (PEM) that the servers' admin port must present. If unset, the controller uses plain HTTP.")
         .Add(
             "remote.default-from", NetworkPeers.OptionType, o => o.DefaultFrom, (o, v) => o.DefaultFrom = v,
-            "Who may connect to a remote endpoint's Service that has no from of its own. It counts while remote.network-policy exists.",
+            "Who may connect to a remote endpoint's Service that has no from of its own. Applies only while remote.network-policy exists.",
             defaultText: "every pod")
         .Add(
             "remote.network-policy", Name, o => o.NetworkPolicy, (o, v) => o.NetworkPolicy = v,
@@ -176,7 +176,7 @@ internal sealed class ControllerSettings
             "remote.ip-family-policy",
             OptionTypes.Choice(("SingleStack", "SingleStack"), ("PreferDualStack", "PreferDualStack"), ("RequireDualStack", "RequireDualStack")),
             o => o.IpFamilyPolicy, (o, v) => o.IpFamilyPolicy = v,
-            "The ipFamilyPolicy of the Services of remote endpoints, also of those that exist.", defaultText: "each Service keeps its own");
+            "The ipFamilyPolicy of the Services of remote endpoints, including existing ones.", defaultText: "each Service keeps its own");
 
     private static OptionSet<WebhookOptions> OfWebhook() => new OptionSet<WebhookOptions>()
         .Add(

@@ -30,7 +30,7 @@ internal sealed class InviteSettings
         .Add("server", OptionTypes.List(Server), s => s.Servers, (s, v) => s.Servers = v, "The upstream port, as the customer reaches it.")
         .Add(
             "out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v,
-            "The customer's file, which only its owner can read.", defaultText: "CUSTOMER.yaml, or CUSTOMER.token without endpoints")
+            "The invitation file, readable only by its owner.", defaultText: "CUSTOMER.yaml, or CUSTOMER.token without endpoints")
         .Add(
             "for",
             OptionTypes.Choice<InvitationForm>(("agent", InvitationForm.Agent), ("compose", InvitationForm.Compose), ("kubernetes", InvitationForm.Kubernetes)),
@@ -41,14 +41,16 @@ internal sealed class InviteSettings
             s => s.Image, (s, v) => s.Image = v, "The agent's image, for compose and kubernetes.", defaultText: "pico-agent, of this version")
         .Add(
             "own-secret", OptionTypes.Switch, s => s.HasOwnSecret, (s, v) => s.HasOwnSecret = v,
-            "Make no secret. The customer makes one and sends its hash, which --sha256 then adds.")
-        .Add("sha256", OptionTypes.AnyText, s => s.Hash, (s, v) => s.Hash = v, "Add this hash of a customer's own secret to the record, and write no file.")
+            "Do not generate a secret. The customer generates one and sends its hash, which --sha256 then adds.")
+        .Add(
+            "sha256", OptionTypes.AnyText, s => s.Hash, (s, v) => s.Hash = v,
+            "Add this hash of a customer's own secret to the PicoCustomer, and write no file.")
         .Add(
             "record", TokenTypes.NewFile, s => s.Record, (s, v) => s.Record = v,
-            "Add to the customer's existing record, read from this file or from - for standard input.")
+            "Add to an existing PicoCustomer, read from this file or from - for standard input.")
         .Add(
             "keep-secret", OptionTypes.Switch, s => s.KeepsSecret, (s, v) => s.KeepsSecret = v,
-            "Change only the entries and clients of --record. Make no secret and no file, and print the lines that the customer adds to its file, "
+            "Change only the endpoints and clients of --record. Generate no secret or invitation, and print the lines that the customer adds to its file, "
             + "so that its limits and its CA stay.")
         .Add(
             "new-secret", OptionTypes.Switch, s => s.ReplacesSecret, (s, v) => s.ReplacesSecret = v,
@@ -59,29 +61,29 @@ internal sealed class InviteSettings
             "How long the earlier secrets still work after --new-secret. 0 removes them, as for one that has leaked.")
         .Add(
             "ca-file", OptionTypes.ExistingFile, s => s.CaFile, (s, v) => s.CaFile = v,
-            "CA certificates (PEM) of a server with a private certificate. The customer's file then holds them.")
+            "CA certificates (PEM) of a server with a private certificate. They are embedded in the invitation.")
         .Add(
             "public", OptionTypes.List(OptionTypes.AnyText), s => s.Public, (s, v) => s.Public = v,
-            "The NAMEs that the proxy port and the passthrough port lead to as well.", defaultText: "none")
+            "The NAMEs that are also reachable through the proxy port and the TLS passthrough port.", defaultText: "none")
         .Add(
             "client", OptionTypes.List(OptionTypes.Matching("account", CustomerClients.Rule, CustomerClients.IsItem)), s => s.Clients, (s, v) => s.Clients = v,
-            "Add these ServiceAccounts to the record's clients: NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Their pods reach the customer by the annotation "
-            + "pico.dev/forward. With this option, new entries get no Service.", defaultText: "none")
+            "Add these ServiceAccounts to the PicoCustomer's clients: NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Their pods reach the customer with the "
+            + "annotation pico.dev/forward. With this option, new endpoints get no Service.", defaultText: "none")
         .Add(
             "no-services", OptionTypes.Switch, s => s.HasNoServices, (s, v) => s.HasNoServices = v,
-            "Give new entries no port, and so no Service. Clients reach them through the proxy port, with a token that names the endpoint.")
+            "Give new endpoints no port, and so no Service. Clients reach them through the proxy port, with a token that names the endpoint.")
         .Add(
             "from", OptionTypes.List(OptionTypes.Matching("peer", PeerSpec.Rule, text => PeerSpec.Parse(text) is not null)), s => s.From, (s, v) => s.From = v,
             "Who may connect to the Services of the named endpoints: NAMESPACE, NAMESPACE/LABEL=VALUE or a network. Needs networkPolicy.enabled in the chart.",
             defaultText: "the chart's networkPolicy.remoteFrom, or every pod")
         .Add(
             "output", OptionTypes.Matching("format", "yaml or json", _ => true), s => s.Output, (s, v) => s.Output = v,
-            "yaml prints the record. json prints the record, the secret and the customer's file, and writes that file only with --out. "
-            + "Only the flag counts, so that a variable meant for other commands prints no secret.")
+            "yaml prints the PicoCustomer. json prints the PicoCustomer, the secret and the invitation, and writes that file only with --out. Only the "
+            + "flag counts, so that a variable meant for other commands prints no secret.")
         .Add(
             "expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v,
             "The secret's lifetime. By default, it never expires.")
-        .Add("namespace", Name, s => s.Namespace, (s, v) => s.Namespace = v, "The namespace of Pico's release, for a new record.")
+        .Add("namespace", Name, s => s.Namespace, (s, v) => s.Namespace = v, "The namespace of Pico's release, for a new PicoCustomer.")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")
         .Rules(s => s.Problems());
 

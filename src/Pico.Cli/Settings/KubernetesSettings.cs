@@ -9,8 +9,8 @@ internal sealed class KubernetesSettings
     public static OptionSet<KubernetesSettings> Definitions { get; } = new OptionSet<KubernetesSettings>()
         .Add(
             "cluster.kubernetes.selector", OptionTypes.AnyText, s => s.Selector, (s, v) => s.Selector = v,
-            "Discover nodes by their pod labels, such as app=pico,component=server. A deleted pod's node is removed at once. Needs the "
-            + "verbs list and watch on pods. Either this or cluster.join is enough to form a cluster.")
+            "Discover servers by their pod labels, such as app=pico,component=server. A deleted pod's server is removed at once. Needs the verbs list and "
+            + "watch on pods. Either this or cluster.join is enough to form a cluster.")
         .Add(
             "cluster.kubernetes.service", OptionTypes.AnyText, s => s.Service, (s, v) => s.Service = v,
             "Like cluster.kubernetes.selector, using this Service's selector. Also needs the verb get on services.")
@@ -20,23 +20,23 @@ internal sealed class KubernetesSettings
             defaultText: "that of this pod, or of the kubeconfig's context")
         .Add(
             "cluster.kubernetes.pod-uid", OptionTypes.AnyText, s => s.PodUid, (s, v) => s.PodUid = v,
-            "This pod's metadata.uid (downward API). Lets other nodes detect its deletion at once.")
+            "This pod's metadata.uid (downward API). Lets other servers detect its deletion at once.")
         .Add(
             "cluster.kubernetes.evict-unreachable", OptionTypes.Switch, s => s.EvictsUnreachable, (s, v) => s.EvictsUnreachable = v,
-            "Evict a failed node's pod if its machine does not answer, so that Services drop it in seconds instead of a minute. More than "
-            + "half of the server pods must be reachable. Respects PodDisruptionBudgets. Needs the verb create on pods/eviction.")
+            "Evict a failed server's pod if its Kubernetes node is unreachable, so that Services drop it in seconds instead of a minute. More than half of "
+            + "the server pods must be reachable. Respects PodDisruptionBudgets. Needs the verb create on pods/eviction.")
         .Add(
             "cluster.kubernetes.claim-namespaces", OptionTypes.List(OptionTypes.AnyText), s => s.ClaimNamespaces, (s, v) => s.ClaimNamespaces = v,
             "Namespaces whose PicoEndpoints decide endpoint ownership; use the controller's watch-namespaces. Needs the verbs list and "
             + "watch on picoendpoints there.", defaultText: "all")
         .Add(
             "cluster.kubernetes.revoked-folder", OptionTypes.AnyText, s => s.RevokedFolder, (s, v) => s.RevokedFolder = v,
-            "Where a ConfigMap with the entries agents, clients and operators is mounted. They are the default revoked files of the upstream, "
-            + "proxy and admin ports.")
+            "Where a ConfigMap with the keys agents, clients and operators is mounted. They are the default revoked files of the upstream, proxy and admin "
+            + "ports.")
         .Add(
             "cluster.kubernetes.revoked-config-map", OptionTypes.AnyText, s => s.RevokedConfigMap, (s, v) => s.RevokedConfigMap = v,
-            "The name of that ConfigMap. The server watches it, so that a new line counts at once and not when the kubelet renews the files. "
-            + "Needs the verbs list and watch on it.")
+            "The name of that ConfigMap. The server watches it, so that a revocation applies immediately, before the kubelet updates the files. Needs the "
+            + "verbs list and watch on it.")
         .Add(
             "kube-config", OptionTypes.ExistingFile, s => s.ConfigFile, (s, v) => s.ConfigFile = v,
             "Kubeconfig file. If unset, only the pod's ServiceAccount is used.")

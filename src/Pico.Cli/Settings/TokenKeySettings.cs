@@ -11,7 +11,7 @@ internal sealed class TokenKeySettings
         .Add(
             "algorithm", TokenAuthDefinitions.Algorithm, s => s.Algorithm, (s, v) => s.Algorithm = v,
             "Signing algorithm. HS creates a shared secret, RS an RSA pair, ES an EC pair.")
-        .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Output folder, created if missing.")
+        .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Output directory, created if missing.")
         .Add(
             "name", OptionTypes.Matching("name", "a file name without folder", t => t.Length > 0 && t == Path.GetFileName(t) && t[0] != '.'), s => s.Name, (s, v) => s.Name = v,
             "Base name of the files: NAME.key (private), NAME.pub and NAME.jwks, or NAME.secret.")

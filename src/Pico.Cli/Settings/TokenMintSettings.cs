@@ -31,19 +31,21 @@ internal sealed class TokenMintSettings
         .Rule("cut-off", s => s.CutOff && s.Lifetime == TimeSpan.Zero ? "needs a token that expires; give --expires a duration" : null)
         .Add(
             "short", OptionTypes.Switch, s => s.IsShort, (s, v) => s.IsShort = v,
-            "Make a token for a SOCKS5 password: leave out typ and iat, which no server reads, and fail if it still has more than 255 bytes. "
-            + "With ES256, there is room for 110 bytes of claims.")
+            "Create a token that fits a SOCKS5 password: omit typ and iat, which no server reads, and fail if it still has more than 255 bytes. With "
+            + "ES256, there is room for 110 bytes of claims.")
         .Add("subject", OptionTypes.AnyText, s => s.Subject, (s, v) => s.Subject = v, "Subject (sub), which servers display.")
         .Add("issuer", OptionTypes.AnyText, s => s.Issuer, (s, v) => s.Issuer = v, "Issuer (iss), if servers require one.")
         .Add("audience", OptionTypes.AnyText, s => s.Audience, (s, v) => s.Audience = v, "Audience (aud), if servers require one.")
         .Add("kid", OptionTypes.AnyText, s => s.KeyId, (s, v) => s.KeyId = v, "Key ID in the servers' JSON Web Key Set. If unset, servers try every key.")
         .Add(
             "max-streams", OptionTypes.Number(0, int.MaxValue), s => s.MaxStreams, (s, v) => s.MaxStreams = v,
-            "Maximum concurrent requests and connections: per tunnel for an agent, per node for a client of the door or of forward (pico.maxStreams).",
+            "Maximum concurrent requests and connections: per tunnel for an agent, per server for a client of the SOCKS5 and HTTP proxy or of forward "
+                + "(pico.maxStreams).",
             defaultText: "no limit of the token's own")
         .Add(
             "rate-limit", OptionTypes.Number(0, int.MaxValue), s => s.RateLimit, (s, v) => s.RateLimit = v,
-            "Maximum requests and connections per second: per tunnel for an agent, per node for a client of the door or of forward (pico.rateLimit).",
+            "Maximum requests and connections per second: per tunnel for an agent, per server for a client of the SOCKS5 and HTTP proxy or of forward "
+                + "(pico.rateLimit).",
             defaultText: "no limit of the token's own")
         .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Write the token to this owner-only file instead of standard output.")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")

@@ -14,9 +14,9 @@ internal static class AccessLogVerb
             Name = "access-log",
             Summary = "Show or switch the access log of a running server.",
             Details =
-                "Shows or switches one server's access log through its admin port. A change lasts until --for expires or the server stops. "
-                + "The server's proxy.access-log.* options set output and content. Changes need an operator's token or, without admin.auth, "
-                + "must come from the server's machine.",
+                "Shows or switches one server's access log through its admin port. A change lasts until --for expires or the server stops. The server's "
+                + "proxy.access-log.* options set output and content. Changes need an operator's token or, without admin.auth, must come from the "
+                + "server's host.",
             Examples =
             [
                 ("Is the log on, and does it drop entries?", "pico access-log"),

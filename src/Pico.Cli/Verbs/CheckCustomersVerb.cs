@@ -13,14 +13,14 @@ internal static class CheckCustomersVerb
         new VerbText
         {
             Name = "check-customers",
-            Summary = "Find the mistakes in a customers file before a server reads it.",
+            Summary = "Validate a customers file before a server reads it.",
             Details =
-                "Reads the file as upstream.auth.customers-file, and prints every mistake with its line, and what each wrong record would lose. "
-                + "It warns of a file without records, and of a record whose secrets have all expired. "
-                + "Exit code: 0 if the file is right, 1 if a record has a mistake, 2 if a server would not start with the file.",
+                "Reads the file as upstream.auth.customers-file, and prints every error with its line number, and what each invalid PicoCustomer would "
+                + "lose. It warns if the file has no PicoCustomers, or if all of a customer's secrets have expired. Exit code: 0 if the file is valid, 1 "
+                + "if a PicoCustomer has an error, 2 if a server would not start with the file.",
             Examples =
             [
-                ("Check an edit, and put it in force only if it is right", "pico check-customers customers.new && mv customers.new customers.yaml"),
+                ("Validate an edit, and apply it only if it passes", "pico check-customers customers.new && mv customers.new customers.yaml"),
                 ("Check the file of a commit", "git show main:customers.yaml | pico check-customers -"),
             ],
             Docs = "docs/records.md",

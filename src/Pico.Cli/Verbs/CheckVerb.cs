@@ -34,7 +34,7 @@ internal static class CheckVerb
                 + "request uses a new connection, to reach several servers behind a load balancer.",
             Examples =
             [
-                ("The server on this machine", "pico check"),
+                ("The server on this host", "pico check"),
                 ("A cluster, with a credential", "pico check --server wss://tunnel.example.com --proxy https://pico.example.com --token-file token --endpoint my-check"),
             ],
             Docs = "docs/operations.md, docs/configuration.md",

@@ -16,8 +16,8 @@ internal static class ControllerVerb
             Name = "controller",
             Summary = "Run the Kubernetes controller: reconcile PicoEndpoints and inject agents into annotated pods.",
             Details =
-                "Watches PicoEndpoints and PicoCustomers, configures sidecar agents, runs agents for Services and keeps customers' Services. "
-                + "Its webhook injects sidecars into pods that request one. One replica leads; all serve the webhook.",
+                "Watches PicoEndpoints and PicoCustomers, configures sidecar agents, runs agents for Services and manages customers' Services. Its webhook "
+                + "injects sidecars into pods that request one. One replica leads; all serve the webhook.",
             Examples =
             [
                 ("In a pod, for all namespaces, agents connecting to the servers' Service", "pico controller --agent.server ws://pico-upstream.pico.svc:8001"),

@@ -27,7 +27,7 @@ internal static class DemoVerb
         new VerbText
         {
             Name = "demo",
-            Summary = "Try it out: a server, a small service and a customer on this machine.",
+            Summary = "Try it out: a server, a small service and a customer on this host.",
             Details =
                 "A client reaches the TCP service of the customer acme through forward, and keeps its connection while the server restarts. "
                 + "A request then reaches the HTTP endpoint demo. All of it runs in one process on loopback, until Ctrl-C.",

@@ -20,12 +20,12 @@ internal static class InviteVerb
         new VerbText
         {
             Name = "invite",
-            Summary = "Connect a customer: write its agent's file, and print the record that admits it.",
+            Summary = "Connect a customer: write its invitation, and print its PicoCustomer.",
             Details =
-                "Makes a secret and writes it into a file for the customer, which says what becomes reachable and how to install the agent. "
-                + "Prints the customer's record, which holds only the secret's hash: apply it in Kubernetes, or append it to the servers' "
-                + "upstream.auth.customers-file. Deleting the record disconnects the customer. The command itself contacts no server. "
-                + "On standard error it says what the record opens: each Service, who can use it without a token, and each earlier secret that stays valid.",
+                "Generates a secret and writes it to an invitation file, which tells the customer what becomes reachable and how to install the agent. "
+                + "Prints a PicoCustomer, which holds only the secret's hash: apply it in Kubernetes, or append it to the servers' "
+                + "upstream.auth.customers-file. Deleting the PicoCustomer disconnects the customer. The command itself contacts no server. On standard "
+                + "error it lists the access that this grants: each Service, who can use it without a token, and each earlier secret that stays valid.",
             Examples =
             [
                 ("For the pods of one ServiceAccount", $"{Acme} --server wss://agents.example.com --client jobs/acme-sync | kubectl apply -f -"),
@@ -37,14 +37,14 @@ internal static class InviteVerb
                 ("One more ServiceAccount", "pico invite acme --record acme-record.yaml --keep-secret --client reports/nightly"),
                 ("A new secret, in acme.token", "kubectl -n pico get pcu acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
                 ("The server has a private certificate", $"{Acme} --server wss://agents.example.com --ca-file ca.pem"),
-                ("The customer makes the secret, and runs Docker Compose", $"{Acme} --server wss://agents.example.com --own-secret --for compose"),
+                ("The customer generates the secret, and runs Docker Compose", $"{Acme} --server wss://agents.example.com --own-secret --for compose"),
                 ("Add the hash that the customer has sent", "pico invite acme --record acme-record.yaml --sha256 \"$HASH\""),
             ],
             Docs = "docs/remote-services.md",
         },
         () => InviteSettings.Definitions,
         RunAsync)
-        .Argument("customer", InviteSettings.Name, s => s.Customer, (s, v) => s.Customer = v, "The customer's name, which begins its endpoint IDs.")
+        .Argument("customer", InviteSettings.Name, s => s.Customer, (s, v) => s.Customer = v, "The customer's name, used as the prefix of its endpoint IDs.")
         .ListArgument("endpoints");
 
     // Print the record last, in one piece. If the secret's file cannot be written, a pipe to kubectl then has nothing to apply.

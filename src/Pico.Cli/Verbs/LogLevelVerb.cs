@@ -14,8 +14,8 @@ internal static class LogLevelVerb
             Name = "log-level",
             Summary = "Show or change the log levels of a running server.",
             Details =
-                "Shows or sets one server's log levels through its admin port, for all categories or a prefix. A change lasts until --for "
-                + "expires or the server stops. Changes need an operator's token or, without admin.auth, must come from the server's machine.",
+                "Shows or sets one server's log levels through its admin port, for all categories or a prefix. A change lasts until --for expires or the "
+                + "server stops. Changes need an operator's token or, without admin.auth, must come from the server's host.",
             Examples =
             [
                 ("What does the server log?", "pico log-level"),

@@ -30,12 +30,12 @@ internal static class ServerVerb
             [
                 ("All ports on their defaults: proxy 8000, upstream 8001, gossip 8002, admin 8003", "pico server"),
                 ("Endpoints as subdomains: orders.example.com is the endpoint orders", "pico server --proxy.base-domain example.com"),
-                ("A port that leads to one endpoint: psql -p 15432", "pico server --proxy.ports acme-db=:15432"),
+                ("A dedicated port for one endpoint: psql -p 15432", "pico server --proxy.ports acme-db=:15432"),
                 ("Behind a load balancer that forwards the client's address", "pico server --proxy.trusted-proxies 10.0.0.0/8"),
-                ("A second node, on another machine, joins the first", "pico server --cluster.join first.example.com"),
-                ("One of three nodes that find each other by a name", "pico server --cluster.join pico.internal --cluster.key-files gossip.key"),
+                ("A second server, on another host, joins the first", "pico server --cluster.join first.example.com"),
+                ("One of three servers that find each other by DNS", "pico server --cluster.join pico.internal --cluster.key-files gossip.key"),
                 (
-                    "In Kubernetes: discover nodes through the API and authenticate agents by ServiceAccount",
+                    "In Kubernetes: discover peers through the API and authenticate agents by ServiceAccount",
                     "pico server --cluster.join pico-gossip.pico.svc --cluster.kubernetes.selector app=pico --upstream.auth.issuers '{\"name\":\"cluster\",\"kubernetes-keys\":true}'"),
                 ("Options from a file, with one overridden", "PICO_LOG_LEVEL=debug pico server --config pico.yaml"),
             ],

@@ -22,7 +22,7 @@ internal static class StatusCheckVerb
                 + "for that. A step that cannot be tried is marked with ?. Exit code: 0 if no step fails, 1 if one does, 2 for invalid usage.",
             Examples =
             [
-                ("Why does my-endpoint not answer? Server on this machine", "pico status check my-endpoint"),
+                ("Why does my-endpoint not answer? Server on this host", "pico status check my-endpoint"),
                 ("Why does a job not reach a destination?", "pico status check acme-net --destination db.corp:5432 --client-token-file job.token"),
                 ("A remote server, with tokens", "pico status check my-endpoint --proxy https://pico.example.com --server http://localhost:8003 --token-file operator.token --client-token-file client.token"),
             ],

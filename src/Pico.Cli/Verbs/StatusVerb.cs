@@ -15,24 +15,24 @@ internal static class StatusVerb
         new VerbText
         {
             Name = "status",
-            Summary = "Show what is wrong, and the customers, agents, endpoints and nodes of a cluster.",
+            Summary = "Show a cluster's problems, customers, agents, endpoints and servers.",
             Details =
-                "Queries a server's admin port and prints an overview, problems first, or one full list. Figures are the cluster's, or "
-                + "those of --node. Exit code: 0 if the server answered (even with problems), 1 otherwise, 2 for invalid usage.",
+                "Queries a server's admin port and prints an overview, problems first, or one full list. Covers the whole cluster unless you set --node. "
+                + "Exit code: 0 if the server answered (even with problems), 1 otherwise, 2 for invalid usage.",
             Examples =
             [
-                ("An overview, from the server on this machine", "pico status"),
+                ("An overview, from the server on this host", "pico status"),
                 ("Who is offline, since when, and why?", "pico status customers --state offline"),
                 ("The ten customers with the most traffic", "pico status customers --sort traffic | head -11"),
                 ("Whose agents are older than the servers?", "pico status customers --cause old_agent --sort version"),
                 ("Who is connected to a customer now?", "pico status connections --customer acme"),
-                ("What went wrong lately, at any node?", "pico status events --level warning"),
+                ("What went wrong recently, on any server?", "pico status events --level warning"),
                 ("What is broken, and why?", "pico status endpoints --state unhealthy --sort errors"),
                 ("One endpoint with all of its upstreams", "pico status endpoint my-endpoint --server http://pico.example.com:8003"),
                 ("Why does it not answer? Step by step", "pico status check my-endpoint"),
-                ("The agents that are connected to another node, live", "pico status tunnels --node pico-1 --watch"),
+                ("The agents that are connected to another server, live", "pico status tunnels --node pico-1 --watch"),
                 ("Through TLS, with a certificate and a token", "pico status --server https://pico.example.com:8003 --server-tls.ca-file ca.pem --server-tls.certificate-file me.pem --server-tls.key-file me.key --token-file token"),
-                ("For programs", "pico status endpoints --output json | jq '.[].id'"),
+                ("For scripts", "pico status endpoints --output json | jq '.[].id'"),
             ],
             Docs = Docs,
         },

@@ -51,7 +51,7 @@ public static class TokenAuthDefinitions
             "A token without the claim pico.endpoints permits nothing instead of everything.")
         .Add(
             $"{prefix}.revoked-file", OptionTypes.ExistingFile, o => o.RevokedFile, (o, v) => o.RevokedFile = v,
-            "Tokens to refuse: one subject, jti or fingerprint per line. Reloaded on change, which ends what they have open.");
+            "Revoked tokens: one subject, jti or fingerprint per line. Reloaded on change, which closes their open connections.");
 
     /// <summary>The options that only the upstream port has.</summary>
     internal static OptionSet<TokenAuthOptions> OfCustomers { get; } = new OptionSet<TokenAuthOptions>()

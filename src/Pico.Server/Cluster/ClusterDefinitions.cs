@@ -13,26 +13,27 @@ internal static class ClusterDefinitions
     public static OptionSet<ClusterOptions> All { get; } = new OptionSet<ClusterOptions>()
         .Add(
             "cluster.join", OptionTypes.List(OptionTypes.MatchingInForce("host[:port]", "a name or an address, with a port or without", t => DialAddress.TryParse(t, out _))), o => o.Join, (o, v) => o.Join = v,
-            "Addresses or DNS names of nodes to join; may include this node. All addresses are tried repeatedly. The port defaults to that "
-            + "of cluster.bind-addr. Set it on every node.")
+            "Addresses or DNS names of servers to join; may include this server. All addresses are tried repeatedly. The port defaults to that of "
+            + "cluster.bind-addr. Set it on every server.")
         .Add(
             "cluster.join-timeout", OptionTypes.Duration(TimeSpan.Zero), o => o.JoinTimeout, (o, v) => o.JoinTimeout = v,
-            "After this time without peers, the node becomes ready and keeps looking. It stays unready while it finds a node that it cannot join, as with a wrong key.")
+            "After this time without peers, the server becomes ready and keeps looking. It stays unready while it finds a server that it cannot join, as "
+                + "with a wrong key.")
         .Add(
             "cluster.bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Gossip address (UDP and TCP), for nodes only. If the port is taken, a node without cluster.join and cluster.kubernetes runs alone.")
+            "Gossip address (UDP and TCP), for servers only. If the port is taken, a server without cluster.join and cluster.kubernetes runs alone.")
         .Add(
             "cluster.advertise-addr", OptionTypes.MatchingInForce("address[:port]", "an IP address that other nodes reach, with a port or without (IPv6 in brackets if a port follows)", AdvertiseOption.IsValid), o => o.AdvertiseAddress, (o, v) => o.AdvertiseAddress = v,
-            "Address at which other nodes reach this node.", defaultText: "the bound address, else the local address on the route to the first peer")
+            "Address at which other servers reach this server.", defaultText: "the bound address, else the local address on the route to the first peer")
         .Add(
             "cluster.key", OptionTypes.AnyText, o => o.Key, (o, v) => o.Key = v,
-            "Shared key that encrypts and authenticates gossip: 32 bytes in base64 (openssl rand -base64 32). Without a key, anyone who can "
-            + "reach the port can join. A keyless node without cluster.join and cluster.kubernetes admits only private networks, or only its "
-            + "own machine if it requires tokens.", secret: true)
+            "Shared key that encrypts and authenticates gossip: 32 bytes in base64 (openssl rand -base64 32). Without a key, anyone who can reach the port "
+            + "can join. A keyless server without cluster.join and cluster.kubernetes admits only private networks, or only its own host if it requires "
+            + "tokens.", secret: true)
         .Add(
             "cluster.key-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.KeyFiles, (o, v) => o.KeyFiles = v,
             "Files with one gossip key per line. Reloaded on change. The first key encrypts and all keys decrypt, which allows rotation.")
         .Add(
             "cluster.zone", OptionTypes.ShortText("text", MaxZoneBytes), o => o.Zone, (o, v) => o.Zone = v,
-            "This node's availability zone. Requests stay in their zone if possible.");
+            "This server's availability zone. Requests stay in their zone if possible.");
 }

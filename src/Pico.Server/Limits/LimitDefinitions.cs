@@ -47,5 +47,5 @@ internal static class LimitDefinitions
             "Maximum unfinished tunnel handshakes per address (IPv6: /64). More are closed. 0: no limit.")
         .Add(
             "upstream.handshake-timeout", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromHours(1), zero: "no limit"), o => o.HandshakeTimeout, (o, v) => o.HandshakeTimeout = v,
-            "Time-out for establishing a tunnel: TLS, request, token and handshake.");
+            "Timeout for establishing a tunnel: TLS, request, token and handshake.");
 }

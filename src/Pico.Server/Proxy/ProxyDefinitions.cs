@@ -23,7 +23,7 @@ internal static class ProxyDefinitions
             + "ServiceAccounts need only proxy.client-audience for CONNECT.")
         .Add(
             "proxy.ports", OptionTypes.Map<PortOptions>("endpoint=address,…", PortSpecs.Rule, PortSpecs.Parse, PortSpecs.Format), o => o.Ports, (o, v) => o.Ports = v,
-            "Ports that each lead to one TCP or HTTP endpoint. Settings: tls, alpn, proxy-protocol, tokens, open, protocol.")
+            "Dedicated ports, each for one TCP or HTTP endpoint. Settings: tls, alpn, proxy-protocol, tokens, open, protocol.")
         .Add(
             "proxy.ports-file", OptionTypes.ExistingFile, o => o.PortsFile, (o, v) => o.PortsFile = v,
             "YAML file with a mapping like proxy.ports. Changes apply within 2 s.")
@@ -33,11 +33,11 @@ internal static class ProxyDefinitions
             "Ports that remote PicoEndpoints of the servers' namespace may open. Needs the verbs list and watch on picoendpoints there.")
         .Add(
             "proxy.tls-passthrough-bind-addr", OptionTypes.OptionalAddress, o => o.TlsPassthroughBindAddress, (o, v) => o.TlsPassthroughBindAddress = v,
-            "Address that routes TLS connections to TCP endpoints by SNI, without decrypting them. Off if unset.")
+            "Address that routes TLS connections to TCP endpoints by SNI, without decrypting them. Disabled if unset.")
         .Add(
             "proxy.allow-unauthenticated-tls-passthrough", OptionTypes.Switch,
             o => o.AllowUnauthenticatedTlsPassthrough, (o, v) => o.AllowUnauthenticatedTlsPassthrough = v,
-            "Allow TLS passthrough although proxy.auth is set. Anyone who can reach that port can reach TCP endpoints without a token.")
+            "Allow TLS passthrough even if proxy.auth is set. Anyone who can reach that port can reach TCP endpoints without a token.")
         .Add(
             "proxy.base-domain", OptionTypes.MatchingInForce("domain", "a domain name such as example.com", IsDomain), o => o.BaseDomain, (o, v) => o.BaseDomain = v,
             "The label before this domain in Host names the endpoint. If unset, the first label does. The x-pico-endpoint header takes precedence.")
@@ -52,25 +52,25 @@ internal static class ProxyDefinitions
             "Also trust X-Forwarded-* and Forwarded from trusted proxies that send the PROXY protocol. Only for HTTP proxies.")
         .Add(
             "proxy.connect-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.ConnectTimeout, (o, v) => o.ConnectTimeout = v,
-            "Total time-out for opening a stream to the service. If an upstream is silent for a third of it, the node also tries another.")
+            "Total timeout for opening a stream to the service. If an upstream is silent for a third of it, the server also tries another.")
         .Add(
             "proxy.restart-wait", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromMinutes(5), zero: "no wait"), o => o.RestartWait, (o, v) => o.RestartWait = v,
             "How long a request waits for an endpoint that has just lost its last agent, or whose service refuses connections. After twice this time, requests fail at once.")
         .Add(
             "proxy.request-head-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.RequestHeadTimeout, (o, v) => o.RequestHeadTimeout = v,
-            "Time-out for receiving a request head.")
+            "Timeout for receiving a request head.")
         .Add(
             "proxy.response-head-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.ResponseHeadTimeout, (o, v) => o.ResponseHeadTimeout = v,
-            "Time-out for the service's response head. It runs only while no request body is flowing.")
+            "Timeout for the service's response head. It runs only while no request body is flowing.")
         .Add(
             "proxy.idle-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.IdleTimeout, (o, v) => o.IdleTimeout = v,
             "Abort a request if no body data flows either way for this long. Excludes upgraded connections.")
         .Add(
             "proxy.keep-alive-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.KeepAliveTimeout, (o, v) => o.KeepAliveTimeout = v,
-            "Idle time-out between a client's requests. Set it above your load balancer's.")
+            "Idle timeout between a client's requests. Set it above your load balancer's.")
         .Add(
             "proxy.stream-idle-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.StreamIdleTimeout, (o, v) => o.StreamIdleTimeout = v,
-            "Idle time-out for upgraded (WebSocket) and TCP streams.")
+            "Idle timeout for upgraded (WebSocket) and TCP streams.")
         .Add(
             "proxy.max-request-head-size", OptionTypes.Size(MinHead, MaxHead), o => o.MaxRequestHeadSize, (o, v) => o.MaxRequestHeadSize = (int)v,
             "Maximum size of the request line and headers.")
@@ -84,8 +84,8 @@ internal static class ProxyDefinitions
         .Include(TokenAuthDefinitions.Of("proxy.auth", "clients"), o => o.Auth)
         .Add(
             "proxy.client-audience", OptionTypes.AnyText, o => o.ClientAudience, (o, v) => o.ClientAudience = v,
-            "The door and forward accept tokens of this cluster's ServiceAccounts with this audience, for the customers whose record lists the account "
-            + "in clients. It needs no proxy.auth. Off if unset.")
+            "The HTTP proxy (CONNECT) and forward accept this cluster's ServiceAccount tokens with this audience, for the customers whose PicoCustomer "
+            + "lists the account in clients. It needs no proxy.auth. Disabled if unset.")
         .Add(
             "proxy.open-endpoints",
             OptionTypes.List(OptionTypes.MatchingInForce("endpoint", "an endpoint ID, or a prefix such as status-*", text => EndpointPatterns.TryParse([text], out _, out _))),

@@ -22,14 +22,14 @@ internal static class UpstreamDefinitions
             "Connections from upstream.trusted-proxies, or all if there are none, begin with a PROXY protocol header (version 1 or 2).")
         .Add(
             "upstream.max-tunnels", OptionTypes.Number(0, int.MaxValue), o => o.MaxTunnels, (o, v) => o.MaxTunnels = v,
-            "Maximum tunnels. Further agents must try another node. 0: no limit.")
+            "Maximum tunnels. Further agents must try another server. 0: no limit.")
         .Add(
             "upstream.resume-timeout", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromHours(1)), o => o.ResumeTimeout, (o, v) => o.ResumeTimeout = v,
-            "How long a tunnel keeps its streams for the agent's return, after silence or an outage of many agents. 0: a tunnel ends with its connection.")
+            "How long a tunnel keeps its streams while the agent reconnects, after silence or an outage of many agents. 0: a tunnel ends with its connection.")
         .Add(
             "upstream.min-resume-timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             o => o.MinResumeTimeout, (o, v) => o.MinResumeTimeout = v,
-            "The least such time, for a connection that is closed alone. A crashed agent's clients wait this long. resume-timeout limits it.")
+            "Minimum resume timeout, which applies when a single connection closes. A crashed agent's clients wait this long. resume-timeout limits it.")
         .Add(
             "upstream.congestion-control", OptionTypes.Matching("name", CongestionControl.Allowed, CongestionControl.IsValid),
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,

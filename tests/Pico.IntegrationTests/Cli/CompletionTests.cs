@@ -43,7 +43,7 @@ public sealed class CompletionTests : IDisposable
     }
 
     [Theory]
-    [InlineData("pico sta", "status\tShow what is wrong, and the customers, agents, endpoints and nodes of a cluster.")]
+    [InlineData("pico sta", "status\tShow a cluster's problems, customers, agents, endpoints and servers.")]
     [InlineData("pico status --output ", "json\ntable\nwide\nyaml")]
     [InlineData("pico status --output=ya", "--output=yaml")]
     [InlineData("pico server --config hosts", "hosts.conf")]
