@@ -19,8 +19,8 @@ export class Cluster {
     this.#zones.update(zones);
     const links = nodes.filter((n) => n.link === "down" && n.state !== "left" && n.state !== "failed").length;
     setText(find("cluster-summary"), nodes.length === 1 && !status.gossip
-      ? "One node, without a cluster"
-      : `${counted(nodes.length, "node", "nodes")} in ${counted(zones.length, "zone", "zones")}${links ? `, ${counted(links, "link down", "links down")}` : ""}`);
+      ? "One server, without a cluster"
+      : `${counted(nodes.length, "server", "servers")} in ${counted(zones.length, "zone", "zones")}${links ? `, ${counted(links, "link down", "links down")}` : ""}`);
     this.#draw(nodes);
   }
 
@@ -69,7 +69,7 @@ function nodeRow() {
       setAttribute(tag, "data-state", node.state);
       setAttribute(top, "data-state", node.state);
       setText(facts, node.lingering
-        ? `lingers for ${counted(node.lingering.sessions, "session", "sessions")} until ${clock(new Date(node.lingering.until))}`
+        ? `waits for ${counted(node.lingering.sessions, "connection", "connections")} until ${clock(new Date(node.lingering.until))}`
         : node.state === "starting" && node.reason ? node.reason
         : `${counted(node.tunnels, "tunnel", "tunnels")} · ${counted(node.endpoints, "endpoint", "endpoints")}`);
       const age = node.startedAt ? `up ${duration((new Date(node.at) - new Date(node.startedAt)) / 1000)}` : "";

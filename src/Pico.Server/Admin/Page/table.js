@@ -25,7 +25,7 @@ export class PagedTable {
   #table;
   #pager;
   #texts;
-  #empty = make("p", { class: "empty", text: "Waiting for the node" });
+  #empty = make("p", { class: "empty", text: "Waiting for the server" });
   #missing = make("p", { class: "missing", hidden: "" });
   #page = null;
 

@@ -12,7 +12,7 @@ export class Totals {
   constructor() {
     const parent = find("totals");
     for (const [key, name, spark] of [
-      ["customers", "Customers", null], ["endpoints", "Endpoints", null], ["nodes", "Nodes", null],
+      ["customers", "Customers", null], ["endpoints", "Endpoints", null], ["nodes", "Servers", null],
       ["rate", "Requests/s", ""], ["errors", "Errors", "bad"], ["flight", "In flight", ""]]) {
       const box = { value: make("span", { class: "value", text: "–" }), note: make("span", { class: "note" }), spark: spark === null ? null : new Spark(spark) };
       box.element = make("div", { class: "total" }, make("span", { class: "name", text: name }), box.value, ...(box.spark ? [box.spark.element] : []), box.note);
