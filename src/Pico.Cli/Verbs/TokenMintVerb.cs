@@ -25,7 +25,7 @@ internal static class TokenMintVerb
             [
                 ("For an agent: one endpoint and a prefix, for a day", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --expires 24h --out agent.token"),
                 ("Renew the token of a running agent", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --out agent.token --force"),
-                ("For a client of the SOCKS5 and HTTP proxy", "pico token mint --key keys/clients.key --endpoints acme-net --subject job-42 --expires 1h --short"),
+                ("For a SOCKS5 client", "pico token mint --key keys/clients.key --endpoints acme-net --subject job-42 --expires 1h --short"),
                 ("For an operator, where the admin port asks for tokens", "curl -H \"Authorization: Bearer $(pico token mint --key keys/admin.key --expires 5m)\" localhost:8003/status"),
                 ("For servers that ask for an issuer and an audience", "pico token mint --key keys/pico.key --issuer https://ci.example.com --audience pico --subject ci"),
             ],
