@@ -20,7 +20,8 @@ export class Cluster {
     const links = nodes.filter((n) => n.link === "down" && n.state !== "left" && n.state !== "failed").length;
     setText(find("cluster-summary"), nodes.length === 1 && !status.gossip
       ? "One server, without a cluster"
-      : `${counted(nodes.length, "server", "servers")} in ${counted(zones.length, "zone", "zones")}${links ? `, ${counted(links, "link down", "links down")}` : ""}`);
+      : `${counted(nodes.length, "server", "servers")} in ${counted(zones.length, "zone", "zones")}`
+        + (links ? `, ${counted(links, "link down", "links down")}` : ""));
     this.#draw(nodes);
   }
 
