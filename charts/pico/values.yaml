@@ -6,8 +6,9 @@ enabled: true
 nameOverride: ""
 # -- Replaces the full prefix of all object names.
 fullnameOverride: ""
-# -- Labels and annotations for every object.
+# -- Labels for every object.
 commonLabels: {}
+# -- Annotations for every object.
 commonAnnotations: {}
 # -- When the clean-up Job and the test pods are rendered. auto: only when Helm talks to a cluster, so that the output of helm template can be applied as it is.
 # always: for tools that only render but understand Helm's hooks, such as Argo CD.
@@ -19,8 +20,9 @@ ipFamilyPolicy: ""
 
 # -- false leaves runAsUser, runAsGroup and fsGroup to the platform, as OpenShift requires.
 fixedIds: true
-# -- The security contexts of Pico's pods and containers, on top of the restricted Pod Security Standard. securityContext.runAsUser is also the agents' user.
+# -- The security context of Pico's pods, on top of the restricted Pod Security Standard.
 podSecurityContext: {runAsUser: 1654, runAsGroup: 1654, fsGroup: 1654}
+# -- The security context of Pico's containers, on top of the restricted Pod Security Standard. runAsUser also applies to agents.
 securityContext: {runAsUser: 1654, runAsGroup: 1654}
 
 images:
@@ -41,6 +43,7 @@ images:
     pullPolicy: IfNotPresent
   agent:
     repository: pico-agent
+    # -- Default: the chart's appVersion.
     tag: ""
     digest: ""
     pullPolicy: IfNotPresent
@@ -69,25 +72,32 @@ server:
   # -- How long a new server must be ready before a rolling update stops the next old one. Allow enough time for your load balancer to register it.
   minReadySeconds: 0
   ports:
+    # -- The port for clients.
     proxy: 8000
+    # -- The port for agents.
     upstream: 8001
+    # -- The port for other servers (UDP and TCP).
     gossip: 8002
+    # -- The port for health checks, metrics and the status page.
     admin: 8003
   # -- The servers' ports for the Services of remote PicoEndpoints, one for each. "" disables remote endpoints and PicoCustomers.
   # A Service whose port falls out of a new range is down until all servers have that range, so only widen it.
   servicePorts: 20000-29999
   # TLS termination: names of Secrets of type kubernetes.io/tls. Renewed certificates are reloaded without a restart.
   tls:
+    # -- Enables TLS on the proxy port with this Secret.
     proxySecret: ""
     # -- The name that forward sidecars and helm test expect in the proxy certificate, such as pico.example.com.
     # Default: upstreamServerName if both ports have the same Secret, else tests.serverName, else the full name of the Service.
     proxyServerName: ""
+    # -- Enables TLS on the upstream port with this Secret.
     upstreamSecret: ""
     # -- Let cert-manager issue and renew the upstream certificate, for upstreamServerName: {kind: ClusterIssuer, name: letsencrypt}. It writes upstreamSecret,
     # by default RELEASE-upstream-certificate. For a private issuer, also set injector.agent.serverCa (docs/kubernetes.md).
     upstreamIssuerRef: {}
     # -- The name that injected agents and helm test expect in the upstream certificate, such as agents.example.com. Default: the full name of the Service.
     upstreamServerName: ""
+    # -- Enables TLS on the admin port with this Secret.
     adminSecret: ""
     # -- The name that Prometheus and helm test expect in the admin certificate. Default: RELEASE-admin for Prometheus, RELEASE-admin.NAMESPACE.svc.DOMAIN for helm test.
     adminServerName: ""
@@ -208,33 +218,53 @@ auth:
   #     local: true                     # or: these are ServiceAccounts of this cluster, and PicoEndpoints decide
   issuers: []
   agents:
+    # -- The Secret with the keys that verify tokens on the upstream port. Also set secretEntries, publicKeyEntries or jwksEntry.
     keysSecret: ""
+    # -- Data keys of keysSecret that hold shared secrets (HMAC).
     secretEntries: []
+    # -- Data keys of keysSecret that hold public keys or certificates (PEM).
     publicKeyEntries: []
+    # -- The data key of keysSecret that holds a JSON Web Key Set.
     jwksEntry: ""
+    # -- Required issuer (iss), if set.
     issuer: ""
+    # -- Required audience (aud), if set.
     audience: ""
     # -- A token without the claim pico.endpoints permits nothing instead of everything.
     requireEndpoints: false
     # -- Revoked tokens, by subject, jti or fingerprint (sha256:…). Adding one closes its open connections without restarting the servers.
     revoked: []
   clients:
+    # -- The Secret with the keys that verify tokens on the proxy port. Also set secretEntries, publicKeyEntries or jwksEntry.
     keysSecret: ""
+    # -- Data keys of keysSecret that hold shared secrets (HMAC).
     secretEntries: []
+    # -- Data keys of keysSecret that hold public keys or certificates (PEM).
     publicKeyEntries: []
+    # -- The data key of keysSecret that holds a JSON Web Key Set.
     jwksEntry: ""
+    # -- Required issuer (iss), if set.
     issuer: ""
+    # -- Required audience (aud), if set.
     audience: ""
+    # -- A token without the claim pico.endpoints permits nothing instead of everything.
     requireEndpoints: false
     # -- As for agents. It also takes a client's ServiceAccount, as NAMESPACE/NAME, and needs no keysSecret for that.
     revoked: []
   operators:
+    # -- The Secret with the keys that verify tokens on the admin port. Also set secretEntries, publicKeyEntries or jwksEntry.
     keysSecret: ""
+    # -- Data keys of keysSecret that hold shared secrets (HMAC).
     secretEntries: []
+    # -- Data keys of keysSecret that hold public keys or certificates (PEM).
     publicKeyEntries: []
+    # -- The data key of keysSecret that holds a JSON Web Key Set.
     jwksEntry: ""
+    # -- Required issuer (iss), if set.
     issuer: ""
+    # -- Required audience (aud), if set.
     audience: ""
+    # -- Revoked tokens, as for agents.
     revoked: []
 
 # The controller reconciles PicoEndpoints and PicoCustomers, and injects agents into annotated pods.
@@ -260,7 +290,9 @@ controller:
   # privileged pods.
   hostNetwork: false
   ports:
+    # -- The port of the injection webhook. The API server must be able to reach it.
     webhook: 8443
+    # -- The port for health checks and metrics.
     admin: 8005
   resources:
     requests: {cpu: 20m, memory: 96Mi}
@@ -303,6 +335,7 @@ injector:
   enabled: true
   # -- Label selector for the namespaces in which sidecars are injected. kube-system is always excluded.
   namespaceSelector: {}
+  # -- How long the API server waits for the webhook.
   timeoutSeconds: 5
   # -- What happens to a pod that asks for a sidecar while no controller answers. Ignore: it starts without one, and gets an Event later.
   # Fail: it is refused, and its workload tries again. Pods that ask for none, and Pico's own, are never refused. Fail needs Kubernetes 1.28.
@@ -330,8 +363,9 @@ injector:
     # -- self: the controller generates and rotates the certificate. cert-manager: cert-manager issues it. given: you provide a Secret of type
     # kubernetes.io/tls.
     source: self
-    # -- For given: the Secret with a certificate for the webhook Service's name, and the CA (PEM) that signed it.
+    # -- For given: the Secret with a certificate for the webhook Service's name.
     existingSecret: ""
+    # -- For given: the CA (PEM) that signed that certificate.
     caBundle: ""
     # -- For cert-manager: an existing issuer. By default, the release has its own CA.
     issuerRef: {}
@@ -341,9 +375,11 @@ injector:
 crd:
   install: true
 
-# -- Roles that let the cluster's view, edit and admin roles read and write PicoEndpoints and PicoCustomers.
+# -- Role-based access control (docs/permissions.md).
 rbac:
+  # -- Create the roles and bindings that Pico needs.
   create: true
+  # -- Extend the cluster's view, edit and admin roles to PicoEndpoints and PicoCustomers.
   aggregate: true
 
 signUp:
@@ -397,11 +433,12 @@ networkPolicy:
   # Do the same when you change server.ports or controller.ports, because the policies admit only the new numbers.
   # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/kubernetes.md#network-policies.
   enabled: false
-  # -- Who may reach each port, as NetworkPolicy peers. Empty: everybody for proxy and upstream, nobody outside the release's namespace for admin.
-  # proxyFrom must admit the pods that have the annotation pico.dev/forward.
-  # With controller.hostNetwork, remote endpoints need the nodes' addresses in adminFrom.
+  # -- NetworkPolicy peers that may reach the proxy port. Must include the pods with the annotation pico.dev/forward. Empty: everyone.
   proxyFrom: []
+  # -- NetworkPolicy peers that may reach the upstream port. Empty: everyone.
   upstreamFrom: []
+  # -- NetworkPolicy peers that may reach the admin port. Empty: nobody outside the release's namespace. With controller.hostNetwork, remote endpoints need the
+  # Kubernetes nodes' addresses here.
   adminFrom: []
   # -- Who may reach the Service of a customer or remote endpoint that has no from of its own, as NetworkPolicy peers. Empty: every pod of the cluster.
   remoteFrom: []
@@ -439,10 +476,11 @@ monitoring:
 # helm test sends a request end to end, and checks the servers' status.
 tests:
   enabled: true
-  # -- Secrets of the release's namespace with a credential under pico-token. agent: instead of a token of the test's ServiceAccount; client and operator: where
-  # auth.clients and auth.operators ask for one.
+  # -- A Secret in the release's namespace with an agent token under the key pico-token. By default, the test uses its ServiceAccount token.
   agentTokenSecret: ""
+  # -- A Secret with a client token under pico-token. Needed if auth.clients requires tokens.
   clientTokenSecret: ""
+  # -- A Secret with an operator token under pico-token. Needed if auth.operators requires tokens.
   operatorTokenSecret: ""
   # -- The CA bundle that the test trusts for TLS. Has the same format as injector.agent.serverCa, which is the default.
   ca: ""
