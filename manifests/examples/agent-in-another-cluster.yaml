@@ -1,7 +1,8 @@
-# An agent in a cluster without Pico, known by its ServiceAccount. Pico's servers need the URL of that cluster's keys: the jwks_uri in
-# ISSUER/.well-known/openid-configuration, on EKS ISSUER/keys. Give it in the chart's values, with what the cluster's namespaces may register:
+# An agent in a cluster without Pico, which authenticates with its ServiceAccount token. The Pico servers need that cluster's JWKS URL:
+# the jwks_uri in ISSUER/.well-known/openid-configuration, or ISSUER/keys on EKS.
+# Set it in the chart's values, along with the endpoints that each namespace may register:
 #   auth: {issuers: [{name: other, jwksUrl: "https://issuer.example.com/keys", namespaces: {shop: [shop-orders]}}]}
-# Only where the keys never rotate (EKS rotates them every seven days), a copy will do, as configMap: other-keys:
+# If the keys never rotate (EKS rotates them every seven days), you can copy them and set "configMap: other-keys" instead:
 #   kubectl --context other get --raw /openid/v1/jwks > jwks.json
 #   kubectl --context pico -n pico create configmap other-keys --from-file=jwks.json
 apiVersion: v1

@@ -1,4 +1,4 @@
-# An application that is reachable as the endpoint orders: the annotations of its pods are all that it takes.
+# The pod annotations inject an agent sidecar, which exposes port 8080 as the endpoint "orders".
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -12,7 +12,7 @@ spec:
       annotations:
         pico.dev/inject: "true"
         pico.dev/endpoints: orders/8080
-        # Anything else of the agent, by its option's name (docs/sidecars.md).
+        # Set other agent options by name. See docs/sidecars.md.
         pico.dev/log.level: info
     spec:
       containers:

@@ -1,4 +1,4 @@
-# A Service of this cluster, served at a Pico elsewhere, which wants a credential: a Secret of yours with the token under pico-token.
+# Exposes a Service through another Pico installation. First store the token for that installation in a Secret, under the key pico-token:
 #   kubectl create secret generic pico-example-com --from-file=pico-token=token
 apiVersion: pico.dev/v1alpha1
 kind: PicoEndpoint

@@ -1,4 +1,5 @@
-# The same by a resource, which can be changed while the pods run. The pods need the agent only: pico.dev/inject: "true".
+# Exposes pods by label. Unlike an annotation, a PicoEndpoint can change without restarting the pods.
+# They need the agent sidecar, so annotate the pod template with pico.dev/inject: "true".
 apiVersion: pico.dev/v1alpha1
 kind: PicoEndpoint
 metadata:

@@ -1,4 +1,4 @@
-# A Service whose pods are left alone: the controller runs agents for it. gRPC here.
+# Exposes a gRPC Service. The controller runs the agents in a separate Deployment, so the pods need no sidecar.
 apiVersion: pico.dev/v1alpha1
 kind: PicoEndpoint
 metadata:

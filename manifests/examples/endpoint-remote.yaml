@@ -1,4 +1,5 @@
-# A customer's database as the Service acme-db. Apply it in Pico's own namespace: kubectl apply --namespace pico -f endpoint-remote.yaml
+# Creates the Service acme-db for a customer's database. Apply it in Pico's namespace:
+#   kubectl apply --namespace pico -f endpoint-remote.yaml
 apiVersion: pico.dev/v1alpha1
 kind: PicoEndpoint
 metadata: {name: acme-db}
