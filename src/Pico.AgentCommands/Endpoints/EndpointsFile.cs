@@ -131,7 +131,9 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
 
     private void ReportUnreadable(Exception e)
     {
-        if (_unreadable == Cause.Of(e))
+        // A pod's volume stays empty until its namespace has a PicoEndpoint.
+        var isOptional = _content is null && labelsPath.Length > 0 && e is FileNotFoundException && !File.Exists(path);
+        if (isOptional || _unreadable == Cause.Of(e))
             return;
         _unreadable = Cause.Of(e);
         if (_content is null)

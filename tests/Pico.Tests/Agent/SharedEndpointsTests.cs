@@ -121,6 +121,20 @@ public sealed class SharedEndpointsTests : IDisposable
         await watching;
     }
 
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData("# pico: read endpoints-with-settings.yaml\n", true)]
+    public void MissingFile_IsWorthAWarning_OnlyIfTheControllerNamesIt(string? content, bool warns)
+    {
+        Write(LabelsPath, "app=\"web\"");
+        if (content is not null)
+            Write(FilePath, content);
+
+        Assert.Empty(new EndpointsFile(FilePath, LabelsPath, [], PacedClock.Shared, _log).Load());
+
+        Assert.Equal(warns, _log.Messages.Length > 0);
+    }
+
     public void Dispose()
     {
         _stop.Dispose();
