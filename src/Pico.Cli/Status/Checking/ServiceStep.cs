@@ -37,13 +37,15 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
         }
 
         if (token.Length == 0 && _endpoint.NeedsToken == true)
-            return JudgeUntried();
+            return JudgeUntried(Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client's token", AdviseToken()));
 
         var request = new RealRequest(settings, token, time);
         var connection = new RealConnection(settings, token, _endpoint.TakesDestinations, time);
         var finding = _endpoint.Protocol == "tcp" ? await connection.OpenAsync(request: null, cancellationToken)
             : NeedsForward(token) ? await connection.OpenAsync(request, cancellationToken)
             : await request.SendAsync(cancellationToken);
+        if (finding == AddressNotPermitted)
+            return JudgeUntried(finding);
 
         // The proxy port reports a private endpoint as unserved unless the client's token names it.
         var mayBeHidden = finding is { Verdict: CheckVerdict.Broken, Step: "tunnel" or "proxy port" } && SettingValues("access").Contains("private");
@@ -64,19 +66,20 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
         }
     }
 
-    private Finding JudgeUntried()
+    // Without a connection of its own, the check goes by what the servers know.
+    private Finding JudgeUntried(Finding untried)
     {
         if (server.InCluster is { ServiceError: { } serviceError, IsServiceErrorStale: false })
-            return Finding.Broken(Name, $"its last connection failed. {serviceError}", $"See that the service runs, at that address. {AdviseToken()}");
+            return Finding.Broken(Name, $"its last connection failed. {serviceError}", $"See that the service runs, at that address. {untried.Advice}");
         if (_endpoint.State == EndpointState.Unavailable)
-            return Finding.Broken("tunnel", $"none can be used: {_endpoint.Reason ?? "all are left out"}", $"See the agent and its log. {AdviseToken()}");
+            return Finding.Broken("tunnel", $"none can be used: {_endpoint.Reason ?? "all are left out"}", $"See the agent and its log. {untried.Advice}");
         var trouble = (server.InCluster ?? _endpoint) switch
         {
             { ServiceError: { } error, FailingSince: var since } => $". It failed at {ConsoleText.Time(since)}, and may be back. {error}",
             { Reason: { } reason } => $". Its clients' last error: {reason}",
             _ => "",
         };
-        return Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client's token{trouble}", AdviseToken());
+        return untried with { Text = untried.Text + trouble };
     }
 
     private string AdviseToken()

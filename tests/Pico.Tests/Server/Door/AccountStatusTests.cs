@@ -60,6 +60,22 @@ public sealed class AccountStatusTests
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task Check_FromAnAddressThatIsNotAdmitted_FailsIfTheServiceIsKnownToFail()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only on Linux does an agent try its services by itself.");
+        using var closed = Reserve(out var port);
+        await using var scene = await StartAsync();
+        await AddAsync(scene, "acme", $"tcp://127.0.0.1:{port}?access=192.0.2.0/24");
+        await AddAsync(scene, "wiki", $"http://127.0.0.1:{port}?access=192.0.2.0/24");
+
+        foreach (var id in (string[])["acme-net", "wiki-net"])
+        {
+            await Eventually.TrueAsync(async () => (await StatusAsync(scene, "endpoint", id)).Contains("Connection refused", StringComparison.Ordinal));
+            Assert.Matches("^1 (?s:.*)FAILED +service +its last connection failed.*Connection refused", await CheckAsync(scene, id, "sync"));
+        }
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task Service_ThatFailedOnceLongAgo_IsInDoubt_AndNotFailed()
     {
         await using var scene = await StartAsync();
