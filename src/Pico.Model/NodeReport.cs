@@ -40,6 +40,9 @@ public sealed record NodeReport(
     /// <summary>The key options that were set but empty, which leaves ports unauthenticated. Nodes before 0.7.0 omit this.</summary>
     public IReadOnlyList<string>? EmptyKeys { get; init; }
 
+    /// <summary>The services that fail through all of this node's tunnels. Nodes before 0.8.0 omit this.</summary>
+    public IReadOnlyList<UnreachableService>? UnreachableServices { get; init; }
+
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
     [JsonIgnore]
     public IReadOnlyList<PortStatus>? Ports { get; init; }

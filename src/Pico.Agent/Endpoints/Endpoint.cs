@@ -16,6 +16,9 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
     /// <summary>What its streams run under.</summary>
     public Lease Lease { get; init; } = new(spec);
 
+    /// <summary>What the controller's checks have found out about its service.</summary>
+    public ServiceOutage Outage { get; init; } = new(time);
+
     /// <summary>Bounds how often it is said that the service cannot be reached.</summary>
     public RepeatedMessage Unreachable { get; } = new(time);
 

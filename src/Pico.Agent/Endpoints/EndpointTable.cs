@@ -96,7 +96,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
         {
             var old = _endpoints.GetValueOrDefault(spec.Id);
             if (_expiries.LeaseOf(spec.Id) is { } lease)
-                next.Add(spec.Id, old?.Spec == spec ? old : new Endpoint(spec, old is { IsHealthy: true }, time) { Lease = lease });
+                next.Add(spec.Id, old?.Spec == spec ? old : new Endpoint(spec, old is { IsHealthy: true }, time) { Lease = lease, Outage = new(time, SignalChange) });
             else if (!_expired.Contains(spec))
                 LogExpired(logger ?? NullLogger.Instance, spec.Id, spec.UntilText!);
         }

@@ -163,7 +163,9 @@ internal sealed partial class StreamForwarder(
             }
 
             using var slot = await _connects.TakeAsync(endpoint, destination: null, timeout.Token);
-            return (await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority, _sockets), default);
+            var service = await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority, _sockets);
+            endpoint.Outage.RecordClientSuccess();
+            return (service, default);
         }
         catch (Exception e)
         {
@@ -189,6 +191,8 @@ internal sealed partial class StreamForwarder(
             return failure;
         }
 
+        if (failure.Result is ConnectionResult.Unreachable or ConnectionResult.Timeout)
+            endpoint.Outage.RecordClientFailure();
         statistics.CountRefused();
         if (endpoint.Unreachable.ShouldSay(""))
             LogRefused(endpoint.Spec, failure.Reason);

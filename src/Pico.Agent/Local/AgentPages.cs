@@ -49,7 +49,7 @@ internal sealed class AgentPages(
         if (request.Path == CheckPath || request.Path.StartsWith(CheckPath + "/", StringComparison.Ordinal))
         {
             var endpoints = table.Endpoints.Values;
-            await _probes.RunAsync(endpoints, request.Path, cancellationToken);
+            await _probes.RunAsync(endpoints, request.Path, CallerOf(request), cancellationToken);
             return Json(Status(endpoints, _probes) with { Config = config });
         }
 
@@ -67,6 +67,14 @@ internal sealed class AgentPages(
         await drain(cancellationToken);
         return LocalServer.Text(200, "drained");
     }
+
+    // Only the controller adds a state to the path.
+    private static CheckCaller CallerOf(LocalRequest request) => request switch
+    {
+        { Path: CheckPath } => CheckCaller.Other,
+        { Query: "pod=started" } => CheckCaller.ControllerOfStartedPod,
+        _ => CheckCaller.Controller,
+    };
 
     // Each failed probe is a warning on the pod.
     // So this waits for a first registration that is near, and passes in a pod that ends: Services have left that already.

@@ -6,6 +6,19 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Local;
 
+/// <summary>Who asks for the page <c>/check</c>.</summary>
+internal enum CheckCaller
+{
+    /// <summary>Somebody who may never ask again, so the servers do not hear of the result.</summary>
+    Other,
+
+    /// <summary>The controller, while the application may still be starting.</summary>
+    Controller,
+
+    /// <summary>The controller, once the pod has been Ready for long enough.</summary>
+    ControllerOfStartedPod,
+}
+
 /// <summary>
 /// Tries to connect to services for the page <c>/check</c>, to each at most once a second. A TCP service that was reached is tried again only when a client
 /// has failed or the caller names another state: in a sandbox or behind a relay the service sees each try, and MySQL then blocks the host.
@@ -18,18 +31,18 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
     private readonly ConditionalWeakTable<Endpoint, Probe> _probes = [];
 
     /// <summary>Starts the tries that are due, and waits for them for a second at most.</summary>
-    public async Task RunAsync(IEnumerable<Endpoint> endpoints, string state, CancellationToken stop)
+    public async Task RunAsync(IEnumerable<Endpoint> endpoints, string state, CheckCaller caller, CancellationToken stop)
     {
         Task all;
         lock (_lock)
-            all = Task.WhenAll(endpoints.Where(e => e.Spec.HasAddress).Select(e => Start(e, (state, traffic.Refused), stop)));
+            all = Task.WhenAll(endpoints.Where(e => e.Spec.HasAddress).Select(e => Start(e, (state, traffic.Refused), caller, stop)));
         await all.WaitAsync(Second, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Why the last finished try failed; null if it did not.</summary>
     public string? FailureOf(Endpoint endpoint) => _probes.TryGetValue(endpoint, out var probe) ? probe.Failure : null;
 
-    private Task<string?> Start(Endpoint endpoint, (string, long) state, CancellationToken stop)
+    private Task<string?> Start(Endpoint endpoint, (string, long) state, CheckCaller caller, CancellationToken stop)
     {
         if (_probes.TryGetValue(endpoint, out var last)
             && (!last.Result.IsCompleted || time.GetElapsedTime(last.At) < Second || (endpoint.Spec.Protocol == EndpointProtocol.Tcp && last.Failure is null && last.State == state)))
@@ -37,9 +50,19 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
             return last.Result;
         }
 
-        var result = HealthCheck.RunAsync(endpoint, new() { Timeout = connectTimeout }, time, stop);
+        var result = ProbeAsync(endpoint, caller, hasFailedBefore: last?.Failure is not null, stop);
         _probes.AddOrUpdate(endpoint, new(result, time.GetTimestamp(), state, last is null ? "no answer yet" : last.Failure));
         return result;
+    }
+
+    private async Task<string?> ProbeAsync(Endpoint endpoint, CheckCaller caller, bool hasFailedBefore, CancellationToken stop)
+    {
+        var failure = await HealthCheck.RunAsync(endpoint, new() { Timeout = connectTimeout }, time, stop);
+        // One failure proves little: a crashed container's pod stays Ready for a moment.
+        var isOverdue = caller == CheckCaller.ControllerOfStartedPod && hasFailedBefore;
+        if (caller != CheckCaller.Other)
+            endpoint.Outage.RecordCheck(failure is null ? null : $"{endpoint.Spec.Target}: {failure}", isOverdue);
+        return failure;
     }
 
     private sealed record Probe(Task<string?> Result, long At, (string, long) State, string? FailureBefore)

@@ -248,7 +248,8 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         private volatile Endpoint _endpoint = endpoint;
 
         private readonly EndpointSpec _service = endpoint.Spec;
-        private readonly string? _unreachableDetail = endpoint.UnreachableDetail;
+        private readonly string? _unreachableDetail = FailureOf(endpoint);
+        private readonly int _recoveries = endpoint.Outage.Recoveries;
 
         public uint Id { get; } = id;
 
@@ -256,7 +257,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
 
         /// <summary>True if the endpoint's service or policy has changed since registration, or whether the agent reaches the service.</summary>
         public bool HasChanged => Endpoint.Spec.Target != _service.Target || Endpoint.Spec.Tls != _service.Tls || Endpoint.Spec.Policy != _service.Policy
-            || Endpoint.UnreachableDetail != _unreachableDetail;
+            || FailureOf(Endpoint) != _unreachableDetail || Endpoint.Outage.Recoveries != _recoveries;
 
         public Endpoint Endpoint
         {
@@ -270,6 +271,8 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
             IsUnreachable = _unreachableDetail is not null,
             UnreachableDetail = _unreachableDetail ?? "",
         };
+
+        private static string? FailureOf(Endpoint endpoint) => endpoint.UnreachableDetail ?? endpoint.Outage.Detail;
     }
 
     private sealed record Refused(Endpoint Endpoint, string Reason, long At, TimeSpan Bound, TimeSpan RetryAfter);

@@ -131,7 +131,7 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             ("customer", endpoint.Customer ?? ""),
             ("reason", endpoint.Reason ?? ""),
             ("meaning", MeaningOf(endpoint.Reason)),
-            ("service", endpoint.ServiceError is { } error && error != endpoint.Reason ? error : ""),
+            ("service", endpoint.ServiceError is { } error && endpoint.Reason?.EndsWith(error, StringComparison.Ordinal) != true ? error : ""),
             ("warning", string.Join(' ', (endpoint.Warnings ?? []).Select(static warning => warning.Reason))),
             (endpoint.Outage?.WasServed == true ? "offline since" : "expected from", ConsoleText.Time(endpoint.Outage?.Since)),
             ("last agent", Describe(endpoint.Outage?.LastSeen)),

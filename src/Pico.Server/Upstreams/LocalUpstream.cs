@@ -13,6 +13,8 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
 {
     // Requests over HTTP share their streams between clients and say nothing of them: one message for all of those opens.
     private readonly StreamOpen _anonymous = new() { RegistrationId = registration.Id, Protocol = registration.Protocol };
+    private readonly TimeProvider _time = time;
+    private long _failedAt; // UTC ticks; 0 if the service has never failed
 
     /// <summary>The tunnel behind which the service is.</summary>
     public TunnelConnection Tunnel { get; } = tunnel;
@@ -28,6 +30,9 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
 
     /// <summary>See <see cref="Registration.UnreachableDetail"/>.</summary>
     public string UnreachableDetail { get; } = registration.UnreachableDetail;
+
+    /// <summary>When the service last refused a connection, or accepted none in time; null if it never did.</summary>
+    public DateTimeOffset? ServiceFailedAt => Volatile.Read(ref _failedAt) is not 0 and var ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : UnreachableAt;
 
     /// <inheritdoc/>
     public override ulong AgentKey => field != 0 ? field : field = AgentKeys.Of(AgentId, EndpointId);
@@ -83,6 +88,14 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
             Session = Tunnel.Remote.KnowsSessions ? client.Session : null,
         };
         return Tunnel.OpenAsync(open, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public override bool OpenFailed(StreamError error)
+    {
+        if (error is StreamError.ServiceUnreachable or StreamError.ServiceTimeout)
+            Volatile.Write(ref _failedAt, _time.GetUtcNow().UtcTicks);
+        return base.OpenFailed(error);
     }
 
     /// <inheritdoc/>

@@ -71,17 +71,39 @@ public sealed class AgentCheckTests
         const string Host = "127.0.0.78"; // no other test's listener takes the released port
         using var service = new TestService(IPAddress.Parse(Host));
         var endpoint = new Endpoint(service.Spec() with { Host = Host }, wasHealthy: true, time);
-        await probes.RunAsync([endpoint], "a", TestContext.Current.CancellationToken);
+        await probes.RunAsync([endpoint], "a", CheckCaller.Controller, TestContext.Current.CancellationToken);
         service.Dispose();
         time.Advance(TimeSpan.FromHours(1));
 
-        await probes.RunAsync([endpoint], "a", TestContext.Current.CancellationToken);
+        await probes.RunAsync([endpoint], "a", CheckCaller.Controller, TestContext.Current.CancellationToken);
         Assert.Null(probes.FailureOf(endpoint));
         if (clientFails)
             traffic.CountRefused();
-        await probes.RunAsync([endpoint], clientFails ? "a" : "b", TestContext.Current.CancellationToken);
+        await probes.RunAsync([endpoint], clientFails ? "a" : "b", CheckCaller.Controller, TestContext.Current.CancellationToken);
 
         Assert.NotNull(probes.FailureOf(endpoint));
+    }
+
+    [Fact]
+    public void Outage_IsReportedOnce_AndEndsWhenTheChecksStop()
+    {
+        var time = new TestClock();
+        var registrations = 0;
+        var outage = new ServiceOutage(time, () => registrations++);
+        outage.RecordCheck(failure: null, isOverdue: true);
+        outage.RecordCheck("starting", isOverdue: false);
+        Assert.Equal(0, registrations);
+
+        for (var check = 0; check < 3; check++)
+        {
+            outage.RecordCheck("refused", isOverdue: true);
+            time.Advance(ServiceOutage.Lifetime / 2);
+            Assert.Equal(("refused", 1), (outage.Detail, registrations));
+        }
+
+        time.Advance(ServiceOutage.Lifetime / 2);
+        Assert.Null(outage.Detail);
+        Assert.Equal(2, registrations);
     }
 
     private static RunningAgent Start(TestNode node, EndpointSpec endpoint) =>

@@ -122,6 +122,12 @@ internal sealed class AgentHistory(
         : upstream is LocalUpstream { UnreachableAt: { } at } local ? new(at, ExplainService(CannotConnect, local.UnreachableDetail)) { IsRetried = true }
         : null;
 
+    /// <summary>The failure of a local upstream's service; null if it never failed, or has been reached since.</summary>
+    public UnreachableService? FindUnreachable(LocalUpstream upstream) =>
+        upstream.ServiceFailedAt is { } failedAt && ServiceOf(upstream) is { Error: { } error } change
+            ? new(upstream.EndpointId, error, change.At, failedAt) { IsRetried = change.IsRetried }
+            : null;
+
     // The detail comes from the agent, and contains the service's address and the OS error.
     private static string ExplainService(string failure, string detail)
     {

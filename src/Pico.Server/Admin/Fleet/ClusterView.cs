@@ -11,10 +11,11 @@ internal sealed class ClusterView
     private readonly RouteTable _routes;
     private readonly DateTimeOffset _now;
 
-    public ClusterView(Survey<NodeReport> others, NodeReport own, RouteTable routes, CustomerList customers, DateTimeOffset now)
+    public ClusterView(Survey<NodeReport> others, NodeReport own, RouteTable routes, CustomerList customers, AgentHistory history, DateTimeOffset now)
     {
         (Others, Customers, _routes, _now) = (others, customers, routes, now);
         Snapshot = FleetSnapshot.Merge([own, .. others.Answers]);
+        UnreachableServices = new(history, others.Answers);
         _figures = others.Answers.SelectMany(static report => report.Endpoints).ToLookup(static endpoint => endpoint.Id, StringComparer.Ordinal);
         // Check outages against the route table, which is newer than any report.
         Outages = [.. Snapshot.Outages.Where(IsMissed)];
@@ -28,6 +29,9 @@ internal sealed class ClusterView
 
     /// <summary>The customers' records.</summary>
     public CustomerList Customers { get; }
+
+    /// <summary>The services that no agent reaches.</summary>
+    public UnreachableServices UnreachableServices { get; }
 
     /// <summary>The offline endpoints, in no order.</summary>
     public IReadOnlyCollection<Outage> Outages { get; }

@@ -24,6 +24,7 @@ internal sealed class OwnReport(
         return facts with
         {
             Endpoints = [.. views.Where(IsNoteworthy).Select(view => endpoints.Describe(view, mostUpstreams: 0).At(facts.Node))],
+            UnreachableServices = new UnreachableServices(history, peers: []).ListHere(routes),
             Outages = [.. facts.Outages.Where(static outage => outage.WasServed || outage.LastRefusal is not null)],
             // Drop LastSeen for connected customers. It is not needed, and responses to peers have a size limit.
             Customers = [.. facts.Customers.Select(static customer => customer.Agents.Count > 0 ? customer with { LastSeen = null } : customer)],

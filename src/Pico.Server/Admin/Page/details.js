@@ -174,7 +174,7 @@ function endpointFigures(endpoint) {
     ["p99", milliseconds(endpoint.p99Milliseconds)], ["In flight", number(endpoint.inFlight)],
     ["Customer", endpoint.customer && linkTo("customers", endpoint.customer), true],
     ["Why", reason && explained(reason), true], ["Last agent", departure(endpoint.outage?.lastSeen), true],
-    ["Service", endpoint.serviceError !== endpoint.reason && endpoint.serviceError, true],
+    ["Service", !endpoint.reason?.endsWith(endpoint.serviceError) && endpoint.serviceError, true],
     ...(endpoint.warnings ?? []).map((warning) => ["Warning", warning.reason, true]),
   ];
 }

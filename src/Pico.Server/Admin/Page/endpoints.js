@@ -126,6 +126,6 @@ export function reasonOf(endpoint) {
     return endpoint.outage.wasServed ? `For ${age(endpoint.outage.since)}. ${endpoint.reason}` : endpoint.reason;
   const left = endpoint.upstreams.filter((u) => u.state !== "open").length;
   const why = endpoint.reason ?? (left ? `${number(left)} of ${number(endpoint.upstreams.length)} upstreams excluded` : "");
-  const since = endpoint.failingSince ? `for ${age(endpoint.failingSince)}` : "";
-  return [why, since].filter(Boolean).join(", ");
+  const since = endpoint.failingSince && !endpoint.isServiceErrorStale ? `for ${age(endpoint.failingSince)}` : "";
+  return [since ? why.replace(/\.$/, "") : why, since].filter(Boolean).join(", ");
 }

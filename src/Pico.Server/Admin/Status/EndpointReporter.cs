@@ -70,7 +70,7 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
             Id = view.Id,
             Protocol = view.Protocol,
             State = view.State,
-            Reason = view.Outage?.Explain() ?? ErrorOf(view) ?? view.ServiceFailure?.Error,
+            Reason = view.Outage?.Explain() ?? ErrorOf(view) ?? ExplainService(view),
             ServiceError = view.ServiceFailure?.Error,
             IsServiceErrorStale = IsServiceErrorStale(view),
             FailingSince = worst?.FailingSince ?? time.GetUtcNow() - figures.FailingFor ?? view.ServiceFailure?.At,
@@ -107,17 +107,35 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
 
     private static double? Milliseconds(TimeSpan? duration) => duration is { } known ? Math.Round(known.TotalMilliseconds, 2) : null;
 
-    private static EndpointView Widen(in EndpointView view, ClusterView cluster)
+    private EndpointView Widen(in EndpointView view, ClusterView cluster)
     {
         var customer = cluster.CustomerOf(view.Id);
-        var failure = customer is null || view.Endpoint is null ? null : cluster.Snapshot.ServiceFailureOf(customer, view.Id);
-        return view with { Others = [.. cluster.FiguresOf(view.Id)], Customer = customer, ServiceFailure = failure };
+        var widened = view with { Others = [.. cluster.FiguresOf(view.Id)], Customer = customer };
+        if (view.Endpoint is null)
+            return widened;
+        var unreachable = cluster.UnreachableServices.Find(view.Endpoint);
+        var byTunnels = unreachable is null ? null : new ServiceChange(unreachable.Since, unreachable.Error) { IsRetried = unreachable.IsRetried };
+        // Reports list a customer's agents, so its verdict is by agent, and agrees with the controller's.
+        var failure = customer is null ? byTunnels : cluster.Snapshot.ServiceFailureOf(customer, view.Id);
+        var failing = widened with { ServiceFailure = failure, ServiceFailedAt = unreachable?.ConfirmedAt ?? failure?.At };
+        // Pooled connections can serve all requests, so that no new connection refutes an old failure.
+        var isRefuted = customer is null && IsServiceErrorStale(failing) && failing.RequestsPerSecond > failing.ErrorsPerSecond;
+        return isRefuted ? widened : failing;
+    }
+
+    // The age comes first, because tables cut a long reason.
+    private string? ExplainService(in EndpointView view)
+    {
+        if (!IsServiceErrorStale(view) || time.GetUtcNow() - view.ServiceFailedAt is not { } age)
+            return view.ServiceFailure?.Error;
+        var rounded = age.TotalHours < 2 ? $"{(int)age.TotalMinutes} min" : $"{(int)age.TotalHours} h";
+        return $"As of {rounded} ago: {view.ServiceFailure!.Error}";
     }
 
     private bool IsServiceErrorStale(in EndpointView view)
     {
         var clientsFail = (view.Worst?.State ?? view.StateHere) >= EndpointState.Failing;
-        return !clientsFail && view.ServiceFailure is { IsRetried: false } failure && time.GetUtcNow() - failure.At >= Memory;
+        return !clientsFail && view.ServiceFailure is { IsRetried: false } && time.GetUtcNow() - view.ServiceFailedAt >= Memory;
     }
 
     private TrafficFigures FiguresOf(EndpointTraffic? traffic) => traffic?.Read(time.GetTimestamp(), time.TimestampFrequency) ?? default;

@@ -18,7 +18,7 @@ public sealed record EndpointStatus
     /// <summary>Why it is offline, or its last error if it is not healthy because of one; else null. For people.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>Why no agent of its customer reaches the service, until a connection succeeds. Null otherwise, and without <c>scope=cluster</c>.</summary>
+    /// <summary>Why no agent reaches the service, until a connection succeeds. Null otherwise, and without <c>scope=cluster</c>.</summary>
     public string? ServiceError { get; init; }
 
     /// <summary>True if nothing has confirmed <see cref="ServiceError"/> for a minute, so that the service may be back.</summary>

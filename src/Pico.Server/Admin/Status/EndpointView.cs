@@ -23,6 +23,9 @@ internal readonly record struct EndpointView(string Id, EndpointUpstreams? Endpo
     /// <summary>See <see cref="EndpointStatus.ServiceError"/>.</summary>
     public ServiceChange? ServiceFailure { get; init; }
 
+    /// <summary>When <see cref="ServiceFailure"/> was last seen.</summary>
+    public DateTimeOffset? ServiceFailedAt { get; init; }
+
     public ReadOnlySpan<Upstream> Upstreams => Endpoint is null ? [] : Endpoint.Upstreams;
 
     /// <summary>The protocol's name; empty if unknown for an offline endpoint.</summary>
