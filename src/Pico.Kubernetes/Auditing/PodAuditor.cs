@@ -81,7 +81,22 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
                 events.Warning(target, "InjectionMissed", $"The pod asks for {sidecar} and was made without one. {WhyMissed(pod)}");
         }
 
+        foreach (var drift in pod.Drift)
+            events.Warning(target, "AnnotationChanged", drift);
+        AuditServices(pod, target);
         AuditLinks(pod, target);
+    }
+
+    // An annotation has no status, so its pod gets the Event that a PicoEndpoint would get.
+    private void AuditServices(AgentPod pod, EventTarget target)
+    {
+        if (pod.ReadySince is null || view.ReportOf(pod) is not { IsServiceFailureConfirmed: true } report)
+            return;
+        foreach (var id in pod.EndpointIds)
+        {
+            if (report.FaultOf(id) is { IsOfService: true } fault)
+                events.Warning(target, fault.Reason, $"The pod cannot serve the endpoint {id}: {fault.Text}.");
+        }
     }
 
     private string WhyMissed(AgentPod pod) =>

@@ -12,20 +12,31 @@ namespace Pico.Kubernetes.Auditing;
 /// <param name="LacksPods">True if it has too few pods, and only an Event can say why.</param>
 internal sealed record Workload(EventTarget Target, string Misplaced, string? Refusal, bool LacksPods)
 {
-    /// <summary>Null if nothing is wrong with it that concerns Pico.</summary>
-    public static Workload? Of(V1Deployment item) =>
-        Of(ResourceTypes.Deployments.Kind, item.Metadata, item.Spec?.Template, GatewayState.Of(item).Trouble is { Length: > 0 } refusal ? refusal : null, false);
+    /// <summary>The labels of its pods if they ask for an agent; otherwise null.</summary>
+    public IReadOnlyDictionary<string, string>? AgentLabels { get; private init; }
+
+    /// <summary>True if it is scaled to zero.</summary>
+    public bool HasNoReplicas { get; private init; }
+
+    /// <summary>True if its pods ask for an agent, and the selector of a PicoEndpoint of its namespace matches them.</summary>
+    public bool IsSelectedBy(PicoEndpoint endpoint) =>
+        AgentLabels is not null && endpoint.Spec.Selector is { } selector && LabelSelectors.Matches(selector, AgentLabels);
+
+    /// <summary>Null if its pods ask for no agent, and nothing is wrong with it that concerns Pico.</summary>
+    public static Workload? Of(V1Deployment item) => Of(
+        ResourceTypes.Deployments.Kind, item.Metadata, item.Spec?.Template,
+        GatewayState.Of(item).Trouble is { Length: > 0 } refusal ? refusal : null, false, item.Spec?.Replicas);
 
     /// <inheritdoc cref="Of(V1Deployment)"/>
     public static Workload? Of(V1StatefulSet item) =>
-        Of(ResourceTypes.StatefulSets.Kind, item.Metadata, item.Spec?.Template, null, (item.Status?.Replicas ?? 0) < item.Spec?.Replicas);
+        Of(ResourceTypes.StatefulSets.Kind, item.Metadata, item.Spec?.Template, null, (item.Status?.Replicas ?? 0) < item.Spec?.Replicas, item.Spec?.Replicas);
 
     /// <inheritdoc cref="Of(V1Deployment)"/>
     public static Workload? Of(V1DaemonSet item) => Of(
         ResourceTypes.DaemonSets.Kind, item.Metadata, item.Spec?.Template, null,
         item.Status is not { CurrentNumberScheduled: > 0 } status || status.CurrentNumberScheduled < status.DesiredNumberScheduled);
 
-    private static Workload? Of(string kind, V1ObjectMeta metadata, V1PodTemplateSpec? template, string? refusal, bool lacksPods)
+    private static Workload? Of(string kind, V1ObjectMeta metadata, V1PodTemplateSpec? template, string? refusal, bool lacksPods, int? replicas = null)
     {
         if (metadata.Labels?.ContainsKey(PicoNames.Component) == true)
             return null;
@@ -34,6 +45,8 @@ internal sealed record Workload(EventTarget Target, string Misplaced, string? Re
             || pod.Metadata.Labels?.ContainsKey(PicoNames.Agent) == true;
         var misplaced = string.Join(", ", Settings(metadata).ExceptBy(Settings(pod.Metadata).Select(s => s.Key), s => s.Key).Select(s => $"{s.Key}: \"{s.Value}\""));
         var workload = new Workload(new(ResourceTypes.Deployments.ApiVersion, kind, ObjectKey.Of(metadata), metadata.Uid ?? ""), misplaced, hasAgent ? refusal : null, hasAgent && lacksPods);
+        if (InjectionWish.Of(pod).Asks)
+            return workload with { AgentLabels = (pod.Metadata.Labels ?? new Dictionary<string, string>()).AsReadOnly(), HasNoReplicas = replicas == 0 };
         return workload is { Misplaced.Length: 0, Refusal: null, LacksPods: false } ? null : workload;
     }
 

@@ -25,6 +25,9 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
     private static readonly TimeSpan Seldom = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
+    // A pod without a readiness probe is Ready before its application listens.
+    private static readonly TimeSpan StartupTime = TimeSpan.FromSeconds(60);
+
     private readonly WorkQueue<ObjectKey> _queue = new(time);
     private readonly ConcurrentDictionary<ObjectKey, int> _silences = new(); // in a row
 
@@ -70,22 +73,34 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
             return pod?.Address is null ? null : Seldom;
         }
 
-        var report = await AskAsync(pod, $"{pod.Version}-{(endpoint is null ? null : view.BackendsOf(endpoint)?.Version)}", stop);
+        var startupLeft = StartupTime - (time.GetUtcNow().UtcDateTime - pod.ReadySince);
+        // The age of a Service's agent says nothing about the pods behind that Service.
+        var hasStarted = pod.Agent == PicoNames.Sidecar && startupLeft <= TimeSpan.Zero;
+        var report = await AskAsync(pod, $"{pod.Version}-{(endpoint is null ? null : view.BackendsOf(endpoint)?.Version)}", hasStarted, stop);
         // An agent that is starting does not listen yet.
         if (report.Endpoints is null && !pod.IsReady)
             return Often;
         var silences = _silences[key] = report.Endpoints is null ? _silences.GetValueOrDefault(key) + 1 : 0;
         var before = view.ReportOf(pod);
-        report = report with { HasFailedBefore = report.Failure is not null && before?.Failure is not null };
+        var serviceFails = pod.EndpointIds.Any(id => report.FaultOf(id) is { IsOfService: true });
+        long? failsSince = serviceFails && hasStarted ? before?.ServiceFailsSince ?? time.GetTimestamp() : null;
+        report = report with
+        {
+            HasFailedBefore = report.Failure is not null && before?.Failure is not null,
+            ServiceFailsSince = failsSince,
+            IsServiceFailureConfirmed = failsSince is { } since && time.GetElapsedTime(since) >= Often,
+        };
         if (before is null || (silences is 0 or >= SilencesToBelieve && !before.SaysTheSameAs(report)))
             view.Reports.Set(key, report);
-        var isInDoubt = report is { Failure: not null, HasFailedBefore: false };
+        var isInDoubt = report is { Failure: not null, HasFailedBefore: false } or { ServiceFailsSince: not null, IsServiceFailureConfirmed: false };
         var pause = silences >= SilencesToBelieve || (endpoint is null && pod.IsReady && !isInDoubt) ? Seldom : Often;
+        if (serviceFails && startupLeft is { Ticks: > 0 } left && left < pause)
+            pause = left;
         return TimeSpan.FromSeconds(Math.Max(pause.TotalSeconds, view.Reports.Count / MaxPerSecond));
     }
 
     // The agent tries a TCP service again when the state differs from the one that it was given last.
-    private async Task<AgentReport> AskAsync(AgentPod pod, string state, CancellationToken stop)
+    private async Task<AgentReport> AskAsync(AgentPod pod, string state, bool hasStarted, CancellationToken stop)
     {
         using var timeout = new CancellationTokenSource(Patience, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stop);
@@ -93,7 +108,7 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
         {
             try
             {
-                return await ReadAsync($"check/{Uri.EscapeDataString(state)}", "");
+                return await ReadAsync($"check/{Uri.EscapeDataString(state)}{(hasStarted ? "?pod=started" : "")}", "");
             }
             catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.NotFound)
             {

@@ -11,6 +11,15 @@ internal sealed record Fault(string Reason, string Text)
 
     /// <summary>The reason while a change is on its way to the agent.</summary>
     public const string NotLoaded = "NotLoaded";
+
+    /// <summary>The reason when the agent cannot connect to the service.</summary>
+    public const string Unreachable = "ServiceUnreachable";
+
+    /// <summary>The reason when the endpoint's health check fails.</summary>
+    public const string Unhealthy = "ServiceUnhealthy";
+
+    /// <summary>True if the agent works, and the service does not.</summary>
+    public bool IsOfService => Reason is Unreachable or Unhealthy;
 }
 
 /// <summary>What an agent has answered about its endpoints.</summary>
@@ -26,6 +35,12 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
 
     /// <summary>True if the answer before this one had a <see cref="Failure"/> too, so it is more than a moment of a roll.</summary>
     public bool HasFailedBefore { get; init; }
+
+    /// <summary>The timestamp from which checks found an annotated service failing, though its pod had time to start; null if none fails.</summary>
+    public long? ServiceFailsSince { get; init; }
+
+    /// <summary>True if a later check has confirmed that. One proves little: a crashed container's pod stays Ready for a moment.</summary>
+    public bool IsServiceFailureConfirmed { get; init; }
 
     /// <summary>Reads the agent's page <c>/check</c> or <c>/status</c>. Throws if it is neither.</summary>
     public static AgentReport Read(string podUid, JsonElement page, string doubt)
@@ -46,6 +61,7 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
     /// <summary>True if <paramref name="other"/> has no news.</summary>
     public bool SaysTheSameAs(AgentReport other) => PodUid == other.PodUid && Doubt == other.Doubt
         && Failure == other.Failure && HasFailedBefore == other.HasFailedBefore
+        && ServiceFailsSince == other.ServiceFailsSince && IsServiceFailureConfirmed == other.IsServiceFailureConfirmed
         && Endpoints?.Count == other.Endpoints?.Count && Endpoints?.All(e => other.FaultOf(e.Key) == e.Value) != false;
 
     private static Fault? Judge(JsonElement endpoint, JsonElement[] tunnels, string? failure)
@@ -57,11 +73,15 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
         if (Array.TrueForAll(refusals, r => r is not null))
             return new(Fault.Refused, $"the servers refuse the endpoint {id}: {refusals[0]}");
         if (Text(endpoint, "unreachable") is { } cause)
-            return new("ServiceUnreachable", $"its agent cannot connect to {target} ({cause}): check that the service listens on this port");
+            return new(Fault.Unreachable, $"its agent cannot connect to {target} ({cause}): {Advise(target)}");
         if (!endpoint.GetProperty("healthy").GetBoolean())
-            return new("ServiceUnhealthy", $"the health check of {target} fails; the log of the container pico-agent says how");
+            return new(Fault.Unhealthy, $"the health check of {target} fails; the log of the container pico-agent says how");
         return Array.Exists(tunnels, t => t.GetProperty("registered").GetInt32() > 0) ? null : new(Fault.NotLoaded, "its agent is not registered yet");
     }
+
+    private static string Advise(string? target) => Uri.TryCreate(target, UriKind.Absolute, out var url) && url.IsLoopback
+        ? "check that the service listens on this port of localhost. If it listens only on the pod's IP address, use a PicoEndpoint with serviceRef"
+        : "check that the service listens on this port";
 
     private static string? Text(JsonElement item, string name) =>
         item.TryGetProperty(name, out var value) && value.GetString() is { } text ? text[..Math.Min(text.Length, MaxText)] : null;

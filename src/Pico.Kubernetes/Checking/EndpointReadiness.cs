@@ -30,7 +30,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         if (view.BackendsOf(endpoint) is { HasReady: false })
             return new("NoEndpoints", $"The Service {endpoint.Spec.ServiceRef!.Name} has no ready pod: check its selector and its pods.", 0, agents.Count);
         if (agents.Count == 0)
-            return WithoutAgents(endpoint, view.GatewayOf(endpoint)?.Trouble ?? "");
+            return WithoutAgents(endpoint, view);
 
         var serving = agents.FindAll(a => a.Fault is null);
         var failing = agents.Find(a => a.Fault?.Reason == Checking) ?? agents.Find(a => a.Fault is not null);
@@ -55,13 +55,38 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         return new(pod.Key.Name, fault, report?.Doubt ?? "");
     }
 
-    private static EndpointReadiness WithoutAgents(PicoEndpoint endpoint, string refusal)
+    private static EndpointReadiness WithoutAgents(PicoEndpoint endpoint, ClusterView view)
     {
         if (!endpoint.IsForService)
-            return new("NoAgents", $"No pod that spec.selector selects has an agent: give the pods the label or annotation {PicoNames.Inject}: \"true\" when they are made, or change spec.selector.", 0, 0);
+            return new("NoAgents", ExplainNoSidecars(endpoint, view), 0, 0);
+        var refusal = view.GatewayOf(endpoint)?.Trouble ?? "";
         return refusal.Length > 0
             ? new(Programming.Refused, $"The agent's Deployment has no pods: {refusal}", 0, 0)
             : new("NoAgents", "The agent's Deployment has no pods yet.", 0, 0);
+    }
+
+    // The view has only the pods and workloads that ask for a sidecar.
+    private static string ExplainNoSidecars(PicoEndpoint endpoint, ClusterView view)
+    {
+        var pods = Array.FindAll(view.Pods.In(endpoint.Key.Namespace), pod => pod.IsSelectedBy(endpoint));
+        if (pods.Where(pod => pod.IsLive && pod.Wish.Asks).Select(pod => pod.Key.Name).Min(StringComparer.Ordinal) is { } missed)
+            return $"The pod {missed} asks for an agent, but was created without one. For the cause and the remedy, run: {Describe("Pod", missed)}";
+
+        var workload = view.Workloads.SelectMany(store => store.In(endpoint.Key.Namespace)).Where(each => each.IsSelectedBy(endpoint))
+            .OrderBy(each => each.HasNoReplicas).ThenBy(each => each.Target.Key.Name, StringComparer.Ordinal).FirstOrDefault();
+        if (workload is { Target: { Kind: var kind, Key.Name: var name } })
+        {
+            return workload.HasNoReplicas
+                ? $"The {kind} {name} has 0 replicas: scale it up."
+                : $"The {kind} {name} asks for agents, but has no pod with one yet. If this lasts, run: {Describe(kind, name)}";
+        }
+
+        return Array.Exists(pods, pod => pod.Serves(endpoint))
+            ? "The selected pods that have an agent are terminating or have finished: start another."
+            : "No pod matches spec.selector, or none of them asks for an agent: check spec.selector, "
+                + $"and create the pods with the label or annotation {PicoNames.Inject}: \"true\".";
+
+        string Describe(string type, string objectName) => $"kubectl describe {type.ToLowerInvariant()} {objectName} --namespace {endpoint.Key.Namespace}";
     }
 
     private sealed record Judged(string Pod, Fault? Fault, string Doubt);

@@ -35,8 +35,14 @@ internal sealed record AgentPod(
     /// <summary>The image of its agent or forwarder if that cannot be pulled, else empty.</summary>
     public string UnpulledImage { get; private init; } = "";
 
-    /// <summary>The endpoints that its sidecar has from the annotation <see cref="PicoNames.Endpoints"/>.</summary>
+    /// <summary>The endpoints that its sidecar got from the annotation <see cref="PicoNames.Endpoints"/> when the pod was created.</summary>
     public IReadOnlyList<string> EndpointIds { get; private init; } = [];
+
+    /// <summary>Warnings about annotations that were edited after it was created.</summary>
+    public IReadOnlyList<string> Drift { get; private init; } = [];
+
+    /// <summary>When its condition Ready became true; null while the pod is not ready.</summary>
+    public DateTime? ReadySince { get; private init; }
 
     /// <summary>The server that an annotation names; empty: the release's own.</summary>
     public string Server { get; private init; } = "";
@@ -105,7 +111,9 @@ internal sealed record AgentPod(
             ForwarderWish = ForwardAnnotation.IsIn(problems) ? InjectionWish.None : forwarderWish,
             IsOfOlderInjector = problems != Annotation(pod, PicoNames.Problems),
             ForwarderCrash = CrashOf(forwarder),
-            EndpointIds = agent == PicoNames.Sidecar ? IdsOf(Annotation(pod, PicoNames.Endpoints)) : [],
+            EndpointIds = agent == PicoNames.Sidecar ? IdsOf(AnnotationDrift.EndpointsOf(pod)) : [],
+            Drift = AnnotationDrift.Find(pod),
+            ReadySince = pod.Status?.Conditions?.FirstOrDefault(c => c is { Type: "Ready", Status: "True" })?.LastTransitionTime?.ToUniversalTime(),
             Server = Annotation(pod, PicoNames.Prefix + "server"),
             HasOwnToken = Annotation(pod, PicoNames.Prefix + "token-secret").Length > 0,
             ReadyMark = agent == PicoNames.Sidecar && ReadsReadiness(pod) ? Annotation(pod, PicoNames.Ready) : null,
@@ -116,7 +124,10 @@ internal sealed record AgentPod(
     /// <summary>True if its agent is one of those of a PicoEndpoint of its namespace.</summary>
     public bool Serves(PicoEndpoint endpoint) => endpoint.IsForService
         ? Agent == PicoNames.Gateway && Labels.GetValueOrDefault(PicoNames.EndpointUid) == endpoint.Metadata.Uid
-        : Agent == PicoNames.Sidecar && endpoint.Spec.Selector is { } selector && LabelSelectors.Matches(selector, Labels);
+        : Agent == PicoNames.Sidecar && IsSelectedBy(endpoint);
+
+    /// <summary>True if the selector of a PicoEndpoint of its namespace matches it, whether or not it has an agent.</summary>
+    public bool IsSelectedBy(PicoEndpoint endpoint) => endpoint.Spec.Selector is { } selector && LabelSelectors.Matches(selector, Labels);
 
     private static string? Unpulled(V1ContainerStatus? status, V1Container? container) =>
         status?.State?.Waiting?.Reason is "ErrImagePull" or "ImagePullBackOff" or "ErrImageNeverPull" or "InvalidImageName" ? container?.Image : null;

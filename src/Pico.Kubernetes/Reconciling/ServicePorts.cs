@@ -15,7 +15,10 @@ internal sealed record ServicePorts(IReadOnlyList<ServicePort> Ports, bool IsHea
         service.Spec is { Selector.Count: > 0, Type: not "ExternalName" });
 
     /// <summary>The port with this name or number; null if the Service has none such.</summary>
-    public ServicePort? Find(string port) => Ports.FirstOrDefault(p => p.Name == port || $"{p.Number}" == port);
+    /// <remarks>Only ExternalName and headless Services can have no ports. They are just DNS names, so any number works.</remarks>
+    public ServicePort? Find(string port) => Ports.Count == 0 && int.TryParse(port, CultureInfo.InvariantCulture, out var number)
+        ? new("", number, port)
+        : Ports.FirstOrDefault(p => p.Name == port || $"{p.Number}" == port);
 
     /// <summary>The port to connect to. The name of a headless Service leads straight to its pods. Null if no pod has the named target port.</summary>
     public int? Dialed(ServicePort port, ServiceBackends? backends) =>
@@ -23,7 +26,9 @@ internal sealed record ServicePorts(IReadOnlyList<ServicePort> Ports, bool IsHea
         : int.TryParse(port.Target, CultureInfo.InvariantCulture, out var target) ? target
         : backends?.Ports.Where(p => p.Name == port.Name).Min(p => (int?)p.Number);
 
-    public override string ToString() => string.Join(", ", Ports.Select(p => p.Name.Length > 0 ? $"{p.Name} ({p.Number})" : $"{p.Number}"));
+    public override string ToString() => Ports.Count == 0
+        ? "none, so only a number works"
+        : string.Join(", ", Ports.Select(p => p.Name.Length > 0 ? $"{p.Name} ({p.Number})" : $"{p.Number}"));
 }
 
 /// <summary>What the controller keeps of a Service's EndpointSlices: whether a pod is ready, the pods' ports, and the resource versions.</summary>

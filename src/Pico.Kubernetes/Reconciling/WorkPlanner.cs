@@ -1,3 +1,4 @@
+using Pico.Kubernetes.Auditing;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
 
@@ -44,7 +45,7 @@ internal sealed class WorkPlanner
         view.Reports.Changed += (key, _, _) => OnAgent(key, null, view.Pods.Get(key));
         view.FailedCreates.Changed += (_, _, _) => AddAudit();
         foreach (var workloads in view.Workloads)
-            workloads.Changed += (_, _, _) => AddAudit();
+            workloads.Changed += OnWorkload;
         view.Gateways.Changed += (key, _, _) =>
         {
             AddWhere(key.Namespace, e => Gateway.NameFor(e.Key.Name) == key.Name);
@@ -134,7 +135,19 @@ internal sealed class WorkPlanner
             _queue.Add(new WorkItem(WorkKind.Pod, key));
         foreach (var endpoint in _view.LocalEndpoints.In(key.Namespace))
         {
-            if (before?.Serves(endpoint) == true || after?.Serves(endpoint) == true)
+            if (Concerns(before, endpoint) || Concerns(after, endpoint))
+                _queue.AddAfter(new WorkItem(WorkKind.Endpoint, endpoint.Key), PodSettling);
+        }
+    }
+
+    private static bool Concerns(AgentPod? pod, PicoEndpoint endpoint) => pod is not null && (pod.Serves(endpoint) || pod.IsSelectedBy(endpoint));
+
+    private void OnWorkload(ObjectKey key, Workload? before, Workload? after)
+    {
+        AddAudit();
+        foreach (var endpoint in _view.LocalEndpoints.In(key.Namespace))
+        {
+            if (before?.IsSelectedBy(endpoint) == true || after?.IsSelectedBy(endpoint) == true)
                 _queue.AddAfter(new WorkItem(WorkKind.Endpoint, endpoint.Key), PodSettling);
         }
     }

@@ -65,6 +65,7 @@ public sealed class AuditTests
         using var api = new FakeApiServer();
         var pod = Manifests.Sidecar("web", isReady: true);
         pod["metadata"]!["annotations"] = Manifests.Parse("pico.dev/endpoints: orders/80");
+        pod["spec"] = Manifests.Parse("containers: [{name: pico-agent, env: [{name: PICO_ENDPOINTS, value: orders/80}]}]");
         api.Put("/api/v1/namespaces/shop/pods/a", pod);
         api.Put("/api/v1/namespaces/billing/pods/b", pod);
         await using var leader = new RunningLeader(api, new());

@@ -60,6 +60,21 @@ public sealed class GatewayTests : IDisposable
         Assert.NotNull(_api.Get(Deployment));
     }
 
+    [Theory]
+    [InlineData("type: ExternalName, externalName: db.example.test")]
+    [InlineData("clusterIP: None")]
+    public async Task Service_WithoutPorts_TakesANumberButNoName(string spec)
+    {
+        _api.Put("/api/v1/namespaces/shop/services/web", Manifests.Parse($"spec: {{ {spec} }}"));
+        await using var leader = new RunningLeader(_api, new());
+
+        await leader.ReadyAsync("False", "NoAgents");
+        Assert.Contains("web.shop.svc:80", _api.Get(Deployment)!.ToJsonString(), StringComparison.Ordinal);
+
+        _api.Put(RunningLeader.Orders, Manifests.ForService("orders", "web", "http"));
+        Assert.Contains("only a number works", await leader.ReadyAsync("False", "PortNotFound"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Service_HasAReadyPod_IfAnyOfItsOwnSlicesHas()
     {
