@@ -123,8 +123,11 @@ function showStatus(status, isFiltered) {
   lists[tab]?.redraw();
   details.redraw();
   setText(find("endpoint-count"), number(status.totals.endpoints));
-  setText(find("tunnel-count"), `${number(status.totals.tunnels)}${status.nodes.length > 1 ? " here" : ""}`);
-  setText(find("tunnel-note"), status.nodes.length > 1 ? `At ${status.node}. Choose another node at the top.` : "");
+  const tunnels = status.nodes.reduce((sum, each) => sum + each.tunnels, 0);
+  const listed = status.totals.tunnels;
+  setText(find("tunnel-count"), number(status.cluster ? tunnels : listed));
+  const note = `At ${status.node}: ${number(listed)} of ${number(tunnels)}. Choose another node at the top.`;
+  setText(find("tunnel-note"), status.nodes.length > 1 ? note : "");
   showNodes(status);
   const count = status.cluster?.problemCount ?? status.totals.endpointsFailing;
   document.title = `${count ? `(${count}) ` : ""}Pico ${node}`;

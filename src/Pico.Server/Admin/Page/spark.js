@@ -16,6 +16,7 @@ export class Spark {
     this.#values.push(value);
     if (this.#values.length > length)
       this.#values.shift();
+    this.element.classList.toggle("zero", this.#values.every((v) => v === 0));
     const top = Math.max(...this.#values, 0.001);
     const from = length - this.#values.length;
     const points = this.#values.map((v, i) => `${((from + i) / (length - 1) * 100).toFixed(1)},${(29 - v / top * 27).toFixed(1)}`);
