@@ -3,30 +3,17 @@ using System.Text.RegularExpressions;
 using Pico.AgentCommands;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Page;
+using static Pico.IntegrationTests.Voices.VoiceTable;
 
 namespace Pico.IntegrationTests.Voices;
 
 /// <summary>Asks each voice of a <see cref="VoiceScene"/>, and compares its answer with a row of <c>voices.txt</c>, which explains the voices.</summary>
 internal sealed class VoiceSurvey(VoiceScene scene, Browser browser)
 {
-    private const string Quiet = "-";
-
-    // On a busy machine a living node can miss its pings. That alert is true then, and no part of the situation.
-    private const string AlertQuery = """
-        ALERTS unless (ALERTS{alertname="PicoNodeFailed"}
-          and on () max_over_time(pico_cluster_peers_down_total{reason="failed"}[1h]) > 0
-          and on () min(up) == 1)
-        """;
-
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(75);
 
     /// <summary>For each situation, the pattern for each voice.</summary>
-    public static IReadOnlyDictionary<string, Dictionary<string, string>> Rows { get; } = File
-        .ReadAllText(Path.Combine(Repository.Root, "tests", "Pico.IntegrationTests", "Voices", "voices.txt")).Split("\n\n").Skip(1)
-        .Select(row => row.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => !line.StartsWith('#')).ToArray())
-        .ToDictionary(
-            lines => lines[0],
-            lines => lines[1..].Select(line => line.Split(':', 2, StringSplitOptions.TrimEntries)).ToDictionary(p => p[0], p => p[1]));
+    public static IReadOnlyDictionary<string, Dictionary<string, string>> Rows { get; } = Read("voices.txt");
 
     /// <summary>Waits until all voices agree with <paramref name="row"/> at the same time. <paramref name="meanwhile"/> runs before each round.</summary>
     public async Task AssertAsync(string row, Func<Task>? meanwhile)
@@ -40,7 +27,7 @@ internal sealed class VoiceSurvey(VoiceScene scene, Browser browser)
             await (meanwhile?.Invoke() ?? Task.CompletedTask);
             answers = await AskAsync(page);
         }
-        while (FindUntrue(row, answers).Length > 0 && TimeProvider.System.GetElapsedTime(began) < Patience);
+        while (FindUntrue(Rows[row], answers).Length > 0 && TimeProvider.System.GetElapsedTime(began) < Patience);
 
         // The checks come last, because their own connections would show in the other voices.
         answers["check"] = await CheckAsync();
@@ -48,21 +35,11 @@ internal sealed class VoiceSurvey(VoiceScene scene, Browser browser)
         answers["agent's check"] = await CheckAgentAsync();
         TestContext.Current.TestOutputHelper!.WriteLine($"{row}\n{string.Join('\n', answers.Select(answer => $"  {answer.Key}: {answer.Value}"))}");
         Assert.Equal(answers.Keys, Rows[row].Keys);
-        Assert.Empty(FindUntrue(row, answers));
+        Assert.Empty(FindUntrue(Rows[row], answers));
     }
-
-    private static string[] FindUntrue(string row, Dictionary<string, string> answers) =>
-        [.. answers.Where(answer => !Regex.IsMatch(answer.Value, $"^(?:{Rows[row][answer.Key].Replace("…", "[^¦]*", StringComparison.Ordinal)})$"))
-            .Select(answer => answer.Key)];
-
-    private static string Join(IEnumerable<string> lines) =>
-        string.Join(" ¦ ", lines.Select(line => Regex.Replace(line, @"\s+", " ").Trim()).Where(line => line.Length > 0).Distinct().DefaultIfEmpty(Quiet));
 
     private static string Count(IEnumerable<string> kinds) =>
         Join(kinds.Order(StringComparer.Ordinal).CountBy(kind => kind).Select(kind => $"{kind.Value} {kind.Key}"));
-
-    private static string VerdictOf(int exitCode, string output) =>
-        Join([$"exit {exitCode}", .. output.Split('\n').Where(line => Regex.IsMatch(line, @"^(FAILED|\?) "))]);
 
     private async Task<Dictionary<string, string>> AskAsync(StatusPage page)
     {
