@@ -12,8 +12,8 @@ groups:
         annotations:
           summary: 'Prometheus reaches no server'
           description: 'It is not known whether requests work.'
-          cause: 'No server is running. Or Prometheus cannot scrape them, because of `networkPolicy.adminFrom`, `auth.operators` or a wrong PodMonitor.'
-          remedy: 'Check the pods and Prometheus''s target page. `pico check` shows whether requests work.'
+          cause: 'No server is running, or `networkPolicy.adminFrom`, `auth.operators` or a misconfigured PodMonitor prevents scraping.'
+          remedy: 'Check the pods and the Prometheus targets page. Run `pico check` to test requests.'
           runbook_url: 'runbook.md#piconoserver'
       - alert: PicoNodeNotReady
         expr: >-
@@ -23,8 +23,8 @@ groups:
         annotations:
           summary: 'A node runs, but is not ready'
           description: 'Load balancers skip it, and the other nodes do its work.'
-          cause: 'It cannot fetch its token keys or PicoEndpoints, or [cannot join](runbook.md#a-node-cannot-join).'
-          remedy: 'Read the reason at `/ready`. The log names the URLs and addresses that failed.'
+          cause: 'The server cannot fetch its token keys or PicoEndpoints, or [cannot join the cluster](runbook.md#a-server-cannot-join-the-cluster).'
+          remedy: 'Check `/ready` for the reason, and the log for the failing addresses.'
           runbook_url: 'runbook.md#piconodenotready'
       - alert: PicoNodeDrainsLong
         expr: >-
@@ -34,8 +34,8 @@ groups:
         annotations:
           summary: 'A node drains and does not exit'
           description: 'It takes no new work.'
-          cause: 'Streams are still open, and `grace-period` is long. A node that [lingers](rolls.md#keep-sessions-through-a-roll) raises no alert.'
-          remedy: 'Check `pico status tunnels --node ID`. Wait, or send another signal to cut them.'
+          cause: 'Streams are still open, and `grace-period` is long. An [extended drain](rolls.md#keep-sessions-through-a-roll) does not trigger this alert.'
+          remedy: 'Check `pico status tunnels --node ID`. Wait, or send a second signal to abort the streams.'
           runbook_url: 'runbook.md#piconodedrainslong'
       - alert: PicoNodeFailed
         expr: >-
@@ -47,7 +47,8 @@ groups:
         annotations:
           summary: 'A node has failed'
           description: 'It stopped answering, or was started again without a drain. Its requests were cut. Its agents connect to other nodes within seconds.'
-          cause: 'It was killed, or lost its machine or network. A single server also raises this alert if you restart it, and no scrape sees its drain.'
+          cause: >-
+            The server was killed, or its host or network failed. Restarting a standalone server also triggers this alert if no scrape captures the drain.
           remedy: 'Run `pico status nodes` and `kubectl describe pod`. If `pico_gossip_refutations_total` grows, look for packet loss.'
           runbook_url: 'runbook.md#piconodefailed'
       - alert: PicoClusterSplit
@@ -58,8 +59,8 @@ groups:
         annotations:
           summary: 'Some nodes do not see all of the others'
           description: 'They do not find the endpoints of those nodes, and answer some requests with 502 `no_available_upstreams`.'
-          cause: 'The network is cut, gossip keys differ, or a node [lacks `cluster.join`](clustering.md#join-a-single-server).'
-          remedy: 'Compare the output of `pico status nodes` on each node. Open port 8002 for UDP and TCP, and give all nodes the same key.'
+          cause: 'The network is partitioned, the gossip keys differ, or a server [lacks `cluster.join`](clustering.md#join-a-single-server).'
+          remedy: 'Compare `pico status nodes` across servers. Open port 8002 for UDP and TCP, and give all servers the same key.'
           runbook_url: 'runbook.md#picoclustersplit'
       - alert: PicoGossipDropped
         expr: >-
@@ -69,8 +70,8 @@ groups:
         annotations:
           summary: 'A node drops gossip packets ({{ $labels.reason }})'
           description: 'If they come from your own nodes, the cluster can split.'
-          cause: 'The sender has another key. If the reason is `not_admitted`, the sender is on [an untrusted network](clustering.md#join-a-single-server).'
-          remedy: 'Find the sender in the debug log. If it is one of your nodes, compare the keys. Otherwise close port 8002 to it.'
+          cause: 'The sender uses a different gossip key. `not_admitted` means that it is on [an untrusted network](clustering.md#join-a-single-server).'
+          remedy: 'Find the sender in the debug log. If it is your server, compare the keys. Otherwise, block it from port 8002.'
           runbook_url: 'runbook.md#picogossipdropped'
       - alert: PicoCustomerOffline
         expr: >-
@@ -80,8 +81,8 @@ groups:
         annotations:
           summary: 'A customer is offline ({{ $labels.customer }})'
           description: 'No endpoint of its record has an agent. `pico status customer {{ $labels.customer }}` says since when and why.'
-          cause: 'The agent is stopped, cut off, refused or not yet installed.'
-          remedy: '[Find the mistake](remote-services.md#find-a-mistake). A suspended customer raises no alert.'
+          cause: 'The agent is stopped, disconnected, rejected or not yet installed. Suspended customers do not trigger this alert.'
+          remedy: 'See [Troubleshoot a customer](runbook.md#troubleshoot-a-customer).'
           runbook_url: 'runbook.md#picocustomeroffline'
       - alert: PicoAgentCloned
         expr: >-
@@ -91,11 +92,11 @@ groups:
         annotations:
           summary: 'Two agents of a customer have the same secret and name, but different addresses'
           description: 'Both of them get requests.'
-          cause: 'A machine was cloned with its agent, the secret has leaked, or two replicas have the same `name`. Pico only warns.'
+          cause: 'A host was cloned with its agent, the secret has leaked, or two replicas share a `name`. Pico blocks neither agent.'
           remedy: >-
-            Run `pico status customers --cause cloned_agent`, and ask the customer about both addresses.
-            If both are intended replicas, give each its own `name`. If not, [rotate the secret](records.md#rotate-a-secret).
-            The alert fires only if both agents are connected to the same node, whereas the status compares all nodes.
+            Run `pico status customers --cause cloned_agent`, and ask the customer about both addresses. If both are legitimate, give each its own `name`.
+            Otherwise, [rotate the secret](records.md#rotate-a-secret).
+            The alert only detects agents on the same server, whereas this command covers the cluster.
           runbook_url: 'runbook.md#picoagentcloned'
       - alert: PicoCertificateEnding
         expr: >-
@@ -106,11 +107,10 @@ groups:
         annotations:
           summary: 'A certificate ({{ $labels.port }}) expires within 14 days'
           description: 'New connections will then fail. `pico status` names the port and the nodes.'
-          cause: 'It was not renewed, or the new files cannot be used.'
+          cause: 'The certificate was not renewed, or the new files are unusable.'
           remedy: >-
-            Replace the files; the server reads them within 10 s, or logs why it cannot.
-            If your certificates live less than 14 days, lower the threshold of this alert.
-            If the port is `ingress`, renew [the ingress's certificate](runbook.md#the-certificate-of-an-ingress).
+            Replace the files. The server reloads them within 10 seconds, or logs an error. For short-lived certificates, lower the alert's threshold.
+            If the port is `ingress`, renew [the ingress certificate](runbook.md#an-ingress-certificate-is-expiring).
           runbook_url: 'runbook.md#picocertificateending'
       - alert: PicoCertificateEnded
         expr: >-
@@ -124,10 +124,10 @@ groups:
           description: >-
             New connections fail. Open tunnels continue, but an agent that loses its connection cannot come back.
             In the status, that looks like a failure of the customer's network.
-          cause: 'It was not renewed, or the new files cannot be used.'
+          cause: 'The certificate was not renewed, or the new files are unusable.'
           remedy: >-
-            Replace the certificate. Agents return by themselves.
-            If the port is `ingress`, renew [the ingress's certificate](runbook.md#the-certificate-of-an-ingress).
+            Replace the certificate, and agents reconnect automatically.
+            If the port is `ingress`, renew [the ingress certificate](runbook.md#an-ingress-certificate-is-expiring).
           runbook_url: 'runbook.md#picocertificateended'
       - alert: PicoListBroken
         expr: >-
@@ -139,10 +139,8 @@ groups:
           description: >-
             Somebody may lack access, or keep access that should have ended.
             `pico status` at any node names the node and the mistake.
-          cause: >-
-            The file has a mistake or cannot be read, or the node may not list PicoCustomers.
-            A line of a revoked list cannot be decoded if the file mixes encodings; save it as UTF-8.
-          remedy: 'Correct it. The node needs no restart.'
+          cause: 'The file is invalid or unreadable, or the server lacks permission to list PicoCustomers.'
+          remedy: 'Fix the file or the permission. If a revocation list mixes encodings, save it as UTF-8. No restart is needed.'
           runbook_url: 'runbook.md#picolistbroken'
       - alert: PicoListsDiffer
         expr: >-
@@ -154,10 +152,9 @@ groups:
           description: >-
             Access that you have withdrawn may still work at some nodes.
             `pico status` names the nodes after a minute.
-          cause: 'A copy of the file was not updated, a node lacks the option, or its watch of Kubernetes fails.'
+          cause: 'A server has a stale copy of the file, lacks the option, or cannot watch the Kubernetes API.'
           remedy: >-
-            Give every node the same list, or read the log of the node that differs.
-            Prometheus scrapes the nodes at different moments, so the alert also fires if a list keeps changing for three minutes.
+            Give every server the same list, or read the log of the one that differs. A list that keeps changing for three minutes can cause a false alarm.
             In that case, `pico status` shows no problem.
           runbook_url: 'runbook.md#picolistsdiffer'
       - alert: PicoEndpointDown
@@ -168,8 +165,8 @@ groups:
         annotations:
           summary: 'More than half of the requests to {{ $labels.endpoint }} fail'
           description: 'They get a status of 500 or above.'
-          cause: 'The service or its agents are broken.'
-          remedy: 'Run `pico status check ID`. If the label `error` of `pico_requests_total` is empty, the errors come from the service itself.'
+          cause: 'The service or its agents are failing.'
+          remedy: 'Run `pico status check ID`. If the `error` label of `pico_requests_total` is empty, the errors come from the service itself.'
           runbook_url: 'runbook.md#picoendpointdown'
       - alert: PicoEndpointErrors
         expr: >-
@@ -179,7 +176,7 @@ groups:
         annotations:
           summary: 'More than 5 % of the requests to {{ $labels.endpoint }} fail'
           description: 'They get a status of 500 or above.'
-          cause: 'One replica is broken, or some requests fail everywhere.'
+          cause: 'One replica is failing, or certain requests fail on every replica.'
           remedy: 'Check `pico status endpoint ID` and the Endpoint dashboard.'
           runbook_url: 'runbook.md#picoendpointerrors'
       - alert: PicoConnectionsFail
@@ -194,14 +191,12 @@ groups:
           summary: 'TCP connections to {{ $labels.endpoint }} fail ({{ $labels.cause }})'
           description: 'For several minutes, more than 5 % of them have failed, or a client with a token was refused. The client sees only a reset.'
           cause: >-
-            With `not_admitted`, the record's `clients` lack the pod's ServiceAccount, or the endpoint does not admit the client's token.
-            With `unknown_endpoint`, a client asks for a mistyped or deleted ID.
-            With `address`, the endpoint's `access` does not admit the address of a client without a token.
-            With `unreachable`, there is no agent, or it cannot connect to the service. With `limit`, a [limit](sizing.md#limits) refuses them.
+            `not_admitted`: the PicoCustomer's `clients` omits the pod's ServiceAccount, or the endpoint rejects the token.
+            `unknown_endpoint`: the ID is mistyped or deleted. `address`: the endpoint's `access` denies the address of a client without a token.
+            `unreachable`: there is no agent, or it cannot reach the service. `limit`: a [limit](sizing.md#limits) was reached.
           remedy: >-
-            Run `pico status endpoint ID`, which names a refused account. Add that to the record, or stop its pods.
-            For `unknown_endpoint`, run `pico status`, which names the client and the ID.
-            If a port's `access` keeps out the internet's scanners, silence only the cause `address`.
+            Run `pico status endpoint ID` to find a rejected ServiceAccount. Add it to `clients`, or stop its pods.
+            For `unknown_endpoint`, `pico status` shows the client and the ID. If `access` is blocking internet scanners, silence only the `address` cause.
           runbook_url: 'runbook.md#picoconnectionsfail'
       - alert: PicoConnectionsCut
         expr: >-
@@ -213,12 +208,12 @@ groups:
           summary: 'Open TCP connections to {{ $labels.endpoint }} were cut ({{ $labels.cause }})'
           description: 'Their clients saw a reset, and any open transaction is lost. `pico status` shows the cuts for ten minutes, while the node that counted them runs.'
           cause: >-
-            With `agent_lost`, an agent stopped, was killed, or stayed away for too long.
-            With `node_lost`, a server crashed or could not be reached. With `node_stopped`, a server stopped, as in a roll; idle connections count too.
+            `agent_lost`: an agent stopped, was killed, or was disconnected for too long. `node_lost`: a server crashed or became unreachable.
+            `node_stopped`: a server shut down, as in a rolling update. Idle connections count too.
           remedy: >-
-            Check that the clients have connected again. For `agent_lost`, ask the customer.
-            Connections of `forward` [outlive their servers](rolls.md#connections-of-forward), and for the others a server can
-            [linger](rolls.md#keep-sessions-through-a-roll).
+            Check that the clients have reconnected. For `agent_lost`, contact the customer.
+            [Forwarded connections](rolls.md#connections-of-forward) survive the loss of a server.
+            For other connections, configure an [extended drain](rolls.md#keep-sessions-through-a-roll).
           runbook_url: 'runbook.md#picoconnectionscut'
       - alert: PicoEndpointUnavailable
         expr: >-
@@ -229,7 +224,7 @@ groups:
           summary: 'All upstreams of {{ $labels.endpoint }} are excluded'
           description: 'The endpoint has agents, but clients get 502 `upstream_unreachable`.'
           cause: 'No agent can connect to the service.'
-          remedy: 'Read the agent''s log, which names the address and the error.'
+          remedy: 'Find the address and the error in the agent''s log.'
           runbook_url: 'runbook.md#picoendpointunavailable'
       - alert: PicoEndpointSlow
         expr: >-
@@ -239,10 +234,10 @@ groups:
         annotations:
           summary: 'The responses of {{ $labels.endpoint }} are slow'
           description: 'More than 1 % of them take over 2.5 s to begin.'
-          cause: 'The service, the network or the node is slow.'
+          cause: 'The service, the network or the server is slow.'
           remedy: >-
-            If `pico_agent_tunnel_round_trip_seconds` is high, the network is slow. If other endpoints are slow too, the node is.
-            Silence this alert for endpoints that serve long polls.
+            If `pico_agent_tunnel_round_trip_seconds` is high, check the network. If other endpoints are also slow, check the server.
+            Silence this alert for long-polling endpoints.
           runbook_url: 'runbook.md#picoendpointslow'
       - alert: PicoRequestsForNobody
         expr: >-
@@ -252,8 +247,8 @@ groups:
         annotations:
           summary: 'More than 10 % of all requests name an endpoint that nobody serves'
           description: 'Clients get 502 `no_available_upstreams`.'
-          cause: 'An endpoint lost its agents, or clients use wrong names.'
-          remedy: 'Run `pico status endpoints --state offline`. Requests for unknown names have an empty `endpoint` label.'
+          cause: 'An endpoint lost its agents, or clients use incorrect IDs.'
+          remedy: 'Run `pico status endpoints --state offline`. Requests for unknown IDs have an empty `endpoint` label.'
           runbook_url: 'runbook.md#picorequestsfornobody'
       - alert: PicoLimitReached
         expr: >-
@@ -264,7 +259,7 @@ groups:
           summary: 'A limit refuses requests, connections or agents ({{ $labels.limit }})'
           description: 'Clients get 429 `rate_limited` or 503 `overloaded`, or agents are refused.'
           cause: 'Traffic exceeds a [limit](sizing.md#limits).'
-          remedy: 'The event `limitReached` names the sender. Stop it, or raise the limit.'
+          remedy: 'Stop the sender shown in the `limitReached` event, or raise the limit.'
           runbook_url: 'runbook.md#picolimitreached'
       - alert: PicoTokensRefused
         expr: >-
@@ -274,9 +269,7 @@ groups:
         annotations:
           summary: 'A port refuses tokens ({{ $labels.port }}, {{ $labels.reason }})'
           description: 'Agents (`upstream`), clients (`proxy`) or operators (`admin`) keep getting 401.'
-          cause: >-
-            The alert's label `reason` names the cause.
-            `unknown_key` and `signature` suggest an unfinished [key rotation](security.md#a-signing-key).
+          cause: 'See the `reason` label. `unknown_key` and `signature` suggest an incomplete [key rotation](security.md#a-signing-key).'
           remedy: 'Find the sender in the log, and run `pico token inspect` on its token.'
           runbook_url: 'runbook.md#picotokensrefused'
       - alert: PicoAgentsLost
@@ -286,12 +279,12 @@ groups:
         annotations:
           summary: 'More than half of the tunnels broke within ten minutes'
           description: 'Their streams were cut. The agents reconnect by themselves.'
-          cause: 'The network failed, a load balancer closed them, or agents were killed.'
+          cause: 'The network failed, a load balancer closed the tunnels, or agents were killed.'
           remedy: >-
-            In `pico_tunnels_ended_total`, `ping_timeout` means silence and `transport_lost` a closed connection. Check the balancer's time-outs.
-            `pico_tunnel_breaks_total` also counts the breaks that tunnels survived, and `pico status agents --output wide` shows each agent's line.
-            If a node logs "Many agents lost their connections at once" (event 2385), check the load balancer.
-            The node then keeps those tunnels for `upstream.resume-timeout`, so that they can resume.
+            Check the load balancer and its timeouts, especially if a server logs "Many agents lost their connections at once" (event 2385).
+            Those tunnels can resume within `upstream.resume-timeout`.
+            In `pico_tunnels_ended_total`, `ping_timeout` means an unresponsive connection, and `transport_lost` a closed one.
+            `pico_tunnel_breaks_total` includes interruptions that tunnels survived. `pico status agents --output wide` shows each agent's link quality.
           runbook_url: 'runbook.md#picoagentslost'
       - alert: PicoAgentNotConnected
         expr: >-
@@ -301,7 +294,7 @@ groups:
         annotations:
           summary: 'An agent has no tunnel'
           description: 'Clients cannot reach its services through it.'
-          cause: 'It reaches no server, or its token is rejected.'
+          cause: 'The agent cannot reach a server, or its token is rejected.'
           remedy: 'See [An agent is not connected](runbook.md#an-agent-is-not-connected).'
           runbook_url: 'runbook.md#picoagentnotconnected'
       - alert: PicoAgentFewTunnels
@@ -312,8 +305,8 @@ groups:
         annotations:
           summary: 'An agent has fewer tunnels than its option `connections`'
           description: 'It works, but is cut off if it loses its nodes.'
-          cause: 'There are too few nodes, or the balancer always picks the same one.'
-          remedy: 'Add servers, and disable the balancer''s affinity.'
+          cause: 'There are too few servers, or the load balancer always picks the same one.'
+          remedy: 'Add servers, and disable session affinity on the load balancer.'
           runbook_url: 'runbook.md#picoagentfewtunnels'
       - alert: PicoAgentRegistrationRefused
         expr: >-
@@ -323,8 +316,8 @@ groups:
         annotations:
           summary: 'The servers refuse an endpoint of a connected agent'
           description: 'Clients cannot reach the endpoint through this agent.'
-          cause: 'Its token does not permit the endpoint, somebody else has claimed the ID, or the endpoint has another protocol.'
-          remedy: 'See [An endpoint is refused](runbook.md#an-endpoint-is-refused).'
+          cause: 'The agent''s token does not permit the endpoint, the ID is already claimed, or the protocols conflict.'
+          remedy: 'See [An agent cannot register an endpoint](runbook.md#an-agent-cannot-register-an-endpoint).'
           runbook_url: 'runbook.md#picoagentregistrationrefused'
       - alert: PicoAgentServiceUnhealthy
         expr: >-
@@ -345,7 +338,7 @@ groups:
         annotations:
           summary: 'An agent''s token expires within five minutes'
           description: 'The servers then end the agent''s tunnels.'
-          cause: 'Nothing has renewed the agent''s `token-file`. In Kubernetes, the kubelet should renew it after 80 % of the token''s lifetime.'
+          cause: 'The agent''s `token-file` was not renewed. In Kubernetes, the kubelet should renew it at 80% of the token''s lifetime.'
           remedy: '[Replace the token](security.md#a-token), or read the kubelet''s log.'
           runbook_url: 'runbook.md#picoagenttokenexpires'
       - alert: PicoControllerNoLeader
@@ -378,7 +371,7 @@ groups:
         annotations:
           summary: 'Annotated pods run without their sidecar'
           description: 'Clients cannot reach their services through Pico, and their forwarded ports are closed.'
-          cause: 'The webhook was unreachable when they were created, or its configuration did not exist yet, as can happen in a restore.'
+          cause: 'When the pods were created, the webhook was unreachable or not yet configured, for example during a restore.'
           remedy: >-
             Check the controller and the firewall. Then recreate the pods that this command lists:
             `kubectl get events -A --field-selector reason=InjectionMissed`.
@@ -391,8 +384,8 @@ groups:
         annotations:
           summary: 'The webhook fails'
           description: 'Pods start without an agent.'
-          cause: 'The webhook gets requests that it cannot read.'
-          remedy: 'Read the controller''s log. If the API server sent them, report a bug.'
+          cause: 'The webhook receives requests that it cannot parse.'
+          remedy: 'Read the controller''s log. If the API server sent the requests, report a bug.'
           runbook_url: 'runbook.md#picoinjectionfails'
       - alert: PicoWebhookCertificateExpires
         expr: >-
@@ -402,7 +395,7 @@ groups:
         annotations:
           summary: 'The webhook''s certificate expires within three days'
           description: 'New pods will then get no agent.'
-          cause: 'It was not renewed. Depending on its source, that is the job of the controller, of cert-manager, or your own.'
+          cause: 'The certificate was not renewed by the controller, cert-manager or you, depending on who manages it.'
           remedy: 'Check `injector.certificate`, its Secret, and the leader''s log.'
           runbook_url: 'runbook.md#picowebhookcertificateexpires'
       - alert: PicoControllerProblem
@@ -414,7 +407,7 @@ groups:
           summary: 'The controller has found a problem with agents ({{ $labels.kind }})'
           description: 'It counts the problem in `pico_controller_problems`.'
           cause: >-
-            The label `kind` names one of [the controller's problems](runbook.md#the-controller-reports-a-problem), in a spelling such as `webhook_not_called`.
-            The problem `OtherRelease` raises no alert.
+            The `kind` label identifies [the problem](runbook.md#the-controller-reports-a-problem) in snake case, such as `webhook_not_called`.
+            `OtherRelease` does not trigger this alert.
           remedy: 'Read the conditions and Events in `kubectl -n pico describe deployment pico-controller`.'
           runbook_url: 'runbook.md#picocontrollerproblem'

@@ -12,95 +12,91 @@ internal static class ProblemRemedies
     public static (string Cause, string Remedy) Of(ProxyError error) => error switch
     {
         ProxyError.MissingEndpoint => (
-            "The request has no header `x-pico-endpoint`, and its `Host` names no endpoint either. That is so if the host is an IP address or has no dot. "
+            "The request has no `x-pico-endpoint` header, and its `Host` is an IP address or has no dot. "
             + "With `proxy.base-domain`, the host must be exactly one label followed by that domain.",
-            "Send the header, or a `Host` that begins with `ID.`. A load balancer must pass `Host` unchanged."),
+            "Send the header, or a `Host` that begins with `ID.`. Configure your load balancer to preserve `Host`."),
         ProxyError.InvalidEndpoint => (
-            "The name is not a valid DNS label, or the header `x-pico-endpoint` appears twice.",
+            "The ID is not a valid DNS label, or the `x-pico-endpoint` header appears twice.",
             "Fix the client, or the proxy that repeats the header."),
         ProxyError.BadRequest => (
-            "The request has ambiguous framing, control characters, a wrong target or a wrong HTTP version. "
-            + "Or a load balancer sends the PROXY protocol while `proxy.proxy-protocol` is off.",
-            "Run `pico log-level debug`, and find the reason in the server's log. Then fix the sender."),
+            "The request has ambiguous framing, control characters, or an invalid target or HTTP version. "
+            + "This also happens if a load balancer sends the PROXY protocol while `proxy.proxy-protocol` is disabled.",
+            "Run `pico log-level debug` to log the reason, and then fix the sender."),
         ProxyError.Unauthorized => (
-            "The port or the endpoint's [`access`](endpoints.md#access) requires a token. "
-            + "The client's token is missing or revoked, is signed with an unknown key, or has the wrong issuer or audience. "
-            + "A ServiceAccount's token counts only at the door and at `forward`, and needs the audience in `proxy.client-audience`.",
-            "Read `detail` in the body, or run [`pico token inspect`](security.md#tokens). "
-            + "If the endpoint should need no token, as a webhook, list it in [`proxy.open-endpoints`](public-url.md#3-publish-the-ports)."),
+            "The port or the endpoint's [`access`](endpoints.md#access) requires a token, which is missing, revoked, signed with an unknown key, or has "
+            + "the wrong issuer or audience. "
+            + "ServiceAccount tokens work only with forwarders and the SOCKS5 and HTTP proxy, and need the audience in `proxy.client-audience`.",
+            "Read `detail` in the response, or run [`pico token inspect`](security.md#tokens). "
+            + "To allow anonymous requests, such as webhooks, add the endpoint to [`proxy.open-endpoints`](public-url.md#3-publish-the-ports)."),
         ProxyError.TokenExpired => (
-            "The time in the token's claim `exp` has passed, or a clock is wrong.",
-            "[Replace the token](security.md#a-token). "
-            + "If it should still be valid, compare `date -u` on the issuer's machine and on the server."),
+            "The token's `exp` claim is in the past, or a clock is wrong.",
+            "[Replace the token](security.md#a-token). To check for clock skew, compare `date -u` on the issuer and the server."),
         ProxyError.EndpointNotPermitted => (
-            "The token's claim `pico.endpoints` does not include this name, or the customer's record does not list the pod's ServiceAccount. "
-            + "The answer is the same whether the endpoint exists or not.",
-            "Correct the name, mint a token for it, or add the account to the record's `clients`."),
+            "The token's `pico.endpoints` claim does not include this ID, or the PicoCustomer does not list the pod's ServiceAccount. "
+            + "The response does not reveal whether the endpoint exists.",
+            "Correct the ID, issue a token for it, or add the ServiceAccount to `clients`."),
         ProxyError.AddressNotPermitted => (
-            "The client is outside the networks of [`access`](endpoints.md#access), or the server sees the load balancer's address instead of the "
-            + "client's.",
-            "Find the address in the access log. If it is the client's, add its network to `access`. "
-            + "If it is the balancer's, add it to `proxy.trusted-proxies`."),
+            "The client is not in the [`access`](endpoints.md#access) IP allowlist, or the server sees the load balancer's address instead.",
+            "Find the address in the access log. Add a client's address to `access`, or a load balancer's to `proxy.trusted-proxies`."),
         ProxyError.RequestTimeout => (
             "The request's headers took longer than `proxy.request-head-timeout` to arrive, or the body stalled for `proxy.idle-timeout`.",
-            "Check the client, or raise the [time-out](endpoints.md#time-outs)."),
+            "Check the client, or raise the [timeout](endpoints.md#time-outs)."),
         ProxyError.BodyTooLarge => (
             "The body exceeds `proxy.max-request-body-size`.",
-            "Send less, or raise the limit."),
+            "Send a smaller body, or raise the limit."),
         ProxyError.HeadTooLarge => (
-            "The request line and headers are larger than `proxy.max-request-head-size`, or there are more than 256 headers. "
-            + "Usually the cookies are too large.",
-            "Send less, or raise the limit in Pico and the service."),
+            "The request line and headers exceed `proxy.max-request-head-size`, or there are more than 256 headers. Large cookies are the usual cause.",
+            "Send smaller headers, or raise the limit in both Pico and the service."),
         ProxyError.ProtocolMismatch => (
-            "A client sent an HTTP request to a `tcp://` endpoint, or `pico forward` connected to an HTTP endpoint without a token that names it in full. "
-            + "Or a client of the door or of `pico forward` began TLS towards an HTTP endpoint.",
-            "Use the matching client, or correct the [endpoint's address](endpoints.md#addresses). "
-            + "Ask an HTTP endpoint for an `http://` URL, also if its service has TLS."),
+            "A client sent HTTP to a `tcp://` endpoint, or TLS to an HTTP endpoint through a forwarder or the SOCKS5 and HTTP proxy. "
+            + "A forwarder also gets this error for an HTTP endpoint unless its token lists the exact ID.",
+            "Use a matching client, or correct the [endpoint's address](endpoints.md#addresses). "
+            + "Request `http://` URLs from an HTTP endpoint, even if its service uses TLS."),
         ProxyError.NoAvailableUpstreams => (
-            "The name is misspelt, the agent [is not connected](#an-agent-is-not-connected), the endpoint [is refused](#an-endpoint-is-refused), or its "
-            + "health check fails. A [private](records.md#private-endpoints) endpoint also gives this answer at the proxy port. "
-            + "A ServiceAccount gets it if no agent has logged in with the customer's secret.",
-            "Run `pico status endpoint ID`, which says when and why the endpoint went offline. "
-            + "If the endpoint is private, use its Service, a ServiceAccount in the record's [`clients`](records.md#clients), or a token that names its ID "
-            + "in full. `public: true` opens it to every client of the port. Add `--node` to the command to ask each node. "
-            + "If only some of them know the endpoint, see [PicoClusterSplit](#picoclustersplit)."),
+            "The ID is misspelled, the health check fails, or the agent cannot [connect](#an-agent-is-not-connected) or "
+            + "[register](#an-agent-cannot-register-an-endpoint). "
+            + "A [private endpoint](records.md#private-endpoints) also returns this error on the proxy port. "
+            + "A ServiceAccount receives it if no agent has authenticated with the customer's secret.",
+            "Run `pico status endpoint ID` to see when and why the endpoint went offline. "
+            + "Add `--node` to query each server, and see [PicoClusterSplit](#picoclustersplit) if they disagree. "
+            + "To reach a private endpoint, use its Service, a ServiceAccount in [`clients`](records.md#clients), or a token that lists its exact ID. "
+            + "Setting `public: true` opens it to every client of the port."),
         ProxyError.UpstreamUnreachable => (
-            "The agent cannot connect to the service. Or the service, agent or node dropped the connection before the response.",
-            "Read the agent's log, and `curl` the service from its machine. Resend only requests that are safe to repeat. "
-            + "If the service closes without an answer, it may need [`host=local`](endpoints.md#host-and-origin) or `https://`. "
-            + "If it refuses the TLS handshake, it may need [`ciphers=legacy`](endpoints.md#settings)."),
+            "The agent cannot connect to the service, often because of a [wrong port](#requests-to-a-pod-return-502). "
+            + "Alternatively, the service, agent or server dropped the connection before the response.",
+            "Read the agent's log, and `curl` the service from the agent's host. Retry only requests that are safe to repeat. "
+            + "If the service disconnects without responding, try [`host=local`](endpoints.md#host-and-origin) or `https://`. "
+            + "If it rejects the TLS handshake, it may need [`ciphers=legacy`](endpoints.md#settings)."),
         ProxyError.UpstreamProtocolError => (
-            "The service speaks another protocol, its response has ambiguous framing, or its response's headers are larger than "
-            + "`proxy.max-response-head-size`.",
-            "If the protocol is wrong, begin the endpoint's address with `https://`, `h2c://`, `h2://` or `tcp://`. "
-            + "Otherwise fix the service; the server's log shows the faulty line."),
+            "The service uses another protocol, or its response has ambiguous framing or exceeds `proxy.max-response-head-size`.",
+            "Set the right scheme in the endpoint's address: `https://`, `h2c://`, `h2://` or `tcp://`. "
+            + "Otherwise, find the invalid line in the server's log, and fix the service."),
         ProxyError.UpstreamTimeout => (
-            "The connection to the service did not open within `proxy.connect-timeout` or the agent's `service-connect-timeout`. "
-            + "Or the response did not begin within `proxy.response-head-timeout`. "
-            + "If `detail` in the body mentions the line to the agent, the fault is in the tunnel's network, and not in the service.",
-            "Call the service directly. If it needs longer, set [`response-timeout`](endpoints.md#time-outs)."),
+            "Connecting to the service exceeded `proxy.connect-timeout` or the agent's `service-connect-timeout`, or the response did not start within "
+            + "`proxy.response-head-timeout`. If `detail` mentions the *line* to the agent, the problem is the tunnel's network, not the service.",
+            "Call the service directly. If it needs more time, set [`response-timeout`](endpoints.md#time-outs)."),
         ProxyError.LoopDetected => (
-            "The service leads back to Pico. The request has passed the same endpoint four times, or has passed sixteen endpoints in all.",
-            "Correct the agent's address. A service that is a proxy must not forward to its own public name."),
+            "The service routes back to Pico. The request passed through the same endpoint four times, or through sixteen endpoints in total.",
+            "Correct the endpoint's address. If the service is a proxy, it must not forward to its own public hostname."),
         ProxyError.RateLimited => (
-            "The request exceeds a [limit](sizing.md#limits) for one client, a limit on the rate of requests, `pico.rateLimit` in the agents' tokens, or a "
-            + "[limit in the job's token](door.md#limit-a-job).",
-            "Obey `Retry-After`, or raise the limit. If the event `limitReached` names your load balancer, set `proxy.trusted-proxies`."),
+            "The request exceeds a [per-client or rate limit](sizing.md#limits), `pico.rateLimit` in the agents' tokens, or a [limit in the job's "
+            + "token](door.md#limit-a-job).",
+            "Honor `Retry-After`, or raise the limit. If the `limitReached` event shows your load balancer, set `proxy.trusted-proxies`."),
         ProxyError.Overloaded => (
-            "A [limit](sizing.md#limits) is reached, [resources run out](sizing.md#when-resources-run-out), the node is draining, or the agent cannot "
-            + "write its connection log.",
-            "Check the log, `/events` and `/ready`. Add nodes or agents, or raise the limit."),
+            "The server has reached a [limit](sizing.md#limits), is [out of resources](sizing.md#when-resources-run-out) or is draining, or the agent "
+            + "cannot write its connection log.",
+            "Check the log, `/events` and `/ready`. Add servers or agents, or raise the limit."),
         ProxyError.DestinationForbidden => (
-            "A client asked a [proxy endpoint](endpoints.md#proxy-endpoints) for a host and port that no agent's `allow` permits. "
-            + "Or the name is unknown in the customer's network. The client cannot tell which. It does not count as an error of the endpoint.",
-            "Ask the customer for the agent's log or connection log, which says which of the two it was. Only the customer can extend `allow`."),
+            "No agent of the [proxy endpoint](endpoints.md#proxy-endpoints) allows this host and port, or the hostname does not resolve in the customer's "
+            + "network. This does not count as an endpoint error.",
+            "Ask the customer for the agent's log or connection log, which distinguishes the two cases. Only the customer can extend `allow`."),
         ProxyError.DestinationUnreachable => (
-            "Every agent of a proxy endpoint has tried the destination. "
-            + "It refused the connection or did not answer, there was no route to it, or the resolver failed. It counts as an error of the endpoint.",
-            "Read the agent's log, which names the destination and the cause."),
+            "Every agent of the proxy endpoint failed to connect, because of a refused connection, a timeout, a missing route or a DNS failure. "
+            + "This counts as an endpoint error.",
+            "Find the destination and the cause in the agent's log."),
         ProxyError.ClientGone => (
-            "The client disconnected before the answer. Only logs and metrics show this code.",
-            "If it is frequent, compare the client's time-out with [the service's latency](#picoendpointslow)."),
+            "The client disconnected before the response. This code appears only in logs and metrics.",
+            "If this happens often, compare the client's timeout with [the service's latency](#picoendpointslow)."),
         _ => throw new ArgumentOutOfRangeException(nameof(error), error, null),
     };
 }
