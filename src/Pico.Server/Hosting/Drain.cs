@@ -12,12 +12,13 @@ namespace Pico.Server.Hosting;
 ///   1 not ready, and the other nodes are told; agents are not admitted; HTTP/1.1 responses end their connections
 ///   2 for the drain delay, and up to three times that as long as clients still connect or ask on what they kept, new connections are accepted: load balancers need a moment to notice
 ///   3 the ports of clients close, after what the kernel has queued is accepted; connections end after what they do (HTTP/2: GOAWAY), idle ones in a moment
-///   4 agents are told to go elsewhere (GO_AWAY, Draining), and the tunnels of other nodes that were resumed through this one are cut
+///   4 agents are told to go elsewhere (GO_AWAY, Draining), a few at a time, and the tunnels of other nodes that were resumed through this one are cut
 ///   5 what runs finishes: the connections of clients, and with them the streams of tunnels; meanwhile agents register elsewhere, and leave; idle TCP connections are closed one by one
 ///     the sessions of forwarders are asked to move to other nodes
 ///   6 the other nodes are told that nothing is left here; each tunnel closes when its last stream has ended, those relayed for other nodes included
 ///   7 the other nodes are told what was cut and that this one is gone, and the links to them close
 /// </code>
+/// Steps 4 and 5 overlap, but the time-outs of 5 count from the last agent's turn (<see cref="DrainPace"/>).
 /// The admin port answers to the end. A node without others stays longer in 2 and shorter in 5 (<see cref="LoneDrain"/>).
 /// A node that lingers stays in 5 and 6 for as long as its sessions are in use (<see cref="Linger"/>).
 /// If the pod's deadline leaves less time than the options (<see cref="DrainDeadline"/>), 2 gets half of that time at the most.
@@ -33,26 +34,29 @@ internal sealed partial class Drain(
     public async Task<bool> RunAsync(ServerOptions options, CancellationToken patience)
     {
         var (lingers, deadline) = (linger.IsWanted, lifecycle.Deadline);
+        var began = time.GetTimestamp();
         LogDraining(clientPorts.Connections);
         lifecycle.BeginDraining(); // 1
         cluster.BeginDraining();
         try
         {
             await WhileStillChosenAsync(options, patience); // 2
-            var isAlone = !lingers && cluster.Others.All(static node => node.Peer is null);
+            var hasPeers = cluster.Others.Any(static node => node.Peer is not null);
+            var isAlone = !lingers && !hasPeers;
             if (isAlone)
                 await clientPorts.Lone.ServeOnAsync(deadline.Left - DrainTimes.LongStreamGrace, patience);
             await clientPorts.CloseAsync(patience); // 3
-            agents.GoAway(); // 4
+            var agentsTold = agents.GoAwayAsync(hasPeers ? options.GracePeriod - time.GetElapsedTime(began) : TimeSpan.Zero, patience); // 4
             lifecycle.SendAgentsAway();
-            var finishing = FinishAsync(isAlone, patience); // 5, 6
-            clientPorts.Sessions.HandOver(isAlone);
+            var finishing = FinishAsync(isAlone, agentsTold, patience); // 5, 6
+            var handingOver = clientPorts.Sessions.HandOverAsync(isAlone, agentsTold);
             if (lingers && !await linger.RunAsync(finishing))
             {
                 await LeaveInHasteAsync();
                 return false;
             }
 
+            await handingOver;
             if (!isAlone)
                 await clientPorts.CloseRawAsync(deadline.Left, finishing);
             await finishing;
@@ -67,9 +71,10 @@ internal sealed partial class Drain(
         }
     }
 
-    private async Task FinishAsync(bool isAlone, CancellationToken patience)
+    private async Task FinishAsync(bool isAlone, Task agentsTold, CancellationToken patience)
     {
         var clients = clientPorts.FinishAsync(patience);
+        await agentsTold;
         await Task.WhenAll(clients, isAlone ? clientPorts.Lone.CutLongAsync(clients) : cluster.WhenReplacedAsync(patience)); // 5
         await agents.CloseAsync(patience); // 6
         if (!isAlone)

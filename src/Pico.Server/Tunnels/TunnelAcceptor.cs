@@ -147,13 +147,28 @@ internal sealed partial class TunnelAcceptor(
     }
 
     /// <summary>
-    /// Tells the agents to go elsewhere; each tunnel closes when its last stream has ended. Streams that clients of this node still need can be
-    /// opened until then.
+    /// Tells the agents to go elsewhere, at the <see cref="DrainPace"/>, and completes when the last has been told. Each tunnel serves until its agent leaves.
     /// </summary>
-    public void GoAway()
+    /// <param name="gracePeriod">What is left of the grace period; zero to tell all at once. The pod's deadline can shorten it at any time.</param>
+    /// <param name="cancellationToken">Makes it tell the rest at once.</param>
+    public async Task GoAwayAsync(TimeSpan gracePeriod, CancellationToken cancellationToken)
     {
-        foreach (var tunnel in tunnels.All)
-            tunnel.Connection.GoAway(TunnelError.Draining, admission.Draining);
+        // In no order: an agent's tunnels have about the same age, and should not be told together by nodes that drain together.
+        var all = tunnels.All.ToArray();
+        var start = time.GetTimestamp();
+        var told = 0;
+        while (true)
+        {
+            var elapsed = time.GetElapsedTime(start);
+            var untilDeadline = elapsed + lifecycle.Deadline.Left;
+            var available = untilDeadline < gracePeriod ? untilDeadline : gracePeriod;
+            var due = cancellationToken.IsCancellationRequested ? all.Length : DrainPace.CountDue(all.Length, elapsed, available);
+            for (; told < due; told++)
+                all[told].Connection.GoAway(TunnelError.Draining, admission.Draining);
+            if (told == all.Length)
+                return;
+            await Task.Delay(DrainPace.Interval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>Closes each tunnel when its last stream has ended, idle ones at once.</summary>

@@ -29,6 +29,9 @@ internal sealed class CarriedLegs
     /// <summary>True once this node is stopping, and so is itself the cause of broken tunnels.</summary>
     public bool IsStopping => _stopsAlone || _stopped.IsCancellationRequested;
 
+    /// <summary>The legs at this moment.</summary>
+    public IEnumerable<LegJoin> All => _legs.Select(static entry => entry.Key);
+
     /// <summary>Keeps sessions counted against this node's limits between legs.</summary>
     public SessionPlaces Places { get; }
 

@@ -1,0 +1,89 @@
+using Pico.Server.Node;
+using Pico.Server.Tunnels;
+using Pico.Tests.Server.Legs;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Hosting;
+
+/// <summary>A draining node sends its agents away a few at a time.</summary>
+public sealed class GradualDrainTests
+{
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+
+    [Fact]
+    public void Pace_OfTwentyAgentsWithTwoTunnels_TellsAllAtOnce() => Assert.Equal(40, DrainPace.CountDue(40, TimeSpan.Zero, Minute));
+
+    [Theory]
+    [InlineData(700, 55, 27.5, 3)]
+    [InlineData(10_000, 55, 27.5, 37)]
+    [InlineData(700, 3600, 33, 3)]
+    [InlineData(700, 1, 0.5, 164)]
+    [InlineData(700, 0, 0, 0)]
+    [InlineData(700, -5, 0, 0)]
+    public void Pace_OfManyTunnels_IsEven_AndEndsWithinHalfOfTheTime(int tunnels, int availableSeconds, double latestSeconds, int mostInATurn)
+    {
+        var available = TimeSpan.FromSeconds(availableSeconds);
+        var elapsed = TimeSpan.Zero;
+        var told = DrainPace.CountDue(tunnels, elapsed, available);
+        Assert.Equal(availableSeconds > 0 ? DrainPace.AtOnce : tunnels, told);
+
+        while (told < tunnels)
+        {
+            elapsed += DrainPace.Interval;
+            var due = DrainPace.CountDue(tunnels, elapsed, available);
+            Assert.InRange(due - told, 1, mostInATurn);
+            told = due;
+        }
+
+        Assert.InRange(elapsed.TotalSeconds, 0, latestSeconds);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Agents_BeyondTheFirstDozens_WaitForTheirTurn_OrForACloserDeadline(bool isDeadlineMoved)
+    {
+        var time = new TestClock();
+        await using var server = await TestServer.StartAsync(time: time);
+        List<TestAgent> agents = [];
+        for (var number = 0; number < DrainPace.AtOnce + 10; number++)
+            agents.Add(await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = $"agent-{number}", Name = "agent", Software = "test/1" }));
+        await Eventually.TrueAsync(() => server.Get<AgentTunnels>().Count == agents.Count);
+        var deadline = server.Get<NodeLifecycle>().Deadline;
+        deadline.Begin(Minute);
+
+        var telling = server.Get<TunnelAcceptor>().GoAwayAsync(Minute, Stop);
+
+        await Eventually.TrueAsync(() => agents.Count(agent => agent.Handler.GoneAway.Task.IsCompleted) == DrainPace.AtOnce);
+        Assert.False(telling.IsCompleted);
+        var shortGrace = DrainDeadline.TimeToExit + (3 * DrainPace.Interval);
+        if (isDeadlineMoved)
+            deadline.Shorten(time.GetUtcNow() + shortGrace, shortGrace);
+        time.Advance(isDeadlineMoved ? DrainPace.Interval : TimeSpan.FromSeconds(1));
+        await telling;
+        foreach (var agent in agents)
+        {
+            await agent.Handler.GoneAway.Task;
+            await agent.DisposeAsync();
+        }
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task Session_AtANodeWithManyAgents_MovesAndIsNotCut(int clientsNode)
+    {
+        const int MoreAgents = DrainPace.AtOnce + 10;
+        await using var scene = await LegScene.StartAsync(clientsNode);
+        await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
+        for (var started = 0; started < MoreAgents; started++)
+            scene.StartAgent(scene.ForAgents.Url);
+        await scene.Nodes[0].StatusAsync(status => status.Endpoints.Single().UpstreamCount == MoreAgents + 1);
+
+        await scene.DrainAsync(0);
+
+        await client.EchoAsync();
+        Assert.Equal("moved", (await scene.FirstLineAsync(clientsNode)).Error);
+        await scene.Log.WaitForAsync("everything was finished. It cut 0 sessions", TimeSpan.FromSeconds(30));
+    }
+}
