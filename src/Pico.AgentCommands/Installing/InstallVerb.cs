@@ -31,7 +31,7 @@ internal static class InstallVerb
         new VerbText
         {
             Name = "install",
-            Summary = "Check a configuration, and run it as a service of systemd or Windows.",
+            Summary = "Check a configuration, and run it as a systemd or Windows service.",
             Details =
                 "Checks NAME.yaml, copies it and this program, starts the hardened service pico-agent@NAME without root, and waits until its endpoints "
                 + "are registered. If the file has no secret, it makes one and prints its hash. Run it again with a new file or program: HTTP requests "

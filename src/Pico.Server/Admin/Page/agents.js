@@ -28,7 +28,7 @@ const name = {
 const facts = [
   { name: "Version", cell: versionOf },
   { name: "Round trip", kind: "number", cell: (agent) => milliseconds(agent.roundTripMilliseconds) },
-  { name: "Line", cell: (agent) => lineOf(agent.tunnels) },
+  { name: "Network", cell: (agent) => lineOf(agent.tunnels) },
   { name: "Tunnels to", cell: nodesOf },
   { name: "Age", kind: "number", cell: (agent) => duration(agent.ageSeconds) },
 ];

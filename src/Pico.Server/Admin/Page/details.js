@@ -34,7 +34,7 @@ export class Details {
   open(list, name) {
     this.#stop();
     setText(find("details-title"), name);
-    this.#say("Asking the node");
+    this.#say("Loading");
     if (!this.#dialog.open)
       this.#dialog.showModal();
     this.#ends = list === "customers" ? this.#customer(name) : list === "endpoints" ? this.#endpoint(name) : this.#code(name);
@@ -102,7 +102,7 @@ export class Details {
   #endpoint(id) {
     const figures = make("dl", { class: "figures" });
     const agents = endpointAgents();
-    const nodes = new Table("By node", nodeColumns, (node) => node.node);
+    const nodes = new Table("By server", nodeColumns, (node) => node.node);
     const settings = new Table("Settings in force", settingColumns, (setting) => `${setting.name} ${setting.value}`, "settings");
     const upstreams = new Table("Upstreams", upstreamColumns, (upstream) => upstream.place);
     const show = (endpoint) => {
@@ -162,7 +162,7 @@ function customerFigures(customer) {
     ["Labels", Object.entries(customer.labels ?? {}).map(([key, value]) => `${key}=${value}`).sort().join(", "), true],
     ["Last agent", agents.length === 0 && departure(customer.lastSeen), true],
     ["Last refusal", refusal && (refusal.reason === customer.reason ? from : [...from, ": ", ...explained(refusal.reason)]), true],
-    ...customer.problems.map((problem) => ["Wrong in its record", problem, true]),
+    ...customer.problems.map((problem) => ["PicoCustomer error", problem, true]),
   ];
 }
 
@@ -187,7 +187,7 @@ const permittedColumns = [
   { name: "Why", kind: "wrap", cell: (endpoint) => explained(endpoint.reason ?? "–") },
 ];
 const nodeColumns = [
-  { name: "Node", kind: "mono wrap", cell: (node) => node.node }, { name: "State", cell: (node) => tag(node.state) },
+  { name: "Server", kind: "mono wrap", cell: (node) => node.node }, { name: "State", cell: (node) => tag(node.state) },
   { name: "Requests/s", kind: "number", cell: (node) => rate(node.requestsPerSecond) },
   { name: "Errors", kind: "number", cell: (node) => share(node.errorsPerSecond, node.requestsPerSecond) },
   { name: "p99", kind: "number", cell: (node) => milliseconds(node.p99Milliseconds) },
@@ -197,7 +197,7 @@ const settingColumns = [
   { name: "Source", kind: "mono", cell: (setting) => setting.source },
 ];
 const upstreamColumns = [
-  { name: "Upstream", kind: "wrap", cell: (upstream) => upstream.description }, { name: "Node", kind: "mono", cell: (upstream) => upstream.nodeId },
+  { name: "Upstream", kind: "wrap", cell: (upstream) => upstream.description }, { name: "Server", kind: "mono", cell: (upstream) => upstream.nodeId },
   { name: "State", cell: (upstream) => tag(upstream.state) }, { name: "Count", kind: "number", cell: (upstream) => number(upstream.count) },
   { name: "In flight", kind: "number", cell: (upstream) => number(upstream.outstanding) },
 ];

@@ -21,7 +21,7 @@ export class Endpoints {
   #sort = "state";
   #rows;
   #headers = [];
-  #empty = make("p", { class: "empty", text: "Waiting for the node" });
+  #empty = make("p", { class: "empty", text: "Waiting for the server" });
   #pager;
   #onChange;
 

@@ -36,7 +36,7 @@ const events = new Events(find("events"));
 const lists = {
   customers: new PagedTable(find("customers"), customerTable(), { all: "There are no customers.", filtered: "No customer matches." }, followList),
   agents: new PagedTable(find("agents"), agentTable(), { all: "No agent is connected.", filtered: "No agent matches." }, followList),
-  tunnels: new PagedTable(find("tunnels"), tunnelTable(), { all: "No agent has a tunnel to this node.", filtered: "No tunnel matches." }, followList),
+  tunnels: new PagedTable(find("tunnels"), tunnelTable(), { all: "No agent has a tunnel to this server.", filtered: "No tunnel matches." }, followList),
 };
 const streams = { status: () => {}, list: () => {}, events: () => {} };
 
@@ -126,7 +126,7 @@ function showStatus(status, isFiltered) {
   const tunnels = status.nodes.reduce((sum, each) => sum + each.tunnels, 0);
   const listed = status.totals.tunnels;
   setText(find("tunnel-count"), number(status.cluster ? tunnels : listed));
-  const note = `At ${status.node}: ${number(listed)} of ${number(tunnels)}. Choose another node at the top.`;
+  const note = `At ${status.node}: ${number(listed)} of ${number(tunnels)}. Choose another server at the top.`;
   setText(find("tunnel-note"), status.nodes.length > 1 ? note : "");
   showNodes(status);
   const count = status.cluster?.problemCount ?? status.totals.endpointsFailing;

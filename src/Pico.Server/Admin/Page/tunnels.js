@@ -14,7 +14,7 @@ const columns = [
   },
   { name: "State", cell: (tunnel) => tag(tunnel.state) },
   { name: "Round trip", kind: "number", cell: (tunnel) => milliseconds(tunnel.roundTripMilliseconds) },
-  { name: "Line", cell: (tunnel) => lineOf([{ resumes: 0, ...tunnel }]) },
+  { name: "Network", cell: (tunnel) => lineOf([{ resumes: 0, ...tunnel }]) },
   { name: "Streams", kind: "number", cell: (tunnel) => number(tunnel.streams) },
   { name: "In", kind: "number", cell: (tunnel) => bytes(tunnel.bytesReceived) },
   { name: "Out", kind: "number", cell: (tunnel) => bytes(tunnel.bytesSent) },
