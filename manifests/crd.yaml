@@ -36,7 +36,7 @@ spec:
           jsonPath: .spec.protocol
         - name: Agents
           type: string
-          description: Ready and all live agents.
+          description: Ready agents out of all live agents.
           jsonPath: .status.agents
         - name: Ready
           type: string
@@ -53,7 +53,7 @@ spec:
           jsonPath: .status.conditions[?(@.type=="Connected")].status
         - name: Since
           type: date
-          description: For how long it has been connected, or not.
+          description: Time since the endpoint connected or disconnected.
           jsonPath: .status.conditions[?(@.type=="Connected")].lastTransitionTime
         # A column of the type date cannot show the future.
         - name: Token-Expires
@@ -86,7 +86,7 @@ spec:
       schema:
         openAPIV3Schema:
           description: >-
-            Exposes a service of this namespace under an endpoint ID: either a port of pods that have the Pico agent beside them (selector and port), or a Service
+            Exposes a service of this namespace under an endpoint ID: either a port of pods that have the agent sidecar (selector and port), or a Service
             (serviceRef), for which the controller runs an agent. With remote, it makes a service of another network a Service of this cluster.
           type: object
           required: [spec]
@@ -124,7 +124,7 @@ spec:
               properties:
                 endpointId:
                   description: >-
-                    The endpoint's ID, unique in the whole of Pico. An ID that a customer's record holds is available only to a remote resource.
+                    The endpoint's ID, unique in the whole of Pico. An ID that a PicoCustomer claims is available only to a remote resource.
                     If several resources name the same ID, a remote one owns it. If none is remote, the oldest valid one owns it.
                   type: string
                   minLength: 1
@@ -132,15 +132,15 @@ spec:
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 protocol:
                   description: >-
-                    What the service speaks: HTTP (HTTP/1.1, WebSocket), H2C (HTTP/2 without TLS, gRPC), HTTPS (HTTP/1.1, the agent speaks TLS to it),
+                    The service's protocol: HTTP (HTTP/1.1, WebSocket), H2C (HTTP/2 without TLS, gRPC), HTTPS (HTTP/1.1, the agent speaks TLS to it),
                     H2 (HTTP/2 with TLS), or TCP.
                   type: string
                   enum: [HTTP, H2C, HTTPS, H2, TCP]
                   default: HTTP
                 selector:
                   description: >-
-                    The pods of this namespace that serve it, by their labels.
-                    They need a sidecar, which the label or annotation pico.dev/inject adds when they are made.
+                    Selects the pods in this namespace that serve the endpoint. They need the agent sidecar, which the label or annotation pico.dev/inject adds
+                    at pod creation.
                   type: object
                   minProperties: 1
                   properties:
@@ -197,7 +197,7 @@ spec:
                   description: "Write remote: {} if agents outside the cluster serve it, with a token that names the ID in full. Only in Pico's own namespace."
                   type: object
                 service:
-                  description: "With remote: the controller creates a Service with this resource's name that leads to the endpoint."
+                  description: "With remote: the controller creates a Service with this resource's name that routes to the endpoint."
                   type: object
                   required: [port]
                   properties:
@@ -293,16 +293,16 @@ spec:
                                   type: string
                                   maxLength: 49
                 tls:
-                  description: How the certificate of an HTTPS or H2 service is checked.
+                  description: TLS verification settings for an HTTPS or H2 service.
                   type: object
                   properties:
                     serverName:
-                      description: The name that it must bear, and that is sent as SNI, if it is not the host that is dialled.
+                      description: The name for SNI and certificate verification. Defaults to the host that the agent connects to.
                       type: string
                       minLength: 1
                       maxLength: 253
                     insecureSkipVerify:
-                      description: Take any certificate.
+                      description: Skip certificate verification.
                       type: boolean
                 healthCheck:
                   description: If given, the agent checks the service, and withdraws the endpoint while it is unhealthy.
@@ -314,7 +314,7 @@ spec:
                       maxLength: 1000
                       pattern: ^/[!-~]*$
                     interval:
-                      description: From one check to the next, such as 10s or 1m30s; from 100ms to 24h. Default 10s.
+                      description: Time between checks, such as 10s or 1m30s; from 100ms to 24h. Default 10s.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
@@ -328,13 +328,13 @@ spec:
                         - rule: self.matches('^([1-9][0-9]{2,6}ms|[1-9][0-9]{0,3}([.][0-9]+)?s([0-9]{1,3}ms)?|[1-9][0-9]{0,2}([.][0-9]+)?m([0-5]?[0-9]s)?|([1-9]|1[0-9]|2[0-3])([.][0-9]+h|h([0-5]?[0-9]m)?([0-5]?[0-9]s)?)|0[.][1-9][0-9]*[smhd]|24h|1d)$')
                           message: give a duration from 100ms to 24h, such as 10s or 1m30s
                     healthyThreshold:
-                      description: After so many good checks in a row it is healthy again. Default 1.
+                      description: Consecutive successful checks before the service is healthy again. Default 1.
                       type: integer
                       format: int32
                       minimum: 1
                       maximum: 100
                     unhealthyThreshold:
-                      description: After so many bad checks in a row it is unhealthy. Default 3.
+                      description: Consecutive failed checks before the service is unhealthy. Default 3.
                       type: integer
                       format: int32
                       minimum: 1
@@ -355,12 +355,13 @@ spec:
                 forwarded:
                   description: >-
                     With address, the service gets X-Forwarded-For, but no forwarded host, port or protocol.
-                    Use it for a program that compares those with a replaced Host or Origin. Sidecars before 0.8.0 do not serve such an endpoint.
+                    Use it for an application that compares those with a replaced Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
                   type: string
                   enum: [address]
                 sessionPersistence:
                   description: >-
-                    If given, the requests of one client are kept at one agent. Use it with selector: with serviceRef, the Service still chooses the pod.
+                    Session affinity (sticky sessions) routes a client's requests to the same agent. Use it with selector. With serviceRef, the Service still
+                    chooses the pod.
                   type: object
                   properties:
                     type:
@@ -384,7 +385,7 @@ spec:
                         && (self.contains('d') ? !self.matches('^0*([2-9]|[1-9][0-9]+)[.0-9]*d') : duration(self) <= duration('24h'))
                       message: give a duration up to 24h, such as 5m, or 0s for no limit
                 idleTimeout:
-                  description: How long a body, an upgraded connection or a TCP stream may be silent, such as 30m; up to 24h, or 0s for no limit.
+                  description: How long a body, an upgraded connection or a TCP stream may be idle, such as 30m; up to 24h, or 0s for no limit.
                   type: string
                   maxLength: 32
                   x-kubernetes-validations:
@@ -394,16 +395,15 @@ spec:
                         && (self.contains('d') ? !self.matches('^0*([2-9]|[1-9][0-9]+)[.0-9]*d') : duration(self) <= duration('24h'))
                       message: give a duration up to 24h, such as 5m, or 0s for no limit
                 maxStreams:
-                  description: How many requests and connections the clients of one server may have at once.
+                  description: Maximum concurrent requests and connections per server.
                   type: integer
                   format: int32
                   minimum: 1
                   maximum: 1000000
                 access:
                   description: >-
-                    Who may come in, beyond what the servers' port asks.
-                    Any other key than token, basic, preflight and networks is a mistake, and lets nobody in.
-                    To check tokens, the servers need the keys in the chart's auth.clients.
+                    Access control, in addition to what the servers' port requires. Any key other than token, basic, preflight and networks is invalid, and
+                    denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
                   type: object
                   minProperties: 1
                   # The API server would drop a mistyped key, and with it a restriction.
@@ -413,16 +413,16 @@ spec:
                       message: give token, basic, preflight or networks
                   properties:
                     token:
-                      description: Clients need a token, also where the port asks for none.
+                      description: Require a token, even if the port does not.
                       type: boolean
                     basic:
-                      description: Clients need a token, and a browser may send it as the password of Basic.
+                      description: Require a token, and also accept it as the password of HTTP Basic authentication.
                       type: boolean
                     preflight:
                       description: A CORS preflight passes without a token.
                       type: boolean
                     networks:
-                      description: The addresses or networks that clients must come from, such as 10.0.0.0/8.
+                      description: Allowlist of client IP addresses or CIDR ranges, such as 10.0.0.0/8.
                       type: array
                       # Kept for the controller to refuse: a list that a template left blank must not mean everybody.
                       nullable: true
@@ -467,7 +467,7 @@ spec:
                   type: integer
                   format: int64
                 agents:
-                  description: Ready and all live agents.
+                  description: Ready agents out of all live agents.
                   type: string
                 readyAgents:
                   description: The number of ready agents.
@@ -491,7 +491,7 @@ spec:
                   type: string
                   format: date-time
                 conditions:
-                  description: Whether it works, and if not, what to change.
+                  description: The endpoint's current state, and how to fix any problem.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
@@ -545,18 +545,18 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Connected")].status
       name: Connected
       type: string
-    - description: For how long it has been connected, or not.
+    - description: Time since the customer connected or disconnected.
       jsonPath: .status.conditions[?(@.type=="Connected")].lastTransitionTime
       name: Since
       type: date
-    - description: Ready and all endpoints.
+    - description: Ready endpoints out of the total.
       jsonPath: .status.readyEndpoints
       name: Endpoints
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
-    - description: Of its first agent.
+    - description: Reported by the customer's first agent.
       jsonPath: .status.agents[0].version
       name: Version
       type: string
@@ -580,7 +580,7 @@ spec:
       openAPIV3Schema:
         description: A customer whose agents may connect, and the endpoints that they
           may register. Deleting or suspending it disconnects them. pico invite writes
-          it. It holds no secret, and counts only in Pico's own namespace.
+          it. It holds no secret, and takes effect only in Pico's own namespace.
         properties:
           apiVersion:
             type: string
@@ -594,17 +594,18 @@ spec:
                 description: The ServiceAccounts whose pods may reach its endpoints,
                   each as NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Such a pod connects
                   by the annotation pico.dev/forward, and reaches only agents that
-                  have logged in with this record's secret. Removing an item ends
-                  its connections. A wrong item admits nobody. A server before 0.4.0
-                  suspends a record that has this field.
+                  have authenticated with this customer's secret. Removing an item
+                  ends its connections. An invalid item admits nobody. A server before
+                  0.4.0 suspends a PicoCustomer that has this field.
                 items:
                   maxLength: 317
                   type: string
                 maxItems: 100
                 type: array
               credentials:
-                description: The secrets that admit its agents. Two at once rotate
-                  a secret. Removing one ends the tunnels that use it.
+                description: The secrets that authenticate the customer's agents.
+                  List two during a rotation. Removing one closes the tunnels that
+                  use it.
                 items:
                   properties:
                     expires:
@@ -626,24 +627,24 @@ spec:
                 maxItems: 16
                 type: array
               endpoints:
-                description: The entries, one for each endpoint that its agents may
-                  register. The ID of an entry is CUSTOMER-NAME.
+                description: The endpoints that the customer's agents may register.
+                  Each has the ID CUSTOMER-NAME.
                 items:
                   properties:
                     access:
-                      description: Who may come in, beyond what the servers' port
-                        asks. Any other key than token, basic, preflight and networks
-                        is a mistake, and lets nobody in. To check tokens, the servers
-                        need the keys in the chart's auth.clients.
+                      description: Access control, in addition to what the servers'
+                        port requires. Any key other than token, basic, preflight
+                        and networks is invalid, and denies all access. To verify
+                        tokens, the servers need the keys in the chart's auth.clients.
                       minProperties: 1
                       properties:
                         basic:
-                          description: Clients need a token, and a browser may send
-                            it as the password of Basic.
+                          description: Require a token, and also accept it as the
+                            password of HTTP Basic authentication.
                           type: boolean
                         networks:
-                          description: The addresses or networks that clients must
-                            come from, such as 10.0.0.0/8.
+                          description: Allowlist of client IP addresses or CIDR ranges,
+                            such as 10.0.0.0/8.
                           items:
                             maxLength: 49
                             pattern: ^[0-9A-Fa-f:.]+(/[0-9]{1,3})?$
@@ -661,8 +662,7 @@ spec:
                           description: A CORS preflight passes without a token.
                           type: boolean
                         token:
-                          description: Clients need a token, also where the port asks
-                            for none.
+                          description: Require a token, even if the port does not.
                           type: boolean
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -672,9 +672,9 @@ spec:
                           || has(self.networks)
                     forwarded:
                       description: With address, the service gets X-Forwarded-For,
-                        but no forwarded host, port or protocol. Use it for a program
+                        but no forwarded host, port or protocol. Use it for an application
                         that compares those with a replaced Host or Origin. Sidecars
-                        before 0.8.0 do not serve such an endpoint.
+                        before 0.7.0 do not serve such an endpoint.
                       enum:
                       - address
                       type: string
@@ -786,8 +786,7 @@ spec:
                       type: string
                     idleTimeout:
                       description: How long a body, an upgraded connection or a TCP
-                        stream may be silent, such as 30m; up to 24h, or 0s for no
-                        limit.
+                        stream may be idle, such as 30m; up to 24h, or 0s for no limit.
                       maxLength: 32
                       type: string
                       x-kubernetes-validations:
@@ -797,15 +796,15 @@ spec:
                           && (self.contains(''d'') ? !self.matches(''^0*([2-9]|[1-9][0-9]+)[.0-9]*d'')
                           : duration(self) <= duration(''24h''))'
                     maxStreams:
-                      description: How many requests and connections the clients of
-                        one server may have at once.
+                      description: Maximum concurrent requests and connections per
+                        server.
                       format: int32
                       maximum: 1000000
                       minimum: 1
                       type: integer
                     name:
-                      description: Lower-case letters and digits. Without a hyphen,
-                        two records never lead to one ID.
+                      description: Lowercase letters and digits. Hyphens are not allowed,
+                        so that two PicoCustomers cannot produce the same ID.
                       maxLength: 61
                       minLength: 1
                       type: string
@@ -819,15 +818,16 @@ spec:
                     port:
                       description: The port of the Service CUSTOMER-NAME, which the
                         controller creates together with a remote PicoEndpoint. Without
-                        it, the entry has no Service. Clients then use pico.dev/forward
-                        or the door, or you write that PicoEndpoint yourself.
+                        it, there is no Service. Clients then use pico.dev/forward
+                        or the SOCKS5 and HTTP proxy, or you write that PicoEndpoint
+                        yourself.
                       format: int32
                       maximum: 65535
                       minimum: 1
                       type: integer
                     protocol:
-                      description: What the service speaks, as in a PicoEndpoint.
-                        Default HTTP with a port; without one, any.
+                      description: The service's protocol, as in a PicoEndpoint. Defaults
+                        to HTTP if port is set, and otherwise to any protocol.
                       enum:
                       - HTTP
                       - H2C
@@ -836,10 +836,11 @@ spec:
                       - TCP
                       type: string
                     public:
-                      description: Every client of the proxy port, pico forward and
-                        the passthrough port may reach it. By default, only its Service
-                        or own port, the record's clients, and tokens that name its
-                        ID in full lead to it.
+                      description: Allows access by every client of the proxy port,
+                        pico forward and the TLS passthrough port. By default, the
+                        endpoint is reachable only through its Service or dedicated
+                        port, by the listed clients, and with tokens that name its
+                        full ID.
                       type: boolean
                     responseTimeout:
                       description: How long the service may take to begin a response,
@@ -902,8 +903,8 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               suspended:
-                description: True disconnects its agents and admits none. Its Services
-                  stay.
+                description: If true, the customer's agents are disconnected and cannot
+                  reconnect. Its Services are kept.
                 type: boolean
             type: object
           status:
@@ -924,7 +925,7 @@ spec:
                   type: object
                 type: array
               conditions:
-                description: Whether it works, and if not, what to change.
+                description: The endpoint's current state, and how to fix any problem.
                 items:
                   properties:
                     lastTransitionTime:
@@ -962,10 +963,10 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               connected:
-                description: True while the condition Connected is.
+                description: Whether the Connected condition is true.
                 type: boolean
               endpoints:
-                description: The state of each entry.
+                description: The state of each endpoint.
                 items:
                   properties:
                     address:
@@ -982,7 +983,7 @@ spec:
                 type: array
               heldIds:
                 description: The endpoint IDs that no workload's PicoEndpoint can
-                  take from this record.
+                  take from this PicoCustomer.
                 items:
                   type: string
                 type: array
@@ -1015,10 +1016,10 @@ spec:
                 format: int64
                 type: integer
               ready:
-                description: True while the condition Ready is.
+                description: Whether the Ready condition is true.
                 type: boolean
               readyEndpoints:
-                description: Ready and all endpoints.
+                description: Ready endpoints out of the total.
                 type: string
               release:
                 description: The release of Pico that serves it.

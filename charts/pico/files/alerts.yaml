@@ -269,7 +269,7 @@ groups:
         annotations:
           summary: 'A port refuses tokens ({{ $labels.port }}, {{ $labels.reason }})'
           description: 'Agents (`upstream`), clients (`proxy`) or operators (`admin`) keep getting 401.'
-          cause: 'See the `reason` label. `unknown_key` and `signature` suggest an incomplete [key rotation](security.md#a-signing-key).'
+          cause: 'See the `reason` label. `unknown_key` and `signature` suggest an incomplete [key rotation](security.md#rotate-a-signing-key).'
           remedy: 'Find the sender in the log, and run `pico token inspect` on its token.'
           runbook_url: 'runbook.md#picotokensrefused'
       - alert: PicoAgentsLost
@@ -339,7 +339,7 @@ groups:
           summary: 'An agent''s token expires within five minutes'
           description: 'The servers then end the agent''s tunnels.'
           cause: 'The agent''s `token-file` was not renewed. In Kubernetes, the kubelet should renew it at 80% of the token''s lifetime.'
-          remedy: '[Replace the token](security.md#a-token), or read the kubelet''s log.'
+          remedy: '[Replace the token](security.md#rotate-a-token), or read the kubelet''s log.'
           runbook_url: 'runbook.md#picoagenttokenexpires'
       - alert: PicoControllerNoLeader
         expr: >-

@@ -6,7 +6,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Traffic;
 
-/// <summary>Runs the recipe of docs/tcp-balancer.md#rules-for-one-name. nginx leaves <c>hooks</c> open, and its clients must not reach <c>app</c>.</summary>
+/// <summary>Runs the recipe of docs/tcp-balancer.md#authentication-at-a-gateway. nginx leaves <c>hooks</c> open, and its clients must not reach <c>app</c>.</summary>
 public sealed class GatewayRulesTests
 {
     private const string Host = "Host: hooks.example.com\r\n";

@@ -23,24 +23,24 @@ internal static class ProblemRemedies
             + "This also happens if a load balancer sends the PROXY protocol while `proxy.proxy-protocol` is disabled.",
             "Run `pico log-level debug` to log the reason, and then fix the sender."),
         ProxyError.Unauthorized => (
-            "The port or the endpoint's [`access`](endpoints.md#access) requires a token, which is missing, revoked, signed with an unknown key, or has "
+            "The port or the endpoint's [`access`](endpoints.md#access-control) requires a token, which is missing, revoked, signed with an unknown key, or has "
             + "the wrong issuer or audience. "
             + "ServiceAccount tokens work only with forwarders and the SOCKS5 and HTTP proxy, and need the audience in `proxy.client-audience`.",
-            "Read `detail` in the response, or run [`pico token inspect`](security.md#tokens). "
-            + "To allow anonymous requests, such as webhooks, add the endpoint to [`proxy.open-endpoints`](public-url.md#3-publish-the-ports)."),
+            "Read `detail` in the response, or run [`pico token inspect`](security.md#jwt-authentication). "
+            + "To allow anonymous requests, such as webhooks, add the endpoint to [`proxy.open-endpoints`](public-url.md#3-publish-the-proxy-port)."),
         ProxyError.TokenExpired => (
             "The token's `exp` claim is in the past, or a clock is wrong.",
-            "[Replace the token](security.md#a-token). To check for clock skew, compare `date -u` on the issuer and the server."),
+            "[Replace the token](security.md#rotate-a-token). To check for clock skew, compare `date -u` on the issuer and the server."),
         ProxyError.EndpointNotPermitted => (
             "The token's `pico.endpoints` claim does not include this ID, or the PicoCustomer does not list the pod's ServiceAccount. "
             + "The response does not reveal whether the endpoint exists.",
             "Correct the ID, issue a token for it, or add the ServiceAccount to `clients`."),
         ProxyError.AddressNotPermitted => (
-            "The client is not in the [`access`](endpoints.md#access) IP allowlist, or the server sees the load balancer's address instead.",
+            "The client is not in the [`access`](endpoints.md#access-control) IP allowlist, or the server sees the load balancer's address instead.",
             "Find the address in the access log. Add a client's address to `access`, or a load balancer's to `proxy.trusted-proxies`."),
         ProxyError.RequestTimeout => (
             "The request's headers took longer than `proxy.request-head-timeout` to arrive, or the body stalled for `proxy.idle-timeout`.",
-            "Check the client, or raise the [timeout](endpoints.md#time-outs)."),
+            "Check the client, or raise the [timeout](endpoints.md#timeouts)."),
         ProxyError.BodyTooLarge => (
             "The body exceeds `proxy.max-request-body-size`.",
             "Send a smaller body, or raise the limit."),
@@ -59,13 +59,13 @@ internal static class ProblemRemedies
             + "A ServiceAccount receives it if no agent has authenticated with the customer's secret.",
             "Run `pico status endpoint ID` to see when and why the endpoint went offline. "
             + "Add `--node` to query each server, and see [PicoClusterSplit](#picoclustersplit) if they disagree. "
-            + "To reach a private endpoint, use its Service, a ServiceAccount in [`clients`](records.md#clients), or a token that lists its exact ID. "
+            + "To reach a private endpoint, use its Service, a ServiceAccount in [`clients`](records.md#grant-access-to-pods), or a token that lists its exact ID. "
             + "Setting `public: true` opens it to every client of the port."),
         ProxyError.UpstreamUnreachable => (
             "The agent cannot connect to the service, often because of a [wrong port](#requests-to-a-pod-return-502). "
             + "Alternatively, the service, agent or server dropped the connection before the response.",
             "Read the agent's log, and `curl` the service from the agent's host. Retry only requests that are safe to repeat. "
-            + "If the service disconnects without responding, try [`host=local`](endpoints.md#host-and-origin) or `https://`. "
+            + "If the service disconnects without responding, try [`host=local`](endpoints.md#rewrite-the-host-and-origin-headers) or `https://`. "
             + "If it rejects the TLS handshake, it may need [`ciphers=legacy`](endpoints.md#settings)."),
         ProxyError.UpstreamProtocolError => (
             "The service uses another protocol, or its response has ambiguous framing or exceeds `proxy.max-response-head-size`.",
@@ -74,13 +74,13 @@ internal static class ProblemRemedies
         ProxyError.UpstreamTimeout => (
             "Connecting to the service exceeded `proxy.connect-timeout` or the agent's `service-connect-timeout`, or the response did not start within "
             + "`proxy.response-head-timeout`. If `detail` mentions the *line* to the agent, the problem is the tunnel's network, not the service.",
-            "Call the service directly. If it needs more time, set [`response-timeout`](endpoints.md#time-outs)."),
+            "Call the service directly. If it needs more time, set [`response-timeout`](endpoints.md#timeouts)."),
         ProxyError.LoopDetected => (
             "The service routes back to Pico. The request passed through the same endpoint four times, or through sixteen endpoints in total.",
             "Correct the endpoint's address. If the service is a proxy, it must not forward to its own public hostname."),
         ProxyError.RateLimited => (
             "The request exceeds a [per-client or rate limit](sizing.md#limits), `pico.rateLimit` in the agents' tokens, or a [limit in the job's "
-            + "token](door.md#limit-a-job).",
+            + "token](door.md#set-rate-and-connection-limits).",
             "Honor `Retry-After`, or raise the limit. If the `limitReached` event shows your load balancer, set `proxy.trusted-proxies`."),
         ProxyError.Overloaded => (
             "The server has reached a [limit](sizing.md#limits), is [out of resources](sizing.md#when-resources-run-out) or is draining, or the agent "
