@@ -27,19 +27,28 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
     /// <summary>How an endpoint does, without its upstreams: in the cluster, or without <paramref name="cluster"/> at this node.</summary>
     public EndpointView Look(EndpointUpstreams endpoint, ClusterView? cluster = null)
     {
-        var (open, all) = (0, 0);
+        var hasUsable = false;
+        var hasSilent = false;
+        var hasFaulty = false;
         foreach (var upstream in endpoint.Upstreams)
         {
             // In a roll tunnels close and nodes drain, and nothing fails. A draining node still serves when no other does.
             // The others close their links to a node that leaves, and a new node's links take time to open. Neither is a fault of the endpoint.
+            var hasFault = upstream.HasFault; // read first, since the upstreams of a node that leaves close before its link does
+            if (!upstream.IsOpen)
+                continue;
             var isDraining = upstream is RemoteUpstream remote && (remote.Peer.IsDraining || lifecycle.IsDraining);
-            var isUsable = upstream.IsOpen && !(isDraining ? upstream.IsSilent : upstream.IsFailing);
-            open += isUsable ? 1 : 0;
-            all += isUsable || (upstream.IsOpen && !isDraining) ? 1 : 0;
+            var isSilent = upstream.IsSilent;
+            hasUsable |= isDraining ? !isSilent : !hasFault;
+            hasSilent |= isSilent;
+            hasFaulty |= hasFault && !isDraining;
         }
 
         var figures = FiguresOf(endpoint.KnownTraffic);
-        var view = new EndpointView(endpoint.EndpointId, endpoint, endpoint.KnownTraffic, figures, StateOf(open, all, figures));
+        // Closed upstreams alone prove nothing: they are about to be removed, or their node's metadata is about to arrive.
+        var isUnavailable = !hasUsable && (hasFaulty || hasSilent);
+        var state = isUnavailable ? EndpointState.Unavailable : StateOf(hasFaulty, figures);
+        var view = new EndpointView(endpoint.EndpointId, endpoint, endpoint.KnownTraffic, figures, state);
         return cluster is null ? view : Widen(view, cluster);
     }
 
@@ -140,13 +149,11 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
 
     private TrafficFigures FiguresOf(EndpointTraffic? traffic) => traffic?.Read(time.GetTimestamp(), time.TimestampFrequency) ?? default;
 
-    private static EndpointState StateOf(int open, int all, in TrafficFigures figures)
+    private static EndpointState StateOf(bool hasFaultyUpstream, in TrafficFigures figures)
     {
-        if (open == 0)
-            return EndpointState.Unavailable;
         if (figures.RecentErrorShare >= FailingShare || (figures.ErrorsInARow >= FailingRow && figures.SinceLastError < Memory))
             return EndpointState.Failing;
-        return open < all || figures.ErrorShare > DegradedShare ? EndpointState.Degraded : EndpointState.Healthy;
+        return hasFaultyUpstream || figures.ErrorShare > DegradedShare ? EndpointState.Degraded : EndpointState.Healthy;
     }
 
     private static string? ReasonOf(in TrafficFigures figures) => figures switch

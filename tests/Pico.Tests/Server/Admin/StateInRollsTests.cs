@@ -6,6 +6,7 @@ using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 using Pico.Tests.Server.Cluster;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Admin;
 
@@ -43,6 +44,61 @@ public sealed class StateInRollsTests
         time.Advance(LinkOptions.UsualHandshake * 2);
 
         Assert.True(link.IsHesitating);
+        Assert.Equal(EndpointState.Healthy, StateAt(here));
+    }
+
+    [Fact]
+    public async Task Endpoint_AlsoAtANodeThatHasNotHeardOfThisOne_IsHealthyUnlessThatLasts()
+    {
+        var time = new TestClock();
+        await using var here = new LinkedNode("here", time: time);
+        await using var unaware = new LinkedNode("unaware");
+        await using var third = new LinkedNode("third");
+        here.Meet(unaware);
+        here.Hear(unaware, "db");
+        Assert.False((await here.ConnectAsync("db")).IsConnected);
+        Assert.True(here.Get<PeerDirectory>().All.Single().Link.IsDown);
+        here.Meet(third, draining: true);
+        here.Hear(third, "db");
+
+        Assert.Equal(EndpointState.Healthy, StateAt(here));
+        time.Advance(LinkOptions.JoinGracePeriod);
+        Assert.Equal(EndpointState.Degraded, StateAt(here));
+    }
+
+    [Theory]
+    [InlineData(StreamError.UnknownEndpoint, EndpointState.Healthy)]
+    [InlineData(StreamError.Draining, EndpointState.Healthy)]
+    [InlineData(StreamError.ServiceUnreachable, EndpointState.Degraded)]
+    public async Task Endpoint_RefusedAtOneOfTwoNodes_IsDegradedUnlessItsAgentHasMoved(StreamError refusal, EndpointState expected)
+    {
+        await using var here = new LinkedNode("here", time: new TestClock());
+        await using var former = new LinkedNode("former");
+        await using var next = new LinkedNode("next");
+        var agent = await former.ServeAsync("db");
+        agent.AutoAccept = false;
+        AddRoute(here, former);
+        var connecting = here.ConnectAsync("db");
+        await using var asked = (await agent.Opened.Reader.ReadAsync(TestContext.Current.CancellationToken)).Stream;
+        asked.Refuse(refusal, "");
+        Assert.False((await connecting).IsConnected);
+        Assert.True(here.Routes.Endpoints.Single().Upstreams[0].IsEjected);
+
+        here.Meet(next);
+        here.Hear(next, "db");
+
+        Assert.Equal(expected, StateAt(here));
+    }
+
+    [Fact]
+    public async Task Endpoint_WhoseRouteArrivesBeforeItsNodesMetadata_IsHealthy()
+    {
+        await using var here = new LinkedNode("here");
+        await using var other = new LinkedNode("other");
+
+        here.Observer.OnMemberUp(other.Member);
+        here.Hear(other, "db");
+
         Assert.Equal(EndpointState.Healthy, StateAt(here));
     }
 
