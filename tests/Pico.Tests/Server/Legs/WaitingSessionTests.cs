@@ -35,7 +35,8 @@ public sealed class WaitingSessionTests
         await UseTwoTunnelsAsync(scene);
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
         var session = await CutOffForwarderAsync(scene);
-        scene.ForAgents.Silence();
+        scene.ForAgents.Target = null;
+        scene.ForAgents.Cut();
 
         scene.Change(record => record with { IsSuspended = true }, 0, LegScene.Spare);
 
