@@ -96,7 +96,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
         {
             var old = _endpoints.GetValueOrDefault(spec.Id);
             if (_expiries.LeaseOf(spec.Id) is { } lease)
-                next.Add(spec.Id, old?.Spec == spec ? old : new Endpoint(spec, old is { IsHealthy: true }, time) { Lease = lease, Outage = new(time, SignalChange) });
+                next.Add(spec.Id, old?.Spec == spec ? old : Create(spec, old is { IsHealthy: true }, lease));
             else if (!_expired.Contains(spec))
                 LogExpired(logger ?? NullLogger.Instance, spec.Id, spec.UntilText!);
         }
@@ -105,6 +105,8 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
         _expired = Array.FindAll(_specs, spec => !next.ContainsKey(spec.Id));
         SetTimer();
     }
+
+    private Endpoint Create(EndpointSpec spec, bool wasHealthy, Lease lease) => new(spec, wasHealthy, time) { Lease = lease, Outage = new(time, SignalChange) };
 
     private TimeSpan? LeftOfUntil => _expiries.NextUntil - time.GetUtcNow();
 
