@@ -1,18 +1,13 @@
-using Pico.Server.Cluster.Relaying;
 using Pico.Server.Proxy;
 using Pico.Server.Relays;
 using Pico.Server.Relays.Legs;
-using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Hosting;
 
 /// <summary>The work that would break if this node stopped now: TCP connections, WebSockets and running requests, relayed ones included.</summary>
-internal sealed class Sessions(
-    RawConnections raw, ClientConnections connections, ServerMetrics metrics, CarriedLegs legs, CutHandover cuts, RouteTable routes, TimeProvider time)
+internal sealed class Sessions(RawConnections raw, ClientConnections connections, ServerMetrics metrics, CarriedLegs legs, CutHandover cuts)
 {
-    private static readonly TimeSpan HandOverInterval = TimeSpan.FromMilliseconds(500);
-
     // Keeps a connection from counting twice, in CutLong and in RecordAbandoned.
     private readonly Lock _counting = new();
     private int? _abandoned;
@@ -29,28 +24,8 @@ internal sealed class Sessions(
     /// <summary>How many the drain has closed although they were in use.</summary>
     public int ClosedInUse => raw.ClosedInUse + connections.ClosedInUse + (_abandoned ?? 0);
 
-    /// <summary>
-    /// Asks the sessions of forwarders to move to other nodes. While agents wait for their turn, it asks only those whose endpoint is served at a node
-    /// that stays, since the others would retry in vain. Then it asks all (<see cref="CarriedLegs.HandOver"/>).
-    /// </summary>
-    /// <param name="isAlone">True if there is no other node.</param>
-    /// <param name="agentsTold">Completes when the last agent has been told to leave.</param>
-    public async Task HandOverAsync(bool isAlone, Task agentsTold)
-    {
-        HashSet<LegJoin> asked = [];
-        while (!agentsTold.IsCompleted)
-        {
-            foreach (var leg in legs.All)
-            {
-                if (IsServedElsewhere(leg.Upstream.EndpointId) && asked.Add(leg))
-                    leg.AskToMove();
-            }
-
-            await agentsTold.WaitAsync(HandOverInterval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        legs.HandOver(isAlone);
-    }
+    /// <inheritdoc cref="CarriedLegs.HandOverAsync"/>
+    public Task HandOverAsync(bool isAlone, Task agentsTold) => legs.HandOverAsync(isAlone, agentsTold);
 
     /// <summary>Counts everything still open as cut, when the drain gives up.</summary>
     public void RecordAbandoned()
@@ -74,16 +49,5 @@ internal sealed class Sessions(
     {
         raw.CloseIdle(now, limit, spread);
         connections.CloseIdle(now, limit);
-    }
-
-    private bool IsServedElsewhere(string endpointId)
-    {
-        foreach (var upstream in routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [])
-        {
-            if (upstream is RemoteUpstream { IsOpen: true, Peer.IsDraining: false })
-                return true;
-        }
-
-        return false;
     }
 }

@@ -162,7 +162,9 @@ internal sealed partial class TunnelAcceptor(
             var elapsed = time.GetElapsedTime(start);
             var untilDeadline = elapsed + lifecycle.Deadline.Left;
             var available = untilDeadline < gracePeriod ? untilDeadline : gracePeriod;
-            var due = cancellationToken.IsCancellationRequested ? all.Length : DrainPace.CountDue(all.Length, elapsed, available);
+            // No client reaches the agents of a node that the cluster or the platform has dropped.
+            var isDropped = lifecycle.Failure is not null || lifecycle.Removed.IsCompleted;
+            var due = isDropped || cancellationToken.IsCancellationRequested ? all.Length : DrainPace.CountDue(all.Length, elapsed, available);
             for (; told < due; told++)
                 all[told].Connection.GoAway(TunnelError.Draining, admission.Draining);
             if (told == all.Length)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Pico.Server.Cluster.Relaying;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
@@ -29,9 +30,6 @@ internal sealed class CarriedLegs
     /// <summary>True once this node is stopping, and so is itself the cause of broken tunnels.</summary>
     public bool IsStopping => _stopsAlone || _stopped.IsCancellationRequested;
 
-    /// <summary>The legs at this moment.</summary>
-    public IEnumerable<LegJoin> All => _legs.Select(static entry => entry.Key);
-
     /// <summary>Keeps sessions counted against this node's limits between legs.</summary>
     public SessionPlaces Places { get; }
 
@@ -56,7 +54,7 @@ internal sealed class CarriedLegs
     public CancellationTokenRegistration Add(LegJoin leg)
     {
         _legs.TryAdd(leg, 0);
-        Interlocked.MemoryBarrier(); // either HandOver sees this leg, or this method sees _asksToMove
+        Interlocked.MemoryBarrier(); // either HandOverAsync sees this leg, or this method sees _asksToMove
         if (_asksToMove)
             leg.AskToMove();
         return (leg.Upstream as LocalUpstream)?.Record?.Moves.Follow(leg.AskToMove) ?? default;
@@ -70,10 +68,19 @@ internal sealed class CarriedLegs
             Places.EndLeg(leg.Answer, leg.Break);
     }
 
-    /// <summary>Asks current and future sessions to move to another node. The drain calls this after sending forwarders and agents away.</summary>
+    /// <summary>Asks current and future sessions to move to another node. The drain calls this after sending forwarders away.</summary>
     /// <param name="isAlone">True if there is no other node. Sessions then do not move, but lose their legs and await this node's restart.</param>
-    public void HandOver(bool isAlone)
+    /// <param name="agentsTold">Completes when the last agent has been told to leave.</param>
+    public async Task HandOverAsync(bool isAlone, Task agentsTold)
     {
+        if (!agentsTold.IsCompleted)
+        {
+            // A session whose agent still waits at a draining node would retry in vain. It is asked when that agent has replaced its tunnel (see Add).
+            foreach (var leg in _legs.Keys.Where(static leg => leg.Upstream is RemoteUpstream { Peer.IsDraining: false }))
+                leg.AskToMove();
+            await agentsTold;
+        }
+
         (_stopsAlone, _asksToMove) = (isAlone, !isAlone);
         if (isAlone)
             return;

@@ -1,5 +1,6 @@
 using Pico.Server.Node;
 using Pico.Server.Tunnels;
+using Pico.Tests.Server.Cluster;
 using Pico.Tests.Server.Legs;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
@@ -39,16 +40,15 @@ public sealed class GradualDrainTests
     }
 
     [Theory(Timeout = 180_000)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Agents_BeyondTheFirstDozens_WaitForTheirTurn_OrForACloserDeadline(bool isDeadlineMoved)
+    [InlineData("nothing")]
+    [InlineData("a closer deadline")]
+    [InlineData("an expulsion")]
+    [InlineData("a removal")]
+    public async Task Agents_BeyondTheFirstDozens_WaitForTheirTurn_UnlessTheNodeMustHurry(string meanwhile)
     {
         var time = new TestClock();
         await using var server = await TestServer.StartAsync(time: time);
-        List<TestAgent> agents = [];
-        for (var number = 0; number < DrainPace.AtOnce + 10; number++)
-            agents.Add(await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = $"agent-{number}", Name = "agent", Software = "test/1" }));
-        await Eventually.TrueAsync(() => server.Get<AgentTunnels>().Count == agents.Count);
+        var agents = await ConnectAsync(server, DrainPace.AtOnce + 10);
         var deadline = server.Get<NodeLifecycle>().Deadline;
         deadline.Begin(Minute);
 
@@ -57,15 +57,29 @@ public sealed class GradualDrainTests
         await Eventually.TrueAsync(() => agents.Count(agent => agent.Handler.GoneAway.Task.IsCompleted) == DrainPace.AtOnce);
         Assert.False(telling.IsCompleted);
         var shortGrace = DrainDeadline.TimeToExit + (3 * DrainPace.Interval);
-        if (isDeadlineMoved)
+        if (meanwhile == "a closer deadline")
             deadline.Shorten(time.GetUtcNow() + shortGrace, shortGrace);
-        time.Advance(isDeadlineMoved ? DrainPace.Interval : TimeSpan.FromSeconds(1));
-        await telling;
-        foreach (var agent in agents)
-        {
-            await agent.Handler.GoneAway.Task;
-            await agent.DisposeAsync();
-        }
+        if (meanwhile == "an expulsion")
+            server.Get<NodeLifecycle>().Fail("The cluster has declared this node dead.");
+        if (meanwhile == "a removal")
+            server.Get<NodeLifecycle>().MarkRemoved("Its pod was deleted.");
+        time.Advance(meanwhile == "nothing" ? TimeSpan.FromSeconds(1) : DrainPace.Interval);
+        await telling.WaitAsync(TestContext.Current.CancellationToken);
+        await LeaveWhenToldAsync(agents);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Stop_OfANodeWithAPeer_KeepsThePace()
+    {
+        await using var cluster = await TestCluster.StartAsync(2, options => options.GracePeriod = Minute);
+        var agents = await ConnectAsync(cluster[0], DrainPace.AtOnce + 40);
+        var start = PacedClock.Shared.GetTimestamp();
+
+        var stopping = cluster[0].Server.StopAsync(TestContext.Current.CancellationToken);
+
+        await LeaveWhenToldAsync(agents);
+        Assert.InRange(PacedClock.Shared.GetElapsedTime(start), TimeSpan.FromSeconds(2), TimeSpan.MaxValue);
+        await stopping;
     }
 
     [Theory(Timeout = 180_000)]
@@ -80,10 +94,28 @@ public sealed class GradualDrainTests
             scene.StartAgent(scene.ForAgents.Url);
         await scene.Nodes[0].StatusAsync(status => status.Endpoints.Single().UpstreamCount == MoreAgents + 1);
 
-        await scene.DrainAsync(0);
+        await scene.DrainAsync(0).WaitAsync(TestContext.Current.CancellationToken);
 
         await client.EchoAsync();
         Assert.Equal("moved", (await scene.FirstLineAsync(clientsNode)).Error);
         await scene.Log.WaitForAsync("everything was finished. It cut 0 sessions", TimeSpan.FromSeconds(30));
+    }
+
+    private static async Task<List<TestAgent>> ConnectAsync(TestServer server, int count)
+    {
+        List<TestAgent> agents = [];
+        for (var number = 0; number < count; number++)
+            agents.Add(await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = $"agent-{number}", Name = "agent", Software = "test/1" }));
+        await Eventually.TrueAsync(() => server.Get<AgentTunnels>().Count == count);
+        return agents;
+    }
+
+    private static async Task LeaveWhenToldAsync(List<TestAgent> agents)
+    {
+        foreach (var agent in agents)
+        {
+            await agent.Handler.GoneAway.Task.WaitAsync(Stop);
+            await agent.DisposeAsync();
+        }
     }
 }
