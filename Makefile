@@ -101,7 +101,7 @@ bench: tools-bench publish benchmarks
 bench-distance: tools-bench publish benchmarks
 	@exec nice -n -10 $(BENCHMARKS) distance $(ARGS)
 
-## bench-scale: 10,000 idle tunnels, connection storms, 20,000 long streams, 100,000 endpoints, the gossip of 100 nodes; ARGS="--only idle,storm" for some, --quick to try
+## bench-scale: 10,000 idle tunnels, connection storms, 20,000 long streams, 100,000 endpoints, rolling updates, the gossip of 100 nodes; ARGS="--only idle,storm" for some, --quick to try
 bench-scale: tools-bench publish benchmarks
 	@exec $(BENCHMARKS) scale $(ARGS)
 

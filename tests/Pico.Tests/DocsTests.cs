@@ -104,7 +104,6 @@ public sealed partial class DocsTests
     [InlineData("operations.md#configure-a-server-and-an-agent", "# server.yaml", "# agent.yaml")]
     [InlineData("operations.md#read-files-again", "SIGHUP")]
     [InlineData("overview.md", "(concepts.md)", "(expose.md)", "(operations.md)")]
-    [InlineData("picoendpoint.md", "serviceRef")]
     [InlineData("permissions.md", "ServiceAccount")]
     [InlineData("picoendpoint.md", "serviceRef")]
     [InlineData("records.md", "pico check-customers")]
