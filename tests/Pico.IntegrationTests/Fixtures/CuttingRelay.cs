@@ -23,6 +23,9 @@ internal sealed class CuttingRelay : IAsyncDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
+    /// <summary>What the server gets first on each connection, such as a PROXY protocol header.</summary>
+    public byte[] Preamble { get; init; } = [];
+
     /// <summary>Resets every connection.</summary>
     public void Cut()
     {
@@ -76,6 +79,8 @@ internal sealed class CuttingRelay : IAsyncDisposable
             {
                 client.NoDelay = server.NoDelay = true;
                 await server.ConnectAsync(IPAddress.Loopback, _target, _stopping.Token);
+                if (Preamble.Length > 0)
+                    await server.SendAsync(Preamble.AsMemory(), SocketFlags.None, _stopping.Token);
                 await Task.WhenAny(CopyAsync(client, server), CopyAsync(server, client));
             }
             catch (Exception failure) when (failure is SocketException or ObjectDisposedException or OperationCanceledException)

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
@@ -18,19 +19,23 @@ internal sealed class Fleet : IAsyncDisposable
     private readonly TempFolder _folder = new();
     private readonly Dictionary<string, string> _secrets;
     private readonly Dictionary<string, (PicoAgent Agent, CancellationTokenSource Stop, Task Running)> _agents = [];
+    private readonly List<CuttingRelay> _relays = [];
     private WebService? _service;
 
     private Fleet(int records) => _secrets = Enumerable.Range(0, records).ToDictionary(NameOf, _ => CustomerSecret.Create());
 
     public List<ServerProcess> Nodes { get; } = [];
 
+    /// <summary>Agents connect through relays, whose PROXY protocol headers give each of up to ten customers a documentation address.</summary>
+    private bool HasPublicAddresses { get; init; }
+
     /// <summary>The name of a customer, by its number.</summary>
     public static string NameOf(int i) => $"{Firsts[i % 10]}-{Seconds[(i + (i / 10)) % 10]}{(i < 100 ? "" : $"-{(i / 100) + 1}")}";
 
     /// <summary>Starts the nodes, and the agents of the first <paramref name="agents"/> customers.</summary>
-    public static async Task<Fleet> StartAsync(int nodes, int records, int agents)
+    public static async Task<Fleet> StartAsync(int nodes, int records, int agents, bool hasPublicAddresses = false)
     {
-        var fleet = new Fleet(records);
+        var fleet = new Fleet(records) { HasPublicAddresses = hasPublicAddresses };
         try
         {
             await fleet.StartAsync(nodes, agents);
@@ -63,6 +68,8 @@ internal sealed class Fleet : IAsyncDisposable
         foreach (var node in Nodes)
             await node.DisposeAsync();
         await Task.WhenAll(_agents.Keys.ToList().Select(StopAsync));
+        foreach (var relay in _relays)
+            await relay.DisposeAsync();
         if (_service is not null)
             await _service.DisposeAsync();
         _folder.Dispose();
@@ -83,9 +90,10 @@ internal sealed class Fleet : IAsyncDisposable
         _service = await WebService.StartAsync(app => app.MapGet("/", (int? size) => size is { } count ? new string('x', count) : "fine"));
         var file = _folder.Write("customers.yaml", string.Join("---\n", _secrets.Select(Document)));
         var (first, key) = (Ports.Free(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
+        string[] trust = HasPublicAddresses ? ["--upstream.proxy-protocol", "--upstream.trusted-proxies", "127.0.0.1"] : [];
         for (var i = 0; i < nodes; i++)
         {
-            var options = StatusPageTests.Options($"pico-{i}", i == 0 ? first : Ports.Free(), first);
+            string[] options = [.. StatusPageTests.Options($"pico-{i}", i == 0 ? first : Ports.Free(), first), .. trust];
             Nodes.Add(await ServerProcess.StartAsync([.. options, "--cluster.key", key, "--upstream.auth.customers-file", file, "--proxy.restart-wait", "0"]));
         }
 
@@ -101,12 +109,21 @@ internal sealed class Fleet : IAsyncDisposable
         {
             Name = $"gateway.{name}.internal",
             Token = _secrets[name],
-            Servers = [Nodes[number % Nodes.Count].Upstream, Nodes[(number + 1) % Nodes.Count].Upstream],
+            Servers = [Route(number, Nodes[number % Nodes.Count].Upstream), Route(number, Nodes[(number + 1) % Nodes.Count].Upstream)],
             Endpoints = [web, web with { Id = $"{name}-db", Protocol = EndpointProtocol.Tcp }],
             GracePeriod = TimeSpan.FromSeconds(1),
         };
         var (agent, stop) = (new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System), new CancellationTokenSource());
         _agents[name] = (agent, stop, agent.RunAsync(stop.Token));
         return agent.WhenReady;
+    }
+
+    private Uri Route(int customer, Uri upstream)
+    {
+        if (!HasPublicAddresses)
+            return upstream;
+        var header = $"PROXY TCP4 203.0.113.{17 + (23 * customer)} 127.0.0.1 {49152 + _relays.Count} {upstream.Port}\r\n";
+        _relays.Add(new(upstream.Port) { Preamble = Encoding.ASCII.GetBytes(header) });
+        return new UriBuilder(upstream) { Port = _relays[^1].Port }.Uri;
     }
 }

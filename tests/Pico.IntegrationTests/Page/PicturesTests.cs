@@ -21,7 +21,7 @@ public sealed class PicturesTests(Browser browser)
     {
         var kept = Environment.GetEnvironmentVariable("PICO_TEST_PICTURES");
         using var scratch = new TempFolder();
-        await using var fleet = await Fleet.StartAsync(nodes: 3, records: Customers, agents: Customers);
+        await using var fleet = await Fleet.StartAsync(nodes: 3, records: Customers, agents: Customers, hasPublicAddresses: true);
         var (admin, lost) = (fleet.Nodes[0].Admin, Fleet.NameOf(Customers - 1));
         using var http = new HttpClient();
         await using var load = SteadyLoad.Start(perSecond: 40, number => AskAsync(http, fleet, number), maxOpen: 8);
