@@ -3,7 +3,7 @@ using Pico.Benchmarks.Lines;
 namespace Pico.Benchmarks.Customer;
 
 /// <summary>One connection runs small queries while another fills a thin line. That needs little CPU, so the ways take no turns.</summary>
-internal sealed record BesideDumpCase(LineShape Shape, TimeSpan Duration) : CustomerCase("customer-beside", "a query beside a dump", Shape)
+internal sealed record BesideDumpCase(LineShape Shape, TimeSpan Duration) : CustomerCase("customer-beside", "query during a dump", Shape)
 {
     private static readonly NumberedRows Endless = new(Megabytes: 1_000);
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(3);

@@ -3,7 +3,7 @@ using Pico.Benchmarks.Lines;
 namespace Pico.Benchmarks.Customer;
 
 /// <summary>Many clients run small queries on a lossy line. The figure is the mean, because a median would hide the queries that a loss delays.</summary>
-internal sealed record ClientsCase(LineShape Shape, int QueriesOfEach) : CustomerCase("customer-clients", $"a query of {Clients} clients", Shape)
+internal sealed record ClientsCase(LineShape Shape, int QueriesOfEach) : CustomerCase("customer-clients", $"query, {Clients} clients", Shape)
 {
     private const int Clients = 16;
 

@@ -3,7 +3,7 @@ using Pico.Benchmarks.Lines;
 namespace Pico.Benchmarks.Customer;
 
 /// <summary>A client connects, with TLS and a password, and runs one query.</summary>
-internal sealed record ConnectCase(LineShape Shape, int Repeats) : CustomerCase("customer-connect", "a new connection and a query", Shape)
+internal sealed record ConnectCase(LineShape Shape, int Repeats) : CustomerCase("customer-connect", "connect and query", Shape)
 {
     /// <inheritdoc/>
     public override async Task<CustomerSample> MeasureAsync(CustomerSite site, Turns turns, CancellationToken cancellationToken)

@@ -13,7 +13,7 @@ internal sealed class CustomerReport(CustomerCase[] cases, string[] ways, ILooku
 {
     /// <summary>The medians of the rounds, for the manual.</summary>
     public string Summarize() => MarkdownTable.Of(
-        ["time in ms", "line", $"{Direct} (with BBR)", $"{Ssh} (with BBR)", $"`{Forward}`"],
+        ["time in ms", "link", $"{Direct} (with BBR)", $"{Ssh} (with BBR)", $"`{Forward}`"],
         cases.Select(row => new[] { row.Title, Describe(row.Shape), Pair(row, Direct, DirectBbr), Pair(row, Ssh, SshBbr), Format(MedianOf(row, Forward)) }));
 
     /// <summary>Every way, with its fastest and its slowest round.</summary>

@@ -14,8 +14,8 @@ internal sealed record CustomerWay(string Name, string? CongestionControl, Func<
     /// <summary>The ways in the manual.</summary>
     public const string Direct = "direct", DirectBbr = "direct with BBR", Ssh = "reverse SSH", SshBbr = "reverse SSH with BBR", Forward = "forward";
 
-    /// <summary>Every way. <paramref name="baseline"/> adds one with another build of Pico.</summary>
-    public static CustomerWay[] CreateAll(PicoSetup setup, PicoExecutables? baseline)
+    /// <summary>Every way. <paramref name="baseline"/> adds one with another build of Pico. <paramref name="limitsAgent"/> gives the agent 128 MiB.</summary>
+    public static CustomerWay[] CreateAll(PicoSetup setup, PicoExecutables? baseline, bool limitsAgent)
     {
         CustomerWay[] ways =
         [
@@ -29,7 +29,7 @@ internal sealed record CustomerWay(string Name, string? CongestionControl, Func<
 
         CustomerWay Through(string name, PicoExecutables programs)
         {
-            var pico = new PicoWay(name, programs) { IsAsChart = true, LimitsAll = true, IsRelayed = setup.Relayed };
+            var pico = new PicoWay(name, programs) { IsAsChart = true, LimitsNodes = true, LimitsAgent = limitsAgent, IsRelayed = setup.Relayed };
             return new(name, setup.WithoutBbr ? Line.Cubic : null, (context, _) => Task.FromResult(pico.Start(context)));
         }
     }

@@ -3,7 +3,7 @@ using Pico.Benchmarks.Lines;
 namespace Pico.Benchmarks.Customer;
 
 /// <summary>psql copies rows out of the database, and each byte is compared.</summary>
-internal sealed record DumpCase(string Name, LineShape Shape, NumberedRows Rows) : CustomerCase(Name, $"a dump of {Rows.Megabytes} MB", Shape)
+internal sealed record DumpCase(string Name, LineShape Shape, NumberedRows Rows) : CustomerCase(Name, $"{Rows.Megabytes} MB dump", Shape)
 {
     /// <inheritdoc/>
     public override void Prepare(Workspace workspace) => Rows.Write(workspace);

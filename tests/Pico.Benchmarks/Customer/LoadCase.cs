@@ -3,7 +3,7 @@ using Pico.Benchmarks.Lines;
 namespace Pico.Benchmarks.Customer;
 
 /// <summary>psql copies rows into the database, which checks them afterwards.</summary>
-internal sealed record LoadCase(LineShape Shape, NumberedRows Rows) : CustomerCase("customer-load", $"a load of {Rows.Megabytes} MB", Shape)
+internal sealed record LoadCase(LineShape Shape, NumberedRows Rows) : CustomerCase("customer-load", $"{Rows.Megabytes} MB bulk load", Shape)
 {
     /// <inheritdoc/>
     public override void Prepare(Workspace workspace) => Rows.Write(workspace);

@@ -3,7 +3,7 @@ using Pico.Benchmarks.Lines;
 namespace Pico.Benchmarks.Customer;
 
 /// <summary>A pooled connection has fetched large results before. It rests, and then fetches another.</summary>
-internal sealed record PauseCase(LineShape Shape, int Repeats) : CustomerCase("customer-pause", "a result of 1 MB after a pause of 2 s", Shape)
+internal sealed record PauseCase(LineShape Shape, int Repeats) : CustomerCase("customer-pause", "1 MB result after 2 s idle", Shape)
 {
     private const int EarlierResults = 2;
 

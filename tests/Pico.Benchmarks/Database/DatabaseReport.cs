@@ -17,7 +17,7 @@ internal sealed class DatabaseReport(DatabaseLoad[] loads, string[] ways, ILooku
     public const string Ssh = "SSH";
 
     /// <summary>The way that has goals.</summary>
-    public const string OneNode = "one node";
+    public const string OneNode = "one server";
 
     /// <summary>The way through one node of another build. The manual leaves it out.</summary>
     public const string Baseline = "baseline";
@@ -31,7 +31,7 @@ internal sealed class DatabaseReport(DatabaseLoad[] loads, string[] ways, ILooku
         var cpu = FormatTable("CPU", [.. shown.Where(way => way != Direct)], FormatCpu);
         return new("The goals through one node, as ratios to SSH. A missed one does not fail the run.", [.. loads.SelectMany(Judge)])
         {
-            Summary = $"{cpu}\n{FormatTable("rate", shown, FormatRate)}",
+            Summary = $"{cpu}\n{FormatTable("throughput", shown, FormatRate)}",
         };
     }
 
@@ -46,7 +46,7 @@ internal sealed class DatabaseReport(DatabaseLoad[] loads, string[] ways, ILooku
                    let processes = samples[(load, way)].First().CpuByProcess.Keys
                        .Select(process => $"{process} {load.FormatCpu(MedianOf(load, way, sample => sample.CpuByProcess[process]))}")
                    select new[] { load.Title, way, FormatRate(load, way), FormatCpu(load, way), middle, string.Join(", ", processes) };
-        return MarkdownTable.Of(["load", "way", "rate", "CPU (against SSH)", "middle half of the rounds", "CPU by process"], rows);
+        return MarkdownTable.Of(["load", "way", "throughput", "CPU (against SSH)", "middle half of the rounds", "CPU by process"], rows);
     }
 
     // Runs differ by more than a tenth, so a second decimal would claim more than is known.

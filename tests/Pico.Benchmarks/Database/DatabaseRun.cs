@@ -72,7 +72,7 @@ internal sealed class DatabaseRun : IAsyncDisposable
         await AddAsync(await SshWay.StartAsync(DatabaseReport.Ssh, context, cancellationToken));
         await AddAsync(new PicoWay(DatabaseReport.OneNode, context.Pico!).Start(context));
         await AddAsync(new PicoWay("relayed", context.Pico!) { IsRelayed = true }.Start(context));
-        await AddAsync(new PicoWay("as the chart", context.Pico!) { IsAsChart = true }.Start(context));
+        await AddAsync(new PicoWay("chart defaults", context.Pico!) { IsAsChart = true }.Start(context));
         PicoWay.CheckLimit(_ways[^1]);
         if (baseline is not null)
             await AddAsync(new PicoWay(DatabaseReport.Baseline, baseline).Start(context));

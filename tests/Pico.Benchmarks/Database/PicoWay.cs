@@ -20,8 +20,11 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
     /// <summary>By the chart's defaults, <c>forward</c> has no TLS, and a memory limit of 128 MiB.</summary>
     public bool IsAsChart { get; init; }
 
-    /// <summary>The nodes and the agent have the chart's memory limits too.</summary>
-    public bool LimitsAll { get; init; }
+    /// <summary>The nodes have the chart's memory limit too.</summary>
+    public bool LimitsNodes { get; init; }
+
+    /// <summary>The agent has a sidecar's memory limit. An installed agent has none.</summary>
+    public bool LimitsAgent { get; init; }
 
     /// <summary>Starts its processes.</summary>
     public RunningTarget Start(TargetContext context)
@@ -47,7 +50,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         return new(Name, local,
         [
             ManagedProcess.Start("forward", context.Line?.Cloud, forward, context.Time, IsAsChart ? ContainerMemory.LimitTo(SidecarMemory) : null),
-            ManagedProcess.Start("agent", context.Line?.Site, agent, context.Time, LimitsAll ? ContainerMemory.LimitTo(SidecarMemory) : null),
+            ManagedProcess.Start("agent", context.Line?.Site, agent, context.Time, LimitsAgent ? ContainerMemory.LimitTo(SidecarMemory) : null),
             .. nodes,
         ]);
     }
@@ -66,7 +69,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
 
     private ManagedProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)
     {
-        var limit = LimitsAll ? ContainerMemory.LimitTo(NodeMemory) : null;
+        var limit = LimitsNodes ? ContainerMemory.LimitTo(NodeMemory) : null;
         if (!IsRelayed)
             return [Target.Server("node", context, limit, proxy, upstream, ports.Dequeue(), options)];
         var (first, second) = ($"127.0.0.1:{ports.Dequeue()}", $"127.0.0.1:{ports.Dequeue()}");

@@ -21,7 +21,7 @@ internal sealed record BesideCase(double Megabits, Transfer Transfer, int Count)
         var (without, with) = (results[0], results[1]);
         return
         [
-            Latency($"echo beside {Words(Transfer, Count)}, p50 ms", without.Echo, with.Echo),
+            Latency($"echo during {Words(Transfer, Count)}, p50 ms", without.Echo, with.Echo),
             Latency("– small request, p50 ms", without.Request, with.Request),
             new("– failures", without.Failures, with.Failures, "0", with.Failures == 0),
             new($"– {Words(Transfer, Count)}, Mbit/s", without.Rate, with.Rate),

@@ -16,6 +16,6 @@ internal static class DistanceSummary
             where Shown.Contains(result.Case.Name)
             let figure = result.Figures[0]
             select new[] { $"{result.Case.Shape}", figure.What, Figure.Text(figure.Direct), Figure.Text(figure.Pico) };
-        return MarkdownTable.Of(["line", "what", "direct", "Pico"], rows);
+        return MarkdownTable.Of(["link", "measurement", "direct", "Pico"], rows);
     }
 }

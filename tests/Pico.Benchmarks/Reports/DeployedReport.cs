@@ -6,7 +6,7 @@ namespace Pico.Benchmarks.Reports;
 /// <summary>Compares the deployed targets with as many nginx in a row.</summary>
 internal static class DeployedReport
 {
-    private static readonly string[] Columns = ["load", "Pico", "against two nginx", "relayed", "against three nginx"];
+    private static readonly string[] Columns = ["workload", "Pico", "ratio to two nginx", "relayed", "ratio to three nginx"];
 
     /// <summary>Each target of Pico, and what it is compared with.</summary>
     public static IReadOnlyList<(string Pico, string Nginx)> Pairs { get; } = [(Deployed.OneNode, Deployed.TwoNginx), (Deployed.Relayed, Deployed.ThreeNginx)];

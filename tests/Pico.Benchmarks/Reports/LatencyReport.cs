@@ -11,8 +11,8 @@ internal static class LatencyReport
     private static readonly (string Target, string Title)[] Ways =
     [
         (Direct, "directly, without TLS"),
-        (Deployed.OneNode, "through one node"),
-        (Deployed.Relayed, "relayed, through two nodes"),
+        (Deployed.OneNode, "through one server"),
+        (Deployed.Relayed, "relayed, through two servers"),
         (Deployed.TwoNginx, "through two nginx"),
         (Deployed.ThreeNginx, "through three nginx"),
     ];
@@ -28,7 +28,7 @@ internal static class LatencyReport
                    let own = lone[way.Target]
                    let added = own == direct ? "" : Text(own.P50Milliseconds - direct.P50Milliseconds)
                    select new[] { way.Title, Text(own.P50Milliseconds), Text(own.P99Milliseconds), added };
-        return MarkdownTable.Of(["way to the service", "p50", "p99", "added to p50"], rows);
+        return MarkdownTable.Of(["path", "p50", "p99", "added to p50"], rows);
     }
 
     private static string Text(double milliseconds) => milliseconds.ToString("0.00", CultureInfo.InvariantCulture) + " ms";

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Pico.Benchmarks.Load;
 using Pico.Benchmarks.Processes;
-using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Verbs;
 
@@ -44,12 +43,7 @@ internal static class ApplicationWays
                 ScaleFigure.AtMost(
                     "CPU on the tunnel against behind the agent", Median.Of(rounds.Select(r => r.Tunnel.Total / r.Agent.Total)), 1, null, "0.00", " ×"),
                 new("CPU on the tunnel against behind nginx", Text(rounds.Select(r => r.Tunnel.Total / r.Nginx.Total), "0.00") + " ×"),
-            ])
-        {
-            Summary = MarkdownTable.Of(
-                ["the application is", "CPU per request", "requests/s"],
-                [Row(nginx, rounds.Select(r => r.Nginx)), Row(agent, rounds.Select(r => r.Agent)), Row(tunnel, rounds.Select(r => r.Tunnel))]),
-        };
+            ]);
 
         async Task<Sample> MeasureAsync(RunningTarget way)
         {
@@ -94,12 +88,6 @@ internal static class ApplicationWays
             .Select(process => $"{process} {Text(samples.Select(sample => sample.Cpu[process]), "0.0")}");
         var (total, perSecond) = (Text(samples.Select(sample => sample.Total), "0.0"), Text(samples.Select(sample => sample.PerSecond), "N0"));
         return new($"{way.Name}: CPU µs per request", $"{total} ({string.Join(", ", parts)}) at {perSecond} requests/s");
-    }
-
-    private static string[] Row(RunningTarget way, IEnumerable<Sample> rounds)
-    {
-        Sample[] samples = [.. rounds];
-        return [way.Name, Text(samples.Select(sample => sample.Total), "0") + " µs", Text(samples.Select(sample => sample.PerSecond), "N0")];
     }
 
     private static string Text(IEnumerable<double> values, string format) => Median.Of(values).ToString(format, CultureInfo.InvariantCulture);

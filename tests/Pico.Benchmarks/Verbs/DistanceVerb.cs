@@ -18,6 +18,7 @@ internal static class DistanceVerb
     private static readonly Option<bool> WithoutBbr = new("--without-bbr") { Description = "The kernel refuses BBR in every case." };
     private static readonly Option<bool> HAProxy = new("--haproxy") { Description = "HAProxy stands in front of the nodes, as a TCP proxy." };
     private static readonly Option<bool> Relayed = new("--relayed") { Description = "The tunnels end at one node, and the clients use the other." };
+    private static readonly Option<bool> LimitAgent = new("--limit-agent") { Description = "The agent of the group `customer` has a memory limit of 128 MiB." };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write its sections of docs/benchmarks.md." };
 
     private static IEnumerable<string> CustomerNames => CustomerCase.CreateAll(isQuick: false).Select(c => c.Name).Prepend(CustomerRun.Name);
@@ -26,14 +27,14 @@ internal static class DistanceVerb
     {
         var command = new Command("distance", "Pico beside SSH and direct connections on long, thin and lossy lines. Needs root.")
         {
-            Only, Rounds, Quick, WithoutBbr, HAProxy, Relayed, WriteDocs, CommonOptions.Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent,
+            Only, Rounds, Quick, WithoutBbr, HAProxy, Relayed, LimitAgent, WriteDocs, CommonOptions.Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent,
         };
         command.Validators.Add(result =>
         {
             string[] only = [.. result.GetResult(Only)?.Tokens.SelectMany(token => token.Value.Split(',')) ?? []];
-            var isChanged = result.GetValue(WithoutBbr) || result.GetValue(HAProxy) || result.GetValue(Relayed);
+            var isChanged = result.GetValue(WithoutBbr) || result.GetValue(HAProxy) || result.GetValue(Relayed) || result.GetValue(LimitAgent);
             if (result.GetValue(WriteDocs) && (isChanged || only is not ([] or [CustomerRun.Name])))
-                result.AddError("--write-docs needs the whole run or --only customer, without --without-bbr, --haproxy and --relayed.");
+                result.AddError("--write-docs needs the whole run or --only customer, without --without-bbr, --haproxy, --relayed and --limit-agent.");
             if (result.GetValue(HAProxy) && only.Intersect(CustomerNames).Any())
                 result.AddError("The group `customer` has no HAProxy. Leave out --haproxy, or choose other cases.");
         });
@@ -64,7 +65,7 @@ internal static class DistanceVerb
         CustomerCase[] rows = [.. CustomerCase.CreateAll(parsed.GetValue(Quick)).Where(c => IsChosen(CustomerRun.Name, c.Name))];
         if (rows.Length > 0 && !setup.BehindHAProxy)
         {
-            var ways = CustomerWay.CreateAll(setup, CommonOptions.BaselineOf(parsed));
+            var ways = CustomerWay.CreateAll(setup, CommonOptions.BaselineOf(parsed), parsed.GetValue(LimitAgent));
             var rounds = parsed.GetValue(Rounds) ?? (parsed.GetValue(Quick) ? 1 : 3);
             await using var customer = new CustomerRun(workspace, ways, time, Say);
             var report = await customer.RunAsync(rows, rounds, cancellationToken);

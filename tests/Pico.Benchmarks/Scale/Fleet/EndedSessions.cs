@@ -32,7 +32,7 @@ internal sealed class EndedSessions
 
         if (ended.Length > 0)
             say($"all logs are in {_fleet.Log.FilePath}");
-        return ScaleFigure.AtMost($"{_what}: sessions that ended", ended.Length, 0, null, "N0", "") with
+        return ScaleFigure.AtMost($"{_what}: dropped connections", ended.Length, 0, null, "N0", "") with
         {
             Value = $"{ended.Length:N0} of {_open.Length:N0}",
             IsPublished = true,

@@ -38,7 +38,7 @@ internal sealed class FleetEffort(StandingFleet fleet)
         if (_idle is not { } before)
             return [];
         var use = fleet.Context.Cores!.DescribeUse(before, fleet.Context.Time.GetElapsedTime(_start));
-        return [new($"{what}: use of the nodes' cores, and of the agents'", use) { IsPublished = true }];
+        return [new($"{what}: CPU utilization (servers, agents)", use) { IsPublished = true }];
     }
 
     /// <summary>The CPU of the nodes and of an agent so far.</summary>

@@ -48,6 +48,6 @@ internal static class FleetPart
         }
 
         if (byIsOutage.Contains(false))
-            yield return MarkdownTable.Of(["what", "measured"], byIsOutage[false].Select(figure => new[] { figure.What, figure.Value }));
+            yield return MarkdownTable.Of(["measurement", "result"], byIsOutage[false].Select(figure => new[] { figure.What, figure.Value }));
     }
 }

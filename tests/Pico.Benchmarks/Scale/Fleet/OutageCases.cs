@@ -7,7 +7,7 @@ namespace Pico.Benchmarks.Scale.Fleet;
 internal static class OutageCases
 {
     /// <summary>The start of the names of the balancer's outages.</summary>
-    public const string BalancerAway = "HAProxy is away for";
+    public const string BalancerAway = "HAProxy is down for";
 
     private const int BusyAgents = 10;
     private const int RequestsPerSecond = 100;
@@ -63,7 +63,7 @@ internal static class OutageCases
             double? share = seconds == ShortOutage ? MaxShare : null;
             figures.Add(new($"{what}: recovery time once HAProxy is back", $"{resumed:N1} s") { Number = resumed, MaxShare = share, IsPublished = true });
             var failed = $"{requests.Failed:N0} of {requests.Sent:N0}";
-            figures.Add(new($"{what}: requests that failed", failed) { Number = requests.Failed, MaxShare = share, IsPublished = true });
+            figures.Add(new($"{what}: failed requests", failed) { Number = requests.Failed, MaxShare = share, IsPublished = true });
             figures.AddRange([.. cpu, .. counts]);
         }
 
@@ -77,7 +77,7 @@ internal static class OutageCases
         List<ScaleFigure> figures = [];
         foreach (var isHeld in fleet.Sizes.IsWhole ? [false, true] : new[] { true })
         {
-            var what = $"all nodes killed{Held(isHeld)}";
+            var what = $"all servers killed{Held(isHeld)}";
             fleet.Context.Say(what);
             var effort = new FleetEffort(fleet);
             fleet.Log.Begin(what);
@@ -93,7 +93,7 @@ internal static class OutageCases
                 continue;
             FleetSession[] sessions =
                 [.. await fleet.OpenToEachAgentAsync(each: 1, cancellationToken), .. await fleet.OpenAsync([StandingFleet.Pool], each: 1, cancellationToken)];
-            figures.Add(new($"{what}: until every agent has served a session", $"{time.GetElapsedTime(start).TotalSeconds:N0} s") { IsPublished = true });
+            figures.Add(new($"{what}: time until all agents serve again", $"{time.GetElapsedTime(start).TotalSeconds:N0} s") { IsPublished = true });
             figures.AddRange([.. effort.ReadCpu(what), .. await effort.CountAsync(what, maxHandshakes: null, cancellationToken)]);
             Array.ForEach(sessions, session => session.Dispose());
         }
@@ -101,7 +101,7 @@ internal static class OutageCases
         return figures;
     }
 
-    private static string Held(bool isHeld) => isHeld ? ", slow node" : "";
+    private static string Held(bool isHeld) => isHeld ? ", throttled server" : "";
 
     private static CpuLimit? Hold(StandingFleet fleet, bool isHeld) => isHeld ? new(fleet.Nodes[0].ProcessId, StandingFleet.HeldCores, fleet.Context.Time) : null;
 

@@ -37,10 +37,10 @@ internal static class ReturnPart
             figures.AddRange(await FleetCase.RunAllAsync(context, sizes, [one], cancellationToken));
         }
 
-        return ScaleResult.WithTable(
-            $"{context.Sizes.Returning:N0} agents with two tunnels each, behind HAProxy; {FewAgents} where no node answers. The CPU is that until all serve.",
-            figures,
-            FleetCase.Note(context));
+        return new(
+            $"{context.Sizes.Returning:N0} agents with two tunnels each, behind HAProxy; {FewAgents} where no node answers. The CPU is that until all serve."
+                + $" {FleetCase.Note(context)}",
+            figures);
     }
 
     private static async Task<IReadOnlyList<ScaleFigure>> RestartAsync(

@@ -58,7 +58,7 @@ internal static class TransferCase
         }
 
         var range = $"{rates.Min():N0} to {rates.Max():N0} Mbit/s, and alone {alone.Min():N0} to {alone.Max():N0}";
-        figures.Add(new($"{rates.Count} transfers beside the pool", range) { IsPublished = true });
+        figures.Add(new($"{rates.Count} transfers alongside the idle pool", range) { IsPublished = true });
         await FleetSession.CountEndedAsync(pool, cancellationToken);
         figures.Add(ended.Report() with { IsPublished = false });
         Array.ForEach(pool, session => session.Dispose());

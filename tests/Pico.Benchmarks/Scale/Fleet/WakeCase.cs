@@ -29,7 +29,7 @@ internal static class WakeCase
         var before = Array.ConvertAll(processes, id => ProcessUsage.Read(id).ResidentBytes);
         var grown = new double[processes.Length];
         var (pool, all, links) = (fleet.PoolSessions.Count, fleet.PoolSessions.Count + fleet.OtherSessions.Count, fleet.Nodes.Count - 1);
-        var ended = new EndedSessions(fleet, $"all {all:N0} sessions wake", [.. fleet.PoolSessions, .. fleet.OtherSessions]);
+        var ended = new EndedSessions(fleet, $"all {all:N0} connections burst", [.. fleet.PoolSessions, .. fleet.OtherSessions]);
 
         fleet.Context.Say("the large pool wakes");
         var waitsBefore = await ReadWaitsAsync();
@@ -41,10 +41,11 @@ internal static class WakeCase
 
         return
         [
-            Growth($"{pool:N0} sessions wake: growth of their agent", grown[0], AgentMiB + (pool * AgentKiBPerStream / KiB)),
-            Growth($"{pool:N0} sessions wake: most growth of a node", besidePool, TunnelMiB + (links * LinkMiB) + ResumingMiB + (pool * NodeKiBPerStream / KiB)),
+            Growth($"{pool:N0} connections burst: agent memory growth", grown[0], AgentMiB + (pool * AgentKiBPerStream / KiB)),
+            Growth($"{pool:N0} connections burst: largest server memory growth", besidePool,
+                TunnelMiB + (links * LinkMiB) + ResumingMiB + (pool * NodeKiBPerStream / KiB)),
             // The bounds of hundreds of tunnels add up to more than the sessions send, so this is no goal.
-            new($"all {all:N0} sessions wake: most growth of a node", $"{grown[1..].Max():N0} MiB") { IsPublished = true },
+            new($"all {all:N0} connections burst: largest server memory growth", $"{grown[1..].Max():N0} MiB") { IsPublished = true },
             ended.Report(),
         ];
 

@@ -13,14 +13,14 @@ namespace Pico.Benchmarks.Scale.Quiet;
 /// </summary>
 internal static class QuietPart
 {
-    private const string Idle = "idle", Pool = "a pool of idle sessions", Requests = "a request in 10 s";
+    private const string Idle = "idle", Pool = "idle connection pool", Requests = "a request every 10 s";
     private const double MaxPackets = 2, MaxAgentWakeUps = 2;
 
     /// <summary>A quiet fleet costs what the last release's did, within the noise of such small figures.</summary>
     private const double MaxCpuRatio = 1.25;
 
     private static readonly string[] Columns =
-        ["tunnels", "each has", "node's CPU per tunnel, µs/s", "packets per tunnel, /s", "node's wake-ups, /s", "an agent's wake-ups, /s"];
+        ["tunnels", "load per tunnel", "server CPU per tunnel, µs/s", "packets per tunnel, /s", "server wake-ups, /s", "agent wake-ups, /s"];
 
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
     {

@@ -1,4 +1,3 @@
-using Pico.Benchmarks.Reports;
 
 namespace Pico.Benchmarks.Scale.Reports;
 
@@ -51,10 +50,4 @@ internal sealed record ScaleResult(string Ran, IReadOnlyList<ScaleFigure> Figure
 {
     /// <summary>Its few figures for the pages of benchmarks, in Markdown; null if they have no section for it.</summary>
     public string? Summary { get; init; }
-
-    /// <summary>A result whose summary is its table without the goals, and a <paramref name="note"/> below it.</summary>
-    public static ScaleResult WithTable(string ran, IReadOnlyList<ScaleFigure> figures, string note) => new(ran, figures)
-    {
-        Summary = $"{MarkdownTable.Of(["what", "measured"], figures.Select(figure => new[] { figure.What, figure.Value }))}\n{note}",
-    };
 }

@@ -114,13 +114,13 @@ internal sealed class RollPart(ScaleContext context, ServiceBalancer balancer, S
         var dials = balancer.TakeDials();
         return
         [
-            CountFailures("open connections that were cut", queries, sessions.Length),
-            CountFailures("new connections that failed", connects, connects.Length),
+            CountFailures("dropped connections", queries, sessions.Length),
+            CountFailures("failed new connections", connects, connects.Length),
             new("longest pause of an open connection", LongestWait(queries)),
             new("longest wait of a new connection", LongestWait(connects)),
-            new("most dials in a second", $"{dials.DefaultIfEmpty().Max():N0} of {dials.Sum():N0}"),
-            new("time of the update, and of its longest drain", $"{duration.TotalSeconds:N0} s, {longestDrain.TotalSeconds:N0} s"),
-            new("use of the servers' cores, and of the agents'", coreUse),
+            new("connection attempts in the busiest second", $"{dials.DefaultIfEmpty().Max():N0} of {dials.Sum():N0}"),
+            new("duration (update, longest drain)", $"{duration.TotalSeconds:N0} s, {longestDrain.TotalSeconds:N0} s"),
+            new("CPU utilization (servers, agents)", coreUse),
         ];
     }
 
