@@ -12,6 +12,7 @@ public sealed class MemoryReserve(TimeProvider time)
     private readonly long _threshold = Limit / 3 * 2;
     private readonly Lock _collecting = new();
     private long _nextCollection; // timestamp; under _collecting
+    private long _freed; // since the last collection; under _collecting
     private long _live; // the bytes that the last collection left; under _collecting
 
     /// <summary>The bytes that the heap may have: by default three quarters of a container's limit, else the machine's memory.</summary>
@@ -30,11 +31,12 @@ public sealed class MemoryReserve(TimeProvider time)
             var began = time.GetTimestamp();
             // A flood does not wait for the next collection.
             if (began < _nextCollection)
-                return _live + extra >= _threshold || GC.GetTotalMemory(forceFullCollection: false) + extra >= Limit / 4 * 3;
+                return _live - _freed + extra >= _threshold || GC.GetTotalMemory(forceFullCollection: false) + extra >= Limit / 4 * 3;
             BlockPool.Medium.Clear();
             BlockPool.Large.Clear();
             GC.Collect();
             _nextCollection = began + (PauseFactor * (time.GetTimestamp() - began));
+            _freed = 0;
             _live = GC.GetTotalMemory(forceFullCollection: false);
             return _live + extra >= _threshold;
         }
@@ -44,6 +46,10 @@ public sealed class MemoryReserve(TimeProvider time)
     public void RecordFreed(long bytes)
     {
         lock (_collecting)
-            _live -= bytes;
+        {
+            _freed += bytes;
+            if (_freed >= Limit / 12) // this much garbage could pass for a flood
+                _nextCollection = 0;
+        }
     }
 }

@@ -24,7 +24,7 @@ internal sealed class ConnectionUploads(UploadWatcher watcher, IConnectionLifeti
     private volatile bool _isShared; // its next request may be for another endpoint
     private volatile bool _isRetired;
 
-    // Only UploadWatcher's poll loop uses these, so they need no lock.
+    // Only UploadWatcher's polls use these, one at a time.
     private TimeSpan _arrivalAt;
     private TimeSpan _resetAt;
     private string? _resetEndpoint;

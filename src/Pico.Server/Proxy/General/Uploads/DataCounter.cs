@@ -9,7 +9,8 @@ namespace Pico.Server.Proxy.General.Uploads;
 /// </summary>
 /// <param name="input">The connection's bytes, beginning with the client's preface.</param>
 /// <param name="onData">Gets a frame's stream and length.</param>
-internal sealed class DataCounter(PipeReader input, Action<int, int> onData) : PipeReader
+/// <param name="pace">Gets the bytes that were read since its last call. Reading continues when its task completes.</param>
+internal sealed class DataCounter(PipeReader input, Action<int, int> onData, Func<long, Task>? pace = null) : PipeReader
 {
     private const int BytesPerTurn = 128 * 1024;
     private const int LongQueue = 64;
@@ -24,6 +25,8 @@ internal sealed class DataCounter(PipeReader input, Action<int, int> onData) : P
     {
         if (_bytesInTurn >= BytesPerTurn)
         {
+            if (pace is not null)
+                await pace(_bytesInTurn);
             _bytesInTurn = 0;
             // Requests begin, end and are reset on the thread pool. Yield while it has a backlog, or further reads would fill memory unchecked.
             if (ThreadPool.PendingWorkItemCount > LongQueue)

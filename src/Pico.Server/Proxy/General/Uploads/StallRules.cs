@@ -60,8 +60,8 @@ internal static class StallRules
         return hasMemory && uploads.Where(upload => upload.Still >= RetireAfter).Sum(upload => upload.Unread) > StreamWindow;
     }
 
-    /// <summary>How much of the heap's <paramref name="limit"/> stalled uploads may hold.</summary>
-    public static long StalledBudget(long limit) => limit / 4;
+    /// <summary>How many bytes all connections may receive between two polls, for a heap with that <paramref name="limit"/>.</summary>
+    public static long BytesPerPoll(long limit) => limit / 32;
 
     /// <summary>The indexes of the <paramref name="uploads"/> that keep their connection's window closed.</summary>
     /// <param name="uploads">All uploads of one connection.</param>
@@ -91,10 +91,12 @@ internal static class StallRules
         if (held > StalledBudget(limit / 4) && wouldRefuse(-excess))
             return ChooseOverBudget(connections, limit / 4, isMemoryLow: true);
 
-        var untilNextPoll = limit / 32;
-        var isMemoryLow = excess > 0 && (IsOvercommitted(connections, limit) || wouldRefuse(untilNextPoll));
+        var isMemoryLow = excess > 0 && (IsOvercommitted(connections, limit) || wouldRefuse(BytesPerPoll(limit)));
         return ChooseOverBudget(connections, limit, isMemoryLow);
     }
+
+    /// <summary>How much of the heap's <paramref name="limit"/> stalled uploads may hold.</summary>
+    private static long StalledBudget(long limit) => limit / 4;
 
     /// <summary>How much of the heap's <paramref name="limit"/> all uploads may hold while memory is low. Their connections can need as much again.</summary>
     private static long LowMemoryBudget(long limit) => limit / 3;

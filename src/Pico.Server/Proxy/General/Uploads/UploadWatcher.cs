@@ -17,20 +17,20 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
     private const string ForMemory =
         "An upload was reset: the service did not keep up with it, and unread uploads take too much of this node's memory.";
 
-    /// <summary>The poll interval. It is short because clients can send a hundred megabytes between two polls.</summary>
+    /// <summary>The poll interval. A burst of data causes earlier polls.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
-
-    /// <summary>The poll interval while uploads hold so much that they could fill the heap within <see cref="Interval"/>.</summary>
-    private static readonly TimeSpan ShortInterval = TimeSpan.FromMilliseconds(25);
 
     /// <summary>Caps the time counted for one interval, so that a pause of this process is not blamed on a service.</summary>
     private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
+    private readonly Lock _pollLock = new(); // taken before _lock, and only on the thread pool
     private HashSet<ConnectionUploads> _queued = []; // under _lock
     private bool _isPolling; // under _lock
-    private TimeSpan _now; // the sum of all intervals
-    private long _held; // the unread bytes of all uploads at the last poll
+    private Task _earlyPoll = Task.CompletedTask; // under _lock
+    private long _received; // the bytes of all connections since the last poll
+    private TimeSpan _now; // the sum of all intervals; under _pollLock
+    private long _polledAt = time.GetTimestamp(); // under _pollLock
 
     /// <summary>Connection middleware in front of Kestrel's HTTP/2.</summary>
     public Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
@@ -38,7 +38,8 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
         var uploads = new ConnectionUploads(this, connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>());
         connection.Features.Set(uploads);
         connection.Transport = new DuplexPipe(
-            new DataCounter(connection.Transport.Input, uploads.RecordData), new WindowUpdateCounter(connection.Transport.Output, uploads.RecordWindowUpdate));
+            new DataCounter(connection.Transport.Input, uploads.RecordData, PaceAsync),
+            new WindowUpdateCounter(connection.Transport.Output, uploads.RecordWindowUpdate));
         return next(connection);
     }
 
@@ -56,20 +57,49 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
         _ = PollAsync().LogFaultAsync(logger, "watching uploads");
     }
 
+    // Connections pause for a poll after a burst. On a busy node, they could otherwise fill the heap before the timer's poll runs.
+    private Task PaceAsync(long bytes)
+    {
+        if (Interlocked.Add(ref _received, bytes) < StallRules.BytesPerPoll(MemoryReserve.Limit))
+            return Task.CompletedTask;
+        lock (_lock)
+        {
+            if (_earlyPoll.IsCompleted)
+                _earlyPoll = PollEarlyAsync();
+            return _earlyPoll;
+        }
+    }
+
+    private async Task PollEarlyAsync()
+    {
+        await Task.Yield(); // queued requests begin first, so the poll sees their bytes
+        Poll();
+    }
+
     private async Task PollAsync()
     {
         do
         {
-            var startedAt = time.GetTimestamp();
-            await Task.Delay(_held > StallRules.StalledBudget(MemoryReserve.Limit) ? ShortInterval : Interval, time);
-            var elapsed = time.GetElapsedTime(startedAt);
-            _now += elapsed < LongestInterval ? elapsed : LongestInterval;
+            await Task.Delay(Interval, time);
             Poll();
         }
         while (KeepsPolling());
     }
 
     private void Poll()
+    {
+        lock (_pollLock)
+        {
+            var timestamp = time.GetTimestamp();
+            var elapsed = time.GetElapsedTime(_polledAt, timestamp);
+            _polledAt = timestamp;
+            _now += elapsed < LongestInterval ? elapsed : LongestInterval;
+            PollQueued();
+            Volatile.Write(ref _received, 0);
+        }
+    }
+
+    private void PollQueued()
     {
         HashSet<ConnectionUploads>? connections = null;
         try
@@ -93,7 +123,6 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
     {
         var polled = connections.Select(connection => connection.Poll(_now)).ToList();
         UploadSample[][] samples = [.. polled.Select(connection => connection.Samples)];
-        _held = samples.Sum(uploads => uploads.Sum(upload => upload.Unread));
         foreach (var (connection, index) in StallRules.ChooseForMemory(samples, MemoryReserve.Limit, memory.IsReached))
         {
             polled[connection].Uploads[index].Reset(ForMemory);
@@ -110,7 +139,11 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
 
     private bool KeepsPolling()
     {
-        lock (_lock)
-            return _isPolling = _queued.Count > 0;
+        // An early poll empties the queue while it runs.
+        lock (_pollLock)
+        {
+            lock (_lock)
+                return _isPolling = _queued.Count > 0;
+        }
     }
 }
