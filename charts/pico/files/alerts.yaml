@@ -34,7 +34,7 @@ groups:
         annotations:
           summary: 'A node drains and does not exit'
           description: 'It takes no new work.'
-          cause: 'Streams are still open, and `grace-period` is long. An [extended drain](rolls.md#keep-sessions-through-a-roll) does not trigger this alert.'
+          cause: 'Streams are still open, and `grace-period` is long. An [extended drain](rolls.md#configure-an-extended-drain) does not trigger this alert.'
           remedy: 'Check `pico status tunnels --node ID`. Wait, or send a second signal to abort the streams.'
           runbook_url: 'runbook.md#piconodedrainslong'
       - alert: PicoNodeFailed
@@ -212,8 +212,8 @@ groups:
             `node_stopped`: a server shut down, as in a rolling update. Idle connections count too.
           remedy: >-
             Check that the clients have reconnected. For `agent_lost`, contact the customer.
-            [Forwarded connections](rolls.md#connections-of-forward) survive the loss of a server.
-            For other connections, configure an [extended drain](rolls.md#keep-sessions-through-a-roll).
+            [Forwarded connections](rolls.md#forwarded-connections) survive the loss of a server.
+            For other connections, configure an [extended drain](rolls.md#configure-an-extended-drain).
           runbook_url: 'runbook.md#picoconnectionscut'
       - alert: PicoEndpointUnavailable
         expr: >-
