@@ -67,6 +67,9 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     /// <summary>A number that changes with every batch.</summary>
     public int Batches => Volatile.Read(ref _batches);
 
+    /// <summary>True if no batch is being sent or about to be. Only the gate keeps that so.</summary>
+    public bool IsAsleep => _state == SenderState.Asleep;
+
     /// <summary>True when the peer does not read the answers that it causes. The tunnel has to end.</summary>
     public bool IsFlooded { get; private set; }
 
@@ -197,7 +200,7 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     /// <summary>With the gate held: sends a sign of life, unless something else is about to go out.</summary>
     public void AppendUnaskedPong()
     {
-        if (_state == SenderState.Asleep)
+        if (IsAsleep)
             AppendPong(0);
     }
 

@@ -85,6 +85,8 @@ public sealed class ThinLineTests
     {
         await using var line = await SteppedLine.CreateAsync(downloads: 1);
         await line.BeginBulkAsync();
+        // A sender that is still busy with the handshake counts as a sign of life, and the steps below take no real time.
+        await Eventually.TrueAsync(() => line.Pair.Client.Sender.IsAsleep);
         var before = line.Pair.Client.Sender.Batches;
 
         // Nobody reads the stream, so no WINDOW goes out.
