@@ -88,7 +88,7 @@ public sealed class RestoreTests(PicoRelease pico)
         await _scene.InstallAsync();
 
         var missed = await Kubectl.UntilAsync("it lacks its sidecar", Shop, "pep/pods", Patience, pep => Conditions.IsFalse(pep, "Ready", "NoAgents"));
-        Assert.Contains("when they are made", (string?)Conditions.Find(missed, "Ready")!["message"], StringComparison.Ordinal);
+        Assert.Contains("was created without one", (string?)Conditions.Find(missed, "Ready")!["message"], StringComparison.Ordinal);
         await Kubectl.RunAsync("rollout", "restart", "deployment/web", "--namespace", Shop);
         await UntilServedAsync();
         await AssertPortsAreKeptAsync();
