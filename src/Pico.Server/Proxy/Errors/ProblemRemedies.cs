@@ -68,7 +68,7 @@ internal static class ProblemRemedies
             + "If the service disconnects without responding, try [`host=local`](endpoints.md#rewrite-the-host-and-origin-headers) or `https://`. "
             + "If it rejects the TLS handshake, it may need [`ciphers=legacy`](endpoints.md#settings)."),
         ProxyError.UpstreamProtocolError => (
-            "The service uses another protocol, or its response has ambiguous framing or exceeds `proxy.max-response-head-size`.",
+            "The service uses another protocol, its response has ambiguous framing, or its headers exceed `proxy.max-response-head-size`.",
             "Set the right scheme in the endpoint's address: `https://`, `h2c://`, `h2://` or `tcp://`. "
             + "Otherwise, find the invalid line in the server's log, and fix the service."),
         ProxyError.UpstreamTimeout => (
