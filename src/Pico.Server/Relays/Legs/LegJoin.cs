@@ -29,9 +29,10 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     private CancellationTokenRegistration _following;
     private bool _hasPlace;
     private LegBreak? _break;
-    private volatile bool _hasClientEnded;
+    private long _clientEnd;
     private long _serviceEnd;
     private long _takenByClient;
+    private long _takenByService;
 
     /// <summary>The ticket of the agent's ACCEPT.</summary>
     public SessionTicket Answer => Stream.Leg!.Ticket;
@@ -64,13 +65,14 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
             Farewell.RecordService(1); // the service sent data on an earlier leg, so do not treat it as having sent nothing
         toClient.OnProgress(progress =>
         {
-            _hasClientEnded |= progress.End != 0;
+            RaiseTo(ref _clientEnd, progress.End);
             RaiseTo(ref _takenByClient, progress.Taken);
             toService.Send(progress with { AsksToMove = false });
         });
         toService.OnProgress(progress =>
         {
             RaiseTo(ref _serviceEnd, progress.End);
+            RaiseTo(ref _takenByService, progress.Taken);
             toClient.Send(isAgents ? progress with { AsksToMove = false } : progress); // only a node may ask the forwarder to switch legs
         });
         _following = node.Add(this);
@@ -80,13 +82,15 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     public override EndFacts CollectFacts(StreamError end, out EndCause decided)
     {
         // The half-closes of a session travel in PROGRESS, which the splice does not see.
-        Farewell.RecordClient(bytes: 0, _hasClientEnded);
+        Farewell.RecordClient(bytes: 0, isEnd: Volatile.Read(ref _clientEnd) != 0);
         Farewell.RecordService(bytes: 0, isEnd: Volatile.Read(ref _serviceEnd) != 0);
         var how = Break;
         decided = how?.Cause ?? EndCause.None;
         return FactsOf(how?.Code ?? StreamError.None, how is { IsClients: true }, decided) with
         {
             IsSession = true,
+            // An agent can stop as soon as its session is complete, before the forwarder's FIN has passed this node.
+            IsComplete = HasTakenEnd(ref _takenByClient, ref _serviceEnd) && HasTakenEnd(ref _takenByService, ref _clientEnd),
             IsAgentGone = how is { Code: StreamError.ServiceReset, IsClients: false, Reason: not null }, // a node adds a Reason when the agent is gone
         };
     }
@@ -130,6 +134,8 @@ internal sealed class LegJoin(CarriedLegs node, TunnelStream client, RelayedStre
     }
 
     private static LegBreak Withdrawn(EndCause cause) => cause == EndCause.NodeLost ? new(StreamError.PathLost) : new(EndCauses.ToStreamError(cause), cause);
+
+    private static bool HasTakenEnd(ref long taken, ref long end) => Volatile.Read(ref end) is > 0 and var position && Volatile.Read(ref taken) >= position;
 
     private static void RaiseTo(ref long field, long value) => Volatile.Write(ref field, Math.Max(field, value));
 

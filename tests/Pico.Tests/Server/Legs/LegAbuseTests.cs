@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.ClientPorts;
+using Pico.Server.Relays;
 using Pico.Server.Relays.Legs;
+using Pico.Server.Relays.Outcomes;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -81,6 +83,35 @@ public sealed class LegAbuseTests
 
         await Eventually.TrueAsync(() => leg.Error != StreamError.None);
         Assert.Equal(StreamError.ProtocolError, leg.Error);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(1, 1, 0)]
+    [InlineData(0, 1, 1)]
+    [InlineData(1, 0, 1)]
+    public async Task Agent_ThatStopsBeforeTheLastFin_CountsAsACut_UnlessBothEndsHaveTakenAll(int takenByClient, int takenByService, int cuts)
+    {
+        await using var server = await TestServer.StartAsync();
+        await using var agent = await ConnectAgentAsync(server);
+        await using var forward = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
+        var opening = forward.Tunnel.OpenAsync(new() { EndpointId = "db", Protocol = EndpointProtocol.Tcp, Session = new() { Secret = 2 } }, Stop);
+        var atAgent = await AcceptAsync(agent);
+        var atClient = await opening;
+        await HalfCloseAsync(atClient, atAgent, takenByClient);
+        await HalfCloseAsync(atAgent, atClient, takenByService);
+
+        await agent.Tunnel.CloseAsync(TunnelError.None, "the agent stops");
+
+        await Eventually.TrueAsync(() => !server.Get<OpenConnections>().All.Any());
+        Assert.Equal(cuts, server.Get<TcpOutcomes>().Troubles.Count);
+
+        static Task HalfCloseAsync(TunnelStream from, TunnelStream to, int taken)
+        {
+            var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            to.Leg!.OnProgress(_ => arrived.TrySetResult());
+            from.Leg!.Send(new(taken, End: 1));
+            return arrived.Task.WaitAsync(Stop);
+        }
     }
 
     [Fact(Timeout = 120_000)]
