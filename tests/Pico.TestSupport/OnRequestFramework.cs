@@ -29,9 +29,10 @@ public sealed class OnRequestFramework : XunitTestFramework
                 return base.FindTestsForMethod(testMethod, discoveryOptions, discoveryCallback);
 
             var name = $"{className}.{testMethod.MethodName}";
+            var id = UniqueIDGenerator.ForTestCase(testMethod.UniqueID, null, null);
             var traits = testMethod.Traits.ToDictionary(trait => trait.Key, trait => trait.Value.ToHashSet());
             return discoveryCallback(new XunitTestCase(
-                testMethod, name, testMethod.UniqueID, @explicit: false, testLabel: null, disableParallelization: false, skipReason: reason, traits: traits));
+                testMethod, name, id, @explicit: false, testLabel: null, disableParallelization: false, skipReason: reason, traits: traits));
         }
     }
 }
