@@ -96,7 +96,8 @@ public sealed class WorkloadVoiceTests(Browser browser) : IAsyncDisposable
 
     private async Task<Dictionary<string, string>> AskAsync(StatusPage page)
     {
-        var status = JsonNode.Parse((await PicoProgram.RunAsync("status", "--output", "json", "--server", $"{_scene.Node.Admin}")).Text)!;
+        var result = await PicoProgram.RunAsync("status", "--output", "json", "--timeout", "30s", "--server", $"{_scene.Node.Admin}");
+        var status = JsonNode.Parse(result.Succeeded().Text)!;
         var alerts = await _scene.Prometheus.QueryAsync(AlertQuery);
         var answers = new Dictionary<string, string>
         {
