@@ -65,8 +65,9 @@ internal sealed class DataCounter(PipeReader input, Action<int, int> onData, Fun
     public override void CancelPendingRead() => input.CancelPendingRead();
 
     /// <inheritdoc/>
-    public override void Complete(Exception? exception = null) => input.Complete(exception);
-
-    /// <inheritdoc/>
-    public override ValueTask CompleteAsync(Exception? exception = null) => input.CompleteAsync(exception);
+    public override void Complete(Exception? exception = null)
+    {
+        // The connection's owner completes the input. If Kestrel did after its GOAWAY, the transport would report the client's next frame as a close.
+        // Kestrel could then abort the connection, although the client is still reading its last response.
+    }
 }

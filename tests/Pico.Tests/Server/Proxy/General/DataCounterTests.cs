@@ -26,4 +26,15 @@ public sealed class DataCounterTests
             Assert.Equal([(1, 300), (3, 0), (70_001, 5)], frames);
         }
     }
+
+    [Fact]
+    public async Task Frame_AfterKestrelHasStoppedReading_DoesNotCloseTheTransport()
+    {
+        var transport = new Pipe();
+        await new DataCounter(transport.Reader, (_, _) => { }).CompleteAsync();
+
+        var written = await transport.Writer.WriteAsync(Http2Frames.Frame(Http2Type.WindowUpdate, 0, 200_000), TestContext.Current.CancellationToken);
+
+        Assert.False(written.IsCompleted);
+    }
 }
