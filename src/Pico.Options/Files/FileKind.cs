@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Pico.Options.Files;
 
-/// <summary>Finds a file's type without opening it or following a link. .NET reports sockets, pipes and devices as empty files.</summary>
+/// <summary>Finds a file's type and change time without opening it. .NET reports sockets, pipes and devices as empty files.</summary>
 public static class FileKind
 {
     internal const int CurrentFolder = -100; // AT_FDCWD
@@ -23,6 +23,16 @@ public static class FileKind
         ? Ask(path) is { Links: 1 } status && (status.Mode & TypeBits) == Regular
         : new FileInfo(path) is { Exists: true, LinkTarget: null };
 
+    /// <summary>Returns when the content or the metadata of <paramref name="path"/> last changed (ctime). Only for Linux.</summary>
+    /// <exception cref="IOException">The path does not exist, or cannot be searched.</exception>
+    public static DateTimeOffset ReadChangeTime(string path, bool followsLink)
+    {
+        var flags = followsLink ? 0 : NoFollow;
+        if (Stat(CurrentFolder, Encoding.UTF8.GetBytes(path + '\0'), flags, TypeInodeAndChange, out var status) != 0)
+            throw new IOException($"the change time of {path} cannot be read");
+        return status.ChangedAt;
+    }
+
     /// <summary>Returns the device, inode and change time of <paramref name="descriptor"/>; null if they are unavailable or it is not a regular file.</summary>
     internal static FileStamp? StampOf(int descriptor)
     {
@@ -30,8 +40,7 @@ public static class FileKind
             return null;
         if ((status.Mode & TypeBits) != Regular || status.ChangeSeconds is < 0 or > uint.MaxValue)
             return null;
-        var changedAt = DateTimeOffset.FromUnixTimeSeconds(status.ChangeSeconds).AddTicks(status.ChangeNanoseconds / TimeSpan.NanosecondsPerTick);
-        return new FileStamp(status.Device, status.Inode, changedAt);
+        return new FileStamp(status.Device, status.Inode, status.ChangedAt);
     }
 
     private static Status? Ask(string path) =>
@@ -65,5 +74,7 @@ public static class FileKind
 
         [FieldOffset(136)]
         public ulong Device;
+
+        public readonly DateTimeOffset ChangedAt => DateTimeOffset.FromUnixTimeSeconds(ChangeSeconds).AddTicks(ChangeNanoseconds / TimeSpan.NanosecondsPerTick);
     }
 }

@@ -1,7 +1,6 @@
-using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using System.Text;
 using Pico.Options.Definitions;
+using Pico.Options.Files;
 
 namespace Pico.AgentCommands.Installing.Systemd;
 
@@ -12,12 +11,6 @@ namespace Pico.AgentCommands.Installing.Systemd;
 [SupportedOSPlatform("linux")]
 internal sealed class RunningService(SystemdAgent agent, TimeProvider time)
 {
-    // These constants are for statx(2), whose structure has the same layout on all architectures.
-    private const int WorkingDirectory = -100;
-    private const uint ChangeTimeMask = 0x80;
-    private const int StatusSize = 256;
-    private const int ChangeTimeOffset = 96;
-
     /// <summary>True if this program, <paramref name="unit"/>, <paramref name="config"/> and its files are installed and in force. False in doubt.</summary>
     public async Task<bool> HasAsync(AgentSettings settings, byte[] config, byte[] unit)
     {
@@ -72,22 +65,8 @@ internal sealed class RunningService(SystemdAgent agent, TimeProvider time)
     // The inode's change time, because cp -p, mv and rsync keep an old modification time. A symbolic link may have been pointed at an older file.
     private static DateTimeOffset ReadChangeTime(string path)
     {
-        const int NoFollow = 0x100;
-        var ofTarget = ReadChangeTime(path, flags: 0);
-        var ofLink = ReadChangeTime(path, NoFollow);
+        var ofTarget = FileKind.ReadChangeTime(path, followsLink: true);
+        var ofLink = FileKind.ReadChangeTime(path, followsLink: false);
         return ofLink > ofTarget ? ofLink : ofTarget;
     }
-
-    private static DateTimeOffset ReadChangeTime(string path, int flags)
-    {
-        var status = new byte[StatusSize];
-        if (GetStatus(WorkingDirectory, Encoding.UTF8.GetBytes(path + '\0'), flags, ChangeTimeMask, status) != 0)
-            throw new IOException($"the change time of {path} cannot be read");
-        var nanoseconds = BitConverter.ToUInt32(status, ChangeTimeOffset + sizeof(long));
-        return DateTimeOffset.FromUnixTimeSeconds(BitConverter.ToInt64(status, ChangeTimeOffset)).AddTicks(nanoseconds / TimeSpan.NanosecondsPerTick);
-    }
-
-    [DllImport("libc", EntryPoint = "statx")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int GetStatus(int folder, byte[] path, int flags, uint mask, [Out] byte[] status);
 }
