@@ -60,7 +60,7 @@ public sealed class UpgradeTests(PicoRelease pico)
             await UntilIdIsHeldAsync(scene, released);
             await UntilAccountIsAdmittedAsync(scene, released);
             await using var client = await LoadClient.StartAsync(scene, PicoRelease.Namespace);
-            var stored = await StoredAsync(scene);
+            var stored = await StoredAsync(scene, released);
 
             var failed = new List<string>();
             await UnderLoadAsync("no change", released, load => load.WaitAsync(TimeSpan.FromSeconds(15)));
@@ -84,7 +84,7 @@ public sealed class UpgradeTests(PicoRelease pico)
                 }
 
                 await scene.Kubectl.RunAsync("wait", "picoendpoints", "--all", "--for=condition=Ready", "--timeout=60s", "--namespace", scene.Name);
-                Assert.Equal(stored, await StoredAsync(scene));
+                Assert.Equal(stored, await StoredAsync(scene, released));
                 await UntilIdIsHeldAsync(scene, released);
                 await UntilAccountIsAdmittedAsync(scene, released);
             }
@@ -212,10 +212,11 @@ public sealed class UpgradeTests(PicoRelease pico)
             pods.Any(PicoRelease.IsReady) && pods.Where(PicoRelease.IsReady).All(pod => ((string)pod["spec"]!["containers"]![0]!["image"]!).EndsWith(image, StringComparison.Ordinal)));
 
     // The same objects with the same content: the resources, the application's pod, and the gossip key.
-    private static async Task<string[]> StoredAsync(TestNamespace scene) =>
+    private static async Task<string[]> StoredAsync(TestNamespace scene, string released) =>
     [
         .. (await scene.Kubectl.ListAsync(scene.Name, "picoendpoints")).Concat(await scene.Kubectl.ListAsync(scene.Name, "pods -l app=web"))
             .Concat(await scene.Kubectl.ListAsync(PicoRelease.Namespace, "picoendpoints"))
+            .Concat(released is First or Second ? [] : await scene.Kubectl.ListAsync(PicoRelease.Namespace, "picocustomers"))
             .Append((await scene.Kubectl.FindAsync(PicoRelease.Namespace, "secret/pico-gossip"))!)
             .Select(item => $"{item["metadata"]!["uid"]} {item["spec"] ?? item["data"]}"),
     ];
