@@ -17,7 +17,7 @@ public static class CompletionVerb
             Name = "completion",
             Summary = "Print the completion script for bash, zsh or fish.",
             Details =
-                "Prints a shell script that completes commands, options, values, files and names from a server. Each completion runs this program, which "
+                "Prints a shell script that completes commands, options, values, files and names from a server. Each completion runs this binary, which "
                 + "waits at most a second for the server. Load the script with source, as --help shows.",
             Examples =
             [

@@ -33,8 +33,8 @@ internal static class InstallVerb
             Name = "install",
             Summary = "Check a configuration, and run it as a systemd or Windows service.",
             Details =
-                "Checks NAME.yaml, copies it and this program, starts the hardened service pico-agent@NAME without root, and waits until its endpoints "
-                + "are registered. If the file has no secret, it makes one and prints its hash. Run it again with a new file or program: HTTP requests "
+                "Checks NAME.yaml, copies it and this binary, starts the hardened service pico-agent@NAME without root, and waits until its endpoints "
+                + "are registered. If the file has no secret, it generates one and prints its hash. Run it again with a new file or binary: HTTP requests "
                 + "wait for the restart, and TCP connections end. It shows what changes, asks if access widens, and keeps the previous file. If anything "
                 + "fails, the earlier agent stays. A file with only a secret replaces the installed token, and keeps all other settings. It needs root. "
                 + "Under systemd, a connected agent is not restarted if nothing has changed. "

@@ -43,7 +43,7 @@ public static class ReferencePage
         It also ignores `PICO_TEST_…`, and the variables that Kubernetes and Docker set for their services.
 
         The exit code is 0 after a clean stop, 1 after a failure, and 2 for an invalid option or file.
-        SIGINT and SIGTERM make a program drain. After a second signal, it exits at once with 1.
+        SIGINT and SIGTERM make Pico drain. After a second signal, it exits at once with 1.
         SIGHUP makes it [read its files again](operations.md#reload-files).
 
         For tools, [reference.json](reference.json) lists all options, variables, metrics, error codes, paths, fields, annotations and chart values.

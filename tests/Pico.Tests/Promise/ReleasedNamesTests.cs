@@ -12,7 +12,7 @@ public sealed class ReleasedNamesTests
 {
     private static readonly string Folder = Path.Combine(Repository.Root, "tests", "Pico.Tests", "Promise");
 
-    // The defaults that have changed on purpose. docs/install.md tells users of each.
+    // The defaults that have changed on purpose. CHANGELOG.md tells users of each.
     private static readonly string[] ChangedDefaults = ["/reconnect.max-delay/default was \"15s\" and is \"5s\""];
 
     // The options that now take more than they did.
