@@ -11,8 +11,10 @@ internal static class SynFilter
 {
     private const int SocketLevel = 1;
     private const int AttachFilter = 26; // SO_ATTACH_FILTER, socket(7)
+    private const int BindToInterface = 62; // SO_BINDTOIFINDEX
+    private const int NoInterface = int.MaxValue;
 
-    /// <summary>Does nothing where the system has no such filter.</summary>
+    /// <summary>Refuses new connects instead where the filter is forbidden. Does nothing on other systems than Linux.</summary>
     public static void Attach(Socket listener)
     {
         if (!OperatingSystem.IsLinux() || !BitConverter.IsLittleEndian)
@@ -34,11 +36,29 @@ internal static class SynFilter
         }
         catch (SocketException)
         {
-            // Some sandboxes forbid it. The queue is still emptied before the close.
+            // Recent kernels require CAP_NET_ADMIN for a filter. If this fails too, the queue is still emptied before the close.
+            _ = TryRefuseConnects(listener);
         }
         finally
         {
             pinned.Free();
+        }
+    }
+
+    /// <summary>
+    /// Binds the listener to an interface that does not exist, so that new connects are refused at once. Its queue and the handshakes under way stay.
+    /// False if the kernel refuses, as Linux before 5.7 does without privileges.
+    /// </summary>
+    public static bool TryRefuseConnects(Socket listener)
+    {
+        try
+        {
+            listener.SetRawSocketOption(SocketLevel, BindToInterface, BitConverter.GetBytes(NoInterface));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
         }
     }
 

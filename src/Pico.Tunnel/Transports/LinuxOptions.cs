@@ -27,7 +27,8 @@ namespace Pico.Tunnel.Transports;
 /// TCP_KEEPIDLE and kin  2.4    yes   yes  yes   yes   yes       the system's times
 /// SO_LINGER of zero     2.2    yes   yes  yes   yes   yes       (always there)
 /// TCP_QUICKACK          2.4    yes   yes  yes   yes   ignored   a service sees the connections of health checks
-/// SO_ATTACH_FILTER      2.2    yes   yes  yes   yes   ignored   a connect in the instant in which a port closes is reset
+/// SO_ATTACH_FILTER      2.2    yes   yes  yes   yes   ignored   the next one is used; recent kernels require CAP_NET_ADMIN
+/// SO_BINDTOIFINDEX      5.7    no    no   yes   yes   unused    a connect in the instant in which a port closes is reset
 /// SO_REUSEADDR on UDP   2.2    yes   yes  yes   yes   partly    a lone node does not yield its gossip port; gVisor ignores a change after the bind
 /// MSG_DONTWAIT          2.2    yes   yes  yes   yes   yes       (always there)
 /// FIONREAD              2.2    yes   yes  yes   yes   yes       (always there)

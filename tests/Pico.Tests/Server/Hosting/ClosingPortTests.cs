@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Pico.Server.Hosting;
 
 namespace Pico.Tests.Server.Hosting;
 
@@ -18,10 +19,34 @@ public sealed class ClosingPortTests
         await Eventually.TrueAsync(() => Volatile.Read(ref _answers) > 200);
 
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
-        await Eventually.TrueAsync(() => Volatile.Read(ref _connecting) == clients.Length); // the port drops their SYNs
+        await Eventually.TrueAsync(() => Volatile.Read(ref _connecting) == clients.Length); // the port drops or refuses their SYNs
         await clock.RunUntilAsync(stopping);
 
         await Task.WhenAll(clients);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Listener_WithoutAFilter_RefusesNewConnects_AndFinishesAHandshakeUnderWay()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.OSVersion.Version >= new Version(5, 7), "This kernel allows the filter, or has neither.");
+        const int DeferAccept = 9; // TCP_DEFER_ACCEPT leaves a handshake unfinished until its first byte
+        var cancel = TestContext.Current.CancellationToken;
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        listener.Server.SetRawSocketOption((int)ProtocolType.Tcp, DeferAccept, BitConverter.GetBytes(60));
+        var address = (IPEndPoint)listener.LocalEndpoint;
+        using var early = new TcpClient();
+        using var late = new TcpClient();
+        await early.ConnectAsync(address, cancel);
+
+        Assert.True(SynFilter.TryRefuseConnects(listener.Server));
+
+        var refusal = await Assert.ThrowsAsync<SocketException>(async () => await late.ConnectAsync(address, cancel));
+        Assert.Equal(SocketError.ConnectionRefused, refusal.SocketErrorCode);
+        await early.GetStream().WriteAsync(new byte[1], cancel);
+        using var accepted = await listener.AcceptTcpClientAsync(cancel);
+        await accepted.GetStream().WriteAsync(new byte[1], cancel);
+        Assert.Equal(1, await early.GetStream().ReadAsync(new byte[1], cancel));
     }
 
     private async Task AskUntilRefusedAsync(IPEndPoint proxy)
