@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Pico.Options.Files;
 
 namespace Pico.Cli.Tokens;
 
@@ -10,14 +11,6 @@ internal static class FileRights
 {
     private const UnixFileMode OfGroup = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute;
     private const int Unchanged = -1;
-
-    // These constants are for statx(2), whose structure has the same layout on all architectures.
-    private const int WorkingDirectory = -100;
-    private const uint OwnerAndGroup = 0x18;
-    private const int StatusSize = 256;
-    private const int OwnerOffset = 20;
-    private const int GroupOffset = 24;
-
     private const int MaxAccessListSize = 64 * 1024;
 
     private static readonly byte[] AccessList = CString("system.posix_acl_access");
@@ -27,29 +20,24 @@ internal static class FileRights
     public static bool TryCopy(string from, SafeFileHandle to)
     {
         var mode = File.GetUnixFileMode(from);
-        var (hasOwner, hasGroup) = OperatingSystem.IsLinux() ? CopyOwners(CString(from), (int)to.DangerousGetHandle()) : (true, true);
+        var (hasOwner, hasGroup) = OperatingSystem.IsLinux() ? CopyOwners(from, (int)to.DangerousGetHandle()) : (true, true);
         // If the group could not be copied, drop the group permissions, which would apply to the wrong group.
         File.SetUnixFileMode(to, hasGroup ? mode : mode & ~OfGroup);
         return hasOwner && hasGroup;
     }
 
-    private static (bool HasOwner, bool HasGroup) CopyOwners(byte[] from, int to)
+    private static (bool HasOwner, bool HasGroup) CopyOwners(string from, int to)
     {
-        var status = new byte[StatusSize];
-        if (GetStatus(WorkingDirectory, from, 0, OwnerAndGroup, status) != 0)
+        if (FileKind.FindOwners(from) is not { } owners)
             return (false, false);
-        var hasGroup = SetOwner(to, Unchanged, BitConverter.ToInt32(status, GroupOffset)) == 0;
+        var hasGroup = SetOwner(to, Unchanged, owners.Group) == 0;
         var list = new byte[MaxAccessListSize];
-        if (hasGroup && GetAttribute(from, AccessList, list, list.Length) is > 0 and var length)
+        if (hasGroup && GetAttribute(CString(from), AccessList, list, list.Length) is > 0 and var length)
             hasGroup = SetAttribute(to, AccessList, list, length, 0) == 0;
-        return (SetOwner(to, BitConverter.ToInt32(status, OwnerOffset), Unchanged) == 0, hasGroup);
+        return (SetOwner(to, owners.Owner, Unchanged) == 0, hasGroup);
     }
 
     private static byte[] CString(string text) => Encoding.UTF8.GetBytes(text + '\0');
-
-    [DllImport("libc", EntryPoint = "statx")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int GetStatus(int folder, byte[] path, int flags, uint mask, [Out] byte[] status);
 
     [DllImport("libc", EntryPoint = "fchown")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

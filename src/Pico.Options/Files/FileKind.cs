@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Pico.Options.Files;
 
-/// <summary>Finds a file's type and change time without opening it. .NET reports sockets, pipes and devices as empty files.</summary>
+/// <summary>Finds a file's type, owners and change time without opening it. .NET reports sockets, pipes and devices as empty files.</summary>
 public static class FileKind
 {
     internal const int CurrentFolder = -100; // AT_FDCWD
@@ -11,6 +11,7 @@ public static class FileKind
     private const uint TypeInodeAndChange = 0x1 | 0x100 | 0x80; // STATX_TYPE | STATX_INO | STATX_CTIME
     private const int NoFollow = 0x100; // AT_SYMLINK_NOFOLLOW
     private const uint TypeAndLinks = 0x5; // STATX_TYPE | STATX_NLINK
+    private const uint OwnerAndGroup = 0x18; // STATX_UID | STATX_GID
     private const int TypeBits = 0xF000; // S_IFMT
     private const int Socket = 0xC000; // S_IFSOCK
     private const int Regular = 0x8000; // S_IFREG
@@ -28,10 +29,11 @@ public static class FileKind
     public static DateTimeOffset ReadChangeTime(string path, bool followsLink)
     {
         var flags = followsLink ? 0 : NoFollow;
-        if (Stat(CurrentFolder, Encoding.UTF8.GetBytes(path + '\0'), flags, TypeInodeAndChange, out var status) != 0)
-            throw new IOException($"the change time of {path} cannot be read");
-        return status.ChangedAt;
+        return Ask(path, flags, TypeInodeAndChange)?.ChangedAt ?? throw new IOException($"the change time of {path} cannot be read");
     }
+
+    /// <summary>Returns the IDs of the owner and the group of <paramref name="path"/>, following a link; null if they are unavailable.</summary>
+    public static (int Owner, int Group)? FindOwners(string path) => Ask(path, flags: 0, OwnerAndGroup) is { } status ? (status.Owner, status.Group) : null;
 
     /// <summary>Returns the device, inode and change time of <paramref name="descriptor"/>; null if they are unavailable or it is not a regular file.</summary>
     internal static FileStamp? StampOf(int descriptor)
@@ -43,8 +45,8 @@ public static class FileKind
         return new FileStamp(status.Device, status.Inode, status.ChangedAt);
     }
 
-    private static Status? Ask(string path) =>
-        OperatingSystem.IsLinux() && Stat(CurrentFolder, Encoding.UTF8.GetBytes(path + '\0'), NoFollow, TypeAndLinks, out var status) == 0 ? status : null;
+    private static Status? Ask(string path, int flags = NoFollow, uint mask = TypeAndLinks) =>
+        OperatingSystem.IsLinux() && Stat(CurrentFolder, Encoding.UTF8.GetBytes(path + '\0'), flags, mask, out var status) == 0 ? status : null;
 
     // Unlike stat, statx has the same struct layout on all architectures. glibc has it since 2.28.
     [DllImport("libc", EntryPoint = "statx")]
@@ -59,6 +61,12 @@ public static class FileKind
 
         [FieldOffset(16)]
         public uint Links;
+
+        [FieldOffset(20)]
+        public int Owner;
+
+        [FieldOffset(24)]
+        public int Group;
 
         [FieldOffset(28)]
         public ushort Mode;
