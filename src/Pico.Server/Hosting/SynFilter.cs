@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Hosting;
 
@@ -11,7 +12,6 @@ internal static class SynFilter
 {
     private const int SocketLevel = 1;
     private const int AttachFilter = 26; // SO_ATTACH_FILTER, socket(7)
-    private const int BindToInterface = 62; // SO_BINDTOIFINDEX
     private const int NoInterface = int.MaxValue;
 
     /// <summary>Refuses new connects instead where the filter is forbidden. Does nothing on other systems than Linux.</summary>
@@ -46,21 +46,10 @@ internal static class SynFilter
     }
 
     /// <summary>
-    /// Binds the listener to an interface that does not exist, so that new connects are refused at once. Its queue and the handshakes under way stay.
-    /// False if the kernel refuses, as Linux before 5.7 does without privileges.
+    /// Binds the listener to an interface that does not exist, so that new connects are refused at once. Its queue and the handshakes under way stay,
+    /// except those with a SYN cookie. False if the kernel refuses, as Linux before 5.7 does without privileges.
     /// </summary>
-    public static bool TryRefuseConnects(Socket listener)
-    {
-        try
-        {
-            listener.SetRawSocketOption(SocketLevel, BindToInterface, BitConverter.GetBytes(NoInterface));
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
+    public static bool TryRefuseConnects(Socket listener) => listener.TrySet(LinuxOptions.BoundInterface, NoInterface);
 
     private static ulong Instruction(ushort code, uint operand, byte skipIfFalse = 0) => code | ((ulong)skipIfFalse << 24) | ((ulong)operand << 32);
 }

@@ -41,7 +41,7 @@ namespace Pico.Tunnel.Transports;
 /// getxattr, fsetxattr   2.4    yes   yes  yes   yes   partly    a file that is replaced loses its access list
 /// </code>
 /// </remarks>
-internal static class LinuxOptions
+public static class LinuxOptions
 {
     private const int SocketLevel = 1;
     private const int TcpLevel = 6;
@@ -57,6 +57,9 @@ internal static class LinuxOptions
 
     /// <summary><c>SO_MEMINFO</c>.</summary>
     public static Option MemoryInfo => new(SocketLevel, 55);
+
+    /// <summary><c>SO_BINDTOIFINDEX</c>: the index of the only interface that the socket uses.</summary>
+    public static Option BoundInterface => new(SocketLevel, 62);
 
     /// <summary><c>SO_BUF_LOCK</c>: which of the two buffers the kernel must not tune.</summary>
     public static Option BufferLock => new(SocketLevel, 72);
@@ -121,5 +124,6 @@ internal static class LinuxOptions
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int GetOption(SafeHandle socket, int level, int option, ref int value, ref uint length);
 
+    /// <summary>The level and the name that identify an option to the kernel.</summary>
     public readonly record struct Option(int Level, int Name);
 }
