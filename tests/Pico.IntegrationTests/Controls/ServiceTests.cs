@@ -193,6 +193,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     [InlineData(ReleasedPrograms.Sixth)]
     [InlineData(ReleasedPrograms.Seventh)]
     [InlineData(ReleasedPrograms.Eighth)]
+    [InlineData(ReleasedPrograms.Ninth)]
     public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
     {
         const string Installed = "/etc/pico-agent/acme.yaml";

@@ -26,6 +26,7 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
     [InlineData(null, null)]
     [InlineData(ReleasedPrograms.Seventh, null)]
     [InlineData(ReleasedPrograms.Eighth, null)]
+    [InlineData(ReleasedPrograms.Ninth, null)]
     [InlineData(null, ReleasedPrograms.Fifth)]
     public async Task Renewals_UnderAPoolAndADump_CutNothing(string? serverRelease, string? agentRelease)
     {

@@ -42,6 +42,7 @@ public sealed class MixedSessionTests
     [InlineData(ReleasedPrograms.Sixth)]
     [InlineData(ReleasedPrograms.Seventh)]
     [InlineData(ReleasedPrograms.Eighth)]
+    [InlineData(ReleasedPrograms.Ninth)]
     public async Task Connection_OfARelease_GoesOnWhileItsClusterIsUpgraded(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

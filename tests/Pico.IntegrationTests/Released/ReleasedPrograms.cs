@@ -32,10 +32,13 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the eighth release, 0.7.0.</summary>
     public const string Eighth = "ba833e4";
 
+    /// <summary>The commit of the ninth release, 0.8.0.</summary>
+    public const string Ninth = "4f1a9a1";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth];
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

@@ -16,6 +16,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Sixth)]
     [InlineData(ReleasedPrograms.Seventh)]
     [InlineData(ReleasedPrograms.Eighth)]
+    [InlineData(ReleasedPrograms.Ninth)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -48,6 +49,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Sixth)]
     [InlineData(ReleasedPrograms.Seventh)]
     [InlineData(ReleasedPrograms.Eighth)]
+    [InlineData(ReleasedPrograms.Ninth)]
     public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
