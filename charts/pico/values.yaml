@@ -11,7 +11,7 @@ commonLabels: {}
 # -- Annotations for every object.
 commonAnnotations: {}
 # -- When the clean-up Job and the test pods are rendered. auto: only when Helm talks to a cluster, so that the output of helm template can be applied as it is.
-# always: for tools that only render but understand Helm's hooks, such as Argo CD.
+# always: for tools that only render but understand Helm's hooks. For Argo CD, see docs/chart.md#gitops-with-argo-cd-or-flux.
 hooks: auto
 # -- PreferDualStack or RequireDualStack gives the Services, those of your customers too, an IPv4 and an IPv6 address. SingleStack removes the second one.
 # Empty: Kubernetes gives a new Service one address, and those that exist keep their policy.
@@ -50,6 +50,9 @@ images:
 
 # The servers: clients send requests to them, agents hold tunnels to them.
 server:
+  # -- Set to false in a workload cluster, whose agents connect to servers elsewhere (docs/workload-clusters.md). Requires injector.agent.server.
+  # The other values under server then have no effect, nor do auth, ingress and gateway.
+  enabled: true
   # -- Number of servers. Ignored if autoscaling is enabled.
   replicas: 3
   # -- Options of `pico server` (docs/configuration.md), by level: {proxy: {base-domain: example.com}}. What the chart sets itself is merged over them.
@@ -97,7 +100,7 @@ server:
     upstreamIssuerRef: {}
     # -- The name that injected agents and helm test expect in the upstream certificate, such as agents.example.com. Default: the full name of the Service.
     upstreamServerName: ""
-    # -- Enables TLS on the admin port with this Secret.
+    # -- Enables TLS on the admin port with this Secret. For a PodMonitor or ServiceMonitor, it must also contain ca.crt.
     adminSecret: ""
     # -- The name that Prometheus and helm test expect in the admin certificate. Default: RELEASE-admin for Prometheus, RELEASE-admin.NAMESPACE.svc.DOMAIN for helm test.
     adminServerName: ""
@@ -346,9 +349,9 @@ injector:
   annotations: {}
   # -- auto: native sidecars if the API server and all kubelets are 1.29 or later. native: if the API server is. container: plain containers.
   sidecarMode: auto
-  # -- The injected container. An annotation of the pod can override every value except tokenAudience (docs/sidecars.md).
+  # -- Agent sidecars, and the agents of a serviceRef. A pod's annotations override server, serverCa, config and resources (docs/sidecars.md).
   agent:
-    # -- Where agents connect. Default: the upstream Service of this release.
+    # -- Where agents connect, such as wss://agents.example.com. Default: the upstream Service of this release.
     server: ""
     # -- The CA bundle that agents trust for a wss:// server: configmap/NAME or secret/NAME in each agent's namespace, with PEM certificates under ca.crt.
     # trust-manager can distribute it, and it can be created or changed later. If empty, agents use the system's CAs. Forward sidecars use the same bundle for
@@ -356,6 +359,15 @@ injector:
     serverCa: ""
     # -- The audience of the agents' ServiceAccount tokens.
     tokenAudience: pico
+    # -- Default options of `pico agent` (docs/configuration.md), by level: {http-proxy: "http://proxy.example.com:3128", log: {level: debug}}. Accepts the
+    # options that annotations accept, except server and endpoints. For a private CA, use --set-file injector.agent.config.server-tls.ca=ca.pem.
+    # server-tls applies only to agents of injector.agent.server, and http-proxy is not used for this release's own Services. Forward sidecars use only log.
+    # Anyone who can read a pod can read these values.
+    config: {}
+    # -- Node selector for the agents of a serviceRef.
+    nodeSelector: {}
+    # -- Tolerations for the agents of a serviceRef.
+    tolerations: []
     resources:
       requests: {cpu: 10m, memory: 24Mi}
       limits: {memory: 128Mi}
@@ -449,6 +461,7 @@ monitoring:
     # -- A PodMonitor for the agents in all watched namespaces. null: as enabled. true also works beside serviceMonitor.
     agents: null
     interval: 30s
+    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, with the name of its own Helm release.
     labels: {}
     # -- Credentials for scraping the admin port if auth.operators requires a token, such as {credentials: {name: my-token, key: pico-token}}.
     authorization: {}
@@ -456,6 +469,7 @@ monitoring:
   serviceMonitor:
     enabled: false
     interval: 30s
+    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, with the name of its own Helm release.
     labels: {}
     # -- Credentials for scraping the admin port if auth.operators requires a token, such as {credentials: {name: my-token, key: pico-token}}.
     authorization: {}
@@ -463,6 +477,7 @@ monitoring:
   # -- Alerts (files/alerts.yaml), as a PrometheusRule.
   prometheusRule:
     enabled: false
+    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, with the name of its own Helm release.
     labels: {}
     # -- Base URL of your copy of docs/, for the alerts' runbook_url, such as https://docs.example.com/pico/.
     runbookBase: ""
@@ -473,7 +488,8 @@ monitoring:
     # -- Such as {grafana_folder: Pico}.
     annotations: {}
 
-# helm test sends a request end to end, and checks the servers' status.
+# helm test sends a request end to end, and checks the servers' status. With server.enabled: false, it checks that injector.agent.server accepts this
+# cluster's tokens. It then uses the agents' TLS settings, and of these values only agentTokenSecret.
 tests:
   enabled: true
   # -- A Secret in the release's namespace with an agent token under the key pico-token. By default, the test uses its ServiceAccount token.

@@ -22,6 +22,22 @@
 {{- end -}}
 
 {{- define "pico.checkValues" -}}
+{{- if include "pico.hasServers" . -}}
+{{- include "pico.checkServerValues" . -}}
+{{- else if not .Values.controller.enabled -}}
+{{- fail "server.enabled and controller.enabled are both false, so nothing would run: enable at least one" -}}
+{{- else if not .Values.injector.agent.server -}}
+{{- fail "server.enabled is false, so injector.agent.server is required: set it to your servers' URL, such as wss://agents.example.com" -}}
+{{- end -}}
+{{- if and .Values.controller.enabled .Values.injector.enabled -}}
+{{- include "pico.checkPorts" (dict "name" "controller.ports.%s" "ports" .Values.controller.ports) -}}
+{{- end -}}
+{{- if and .Values.images.copyAgentPullSecrets (not .Values.images.agentPullSecrets) -}}
+{{- fail "images.copyAgentPullSecrets is true, but images.agentPullSecrets is empty: name the Secrets to copy" -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "pico.checkServerValues" -}}
 {{- $server := .Values.server -}}
 {{- $grace := include "pico.milliseconds" $server.gracePeriod | int64 -}}
 {{- if gt $grace (mul $server.terminationGracePeriodSeconds 1000) -}}
@@ -80,9 +96,6 @@
 {{- end -}}
 {{- include "pico.checkPorts" (dict "name" "server.ports.%s" "ports" $server.ports) -}}
 {{- include "pico.checkPorts" (dict "name" "server.services.%s.nodePort" "ports" (dict "proxy" $server.services.proxy.nodePort "upstream" $server.services.upstream.nodePort)) -}}
-{{- if and .Values.controller.enabled .Values.injector.enabled -}}
-{{- include "pico.checkPorts" (dict "name" "controller.ports.%s" "ports" .Values.controller.ports) -}}
-{{- end -}}
 {{- range $name, $service := pick $server.services "proxy" "upstream" -}}
 {{- if and $service.nodePort (eq $service.type "ClusterIP") -}}
 {{- fail (printf "server.services.%s.nodePort is set, but server.services.%s.type is ClusterIP: give NodePort or LoadBalancer" $name $name) -}}
@@ -95,8 +108,5 @@
 {{- end -}}
 {{- if and (include "pico.servicePorts" .) (dig "upstream" "auth" "customers-file" "" $server.config) -}}
 {{- fail "server.config.upstream.auth.customers-file would make the servers ignore every PicoCustomer: apply the records instead, or set server.servicePorts to \"\"" -}}
-{{- end -}}
-{{- if and .Values.images.copyAgentPullSecrets (not .Values.images.agentPullSecrets) -}}
-{{- fail "images.copyAgentPullSecrets is true, but images.agentPullSecrets is empty: name the Secrets to copy" -}}
 {{- end -}}
 {{- end -}}

@@ -103,6 +103,16 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{- if or (lookup "v1" "Namespace" "" .Release.Namespace) (lookup "v1" "Namespace" "" "kube-system") -}}true{{- end -}}
 {{- end -}}
 
+{{/* "true" unless the servers run in another cluster. The value is missing after helm upgrade --reuse-values. */}}
+{{- define "pico.hasServers" -}}
+{{- if ne (toString .Values.server.enabled) "false" }}true{{ end -}}
+{{- end -}}
+
+{{/* "true" if the chart or the controller generates the gossip key. */}}
+{{- define "pico.makesGossipKey" -}}
+{{- if and (include "pico.hasServers" .) (not .Values.cluster.gossipKey.existingSecret) }}true{{ end -}}
+{{- end -}}
+
 {{/* The Secret with the gossip keys. */}}
 {{- define "pico.gossipSecret" -}}
 {{- default (printf "%s-gossip" (include "pico.fullname" .)) .Values.cluster.gossipKey.existingSecret -}}
@@ -127,7 +137,7 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 
 {{/* "true" if servers ask the Kubernetes API. */}}
 {{- define "pico.server.usesApi" -}}
-{{- if or .Values.cluster.kubernetesDiscovery (include "pico.server.hasAccounts" .) }}true{{ end }}
+{{- if and (include "pico.hasServers" .) (or .Values.cluster.kubernetesDiscovery (include "pico.server.hasAccounts" .)) }}true{{ end }}
 {{- end -}}
 
 {{/* For how many seconds an old server may linger; empty if it does not. */}}
@@ -159,12 +169,6 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{/* Whether agents must show a credential. */}}
 {{- define "pico.hasAgentAuth" -}}
 {{- if or .Values.auth.agents.keysSecret .Values.auth.serviceAccounts.enabled .Values.auth.issuers -}}true{{- end -}}
-{{- end -}}
-
-{{/* Whether the proxy port has keys for clients' tokens, which opens the door to them. */}}
-{{- define "pico.hasClientAuth" -}}
-{{- $given := (default dict .Values.server.config.proxy).auth | default dict -}}
-{{- if or .Values.auth.clients.keysSecret (pick $given "secret" "secret-files" "public-key" "public-key-files" "jwks-file" "jwks-url") -}}true{{- end -}}
 {{- end -}}
 
 {{/* The Secret with the upstream port's certificate; empty if that port has no TLS. */}}
@@ -208,7 +212,7 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 
 {{/* The audience of the ServiceAccount tokens that clients show; empty if there are none. It names the release, so that no other release takes them. */}}
 {{- define "pico.clientAudience" -}}
-{{- if .Values.auth.serviceAccounts.enabled }}pico-clients.{{ .Release.Namespace }}.{{ include "pico.fullname" . }}{{ end -}}
+{{- if and (include "pico.hasServers" .) .Values.auth.serviceAccounts.enabled }}pico-clients.{{ .Release.Namespace }}.{{ include "pico.fullname" . }}{{ end -}}
 {{- end -}}
 
 {{/* Where injected agents connect. */}}
@@ -245,7 +249,7 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{/* The flags by which the controller and the clean-up know what belongs to this release. */}}
 {{- define "pico.releaseFlags" -}}
 - --release={{ include "pico.clusterName" . }}
-{{- if not .Values.cluster.gossipKey.existingSecret }}
+{{- if include "pico.makesGossipKey" . }}
 - --gossip-key.secret-name={{ include "pico.gossipSecret" . }}
 {{- end }}
 {{- if .Values.images.copyAgentPullSecrets }}
@@ -273,7 +277,7 @@ unhealthyPodEvictionPolicy: {{ .budget.unhealthyPodEvictionPolicy }}
 {{- end -}}
 
 {{/*
-Where a pod may run: dict root, component, values.
+Where a pod may run: dict root, component, values, and optionally pullSecrets.
 The scheduler leaves a node out of all soft spreading if it lacks one of the constraints' labels, and many clusters have no zones. So beside other constraints,
 a soft one for zones becomes an anti-affinity.
 */}}
@@ -315,7 +319,7 @@ tolerations:
 {{- with .values.priorityClassName }}
 priorityClassName: {{ . }}
 {{- end }}
-{{- with .root.Values.images.pullSecrets }}
+{{- with default .root.Values.images.pullSecrets .pullSecrets }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ . }}

@@ -1,7 +1,40 @@
 {{/* The warnings of NOTES.txt, one a line, the gravest first. */}}
 {{- define "pico.warnings" -}}
 {{- include "pico.warnings.strandedSidecars" . }}
+{{- if include "pico.hasServers" . }}
+{{- include "pico.warnings.servers" . }}
+{{- else }}
+{{- include "pico.warnings.workloadCluster" . }}
+{{- end }}
+{{- if contains "@" (get (include "pico.variables" .Values.injector.agent.config | fromJson) "PICO_HTTP_PROXY") }}
+injector.agent.config.http-proxy contains credentials. Anyone who can read a pod with an agent can see the password.
+{{- end }}
+{{- end -}}
+
+{{- define "pico.warnings.workloadCluster" -}}
+{{- if regexMatch "(^|,) *(ws|http)://" .Values.injector.agent.server }}
+injector.agent.server does not use TLS, so tokens and traffic leave this cluster unencrypted. Use a wss:// URL.
+{{- end }}
+{{- $ignored := list }}
+{{- if .Values.auth.issuers }}{{ $ignored = append $ignored "auth.issuers" }}{{ end }}
+{{- if eq .Values.auth.serviceAccounts.policy "prefix" }}{{ $ignored = append $ignored "auth.serviceAccounts.policy" }}{{ end }}
+{{- range $who, $auth := pick .Values.auth "agents" "clients" "operators" }}
+{{- if or $auth.keysSecret $auth.revoked }}{{ $ignored = append $ignored (print "auth." $who) }}{{ end }}
+{{- end }}
+{{- with $ignored }}
+These values have no effect without servers: {{ join ", " . }}. Configure authentication in the server cluster.
+{{- end }}
+{{- if and .Values.networkPolicy.adminFrom (not .Values.networkPolicy.enabled) }}
+networkPolicy.adminFrom has no effect. Set networkPolicy.enabled to true.
+{{- end }}
+{{- end -}}
+
+{{- define "pico.warnings.servers" -}}
 {{- include "pico.missingSecrets" . }}
+{{- $isPublished := or .Values.ingress.proxy.enabled .Values.gateway.proxy.enabled (ne .Values.server.services.proxy.type "ClusterIP") }}
+{{- if and $isPublished (not (or (include "pico.hasClientAuth" .) (include "pico.hasClientCertificates" .))) }}
+The proxy port is published without authentication. Any hostname reaches all non-private endpoints without access rules, through x-pico-endpoint. Set auth.clients (docs/ingress.md).
+{{- end }}
 {{- if not (include "pico.hasAgentAuth" .) }}
 Agents need no credential, so whoever reaches the upstream port may register any endpoint. See auth in the chart's values.
 {{- end }}
@@ -40,14 +73,24 @@ helm test needs a token. Name a Secret that has one in {{ join " and " $lacking 
 {{- $isOwn := contains (printf "://%s:" (include "pico.serviceHost" (dict "root" $ "port" $name))) $port.oldUrl }}
 {{- $hasTls := hasPrefix "wss:" $port.url }}
 {{- $change := "" }}
-{{- if ne $hasTls (hasPrefix "wss:" $port.oldUrl) }}{{ $change = printf "%s TLS, so running sidecars go offline" (ternary "gets" "loses" $hasTls) }}
+{{- if not (include "pico.hasServers" $) }}{{ $change = "is removed with the servers, so running sidecars go offline" }}
+{{- else if ne $hasTls (hasPrefix "wss:" $port.oldUrl) }}{{ $change = printf "%s TLS, so running sidecars go offline" (ternary "gets" "loses" $hasTls) }}
 {{- else if ne $port.url $port.oldUrl }}{{ $change = "gets another number, so running sidecars go offline" }}
 {{- else if and $hasTls (or (ne $port.name $port.oldName) (ne (default "" $ca) $port.oldCa)) }}
 {{- $change = "gets another name or CA, so running sidecars may go offline" }}
 {{- end }}
-{{- if and (hasKey $old "--webhook.service-name") $isOwn $change }}
+{{- $hadInjector := hasKey $old "--webhook.service-name" }}
+{{- if and $hadInjector $isOwn $change }}
 The {{ $name }} port {{ $change }}. After the rolling update, restart every workload that has {{ $port.pods }}.
 {{- if and $hasTls $ca }} Its namespace needs {{ $ca }}.{{ end }}
+{{- else if and $hadInjector (eq $name "upstream") }}
+{{- $changed := list }}
+{{- if ne (include "pico.agentServer" $) $port.oldUrl }}{{ $changed = append $changed "injector.agent.server" }}{{ end }}
+{{- if ne (include "pico.agentServerCa" $) $port.oldCa }}{{ $changed = append $changed "injector.agent.serverCa" }}{{ end }}
+{{- if ne (include "pico.agentConfig" $) (get $old "--agent.config") }}{{ $changed = append $changed "injector.agent.config" }}{{ end }}
+{{- with $changed }}
+This upgrade changes {{ join " and " . }}. Running sidecars keep the old settings until you restart their workloads.
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end -}}

@@ -50,7 +50,7 @@ rules:
   {{- end }}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ $fullname }}-controller], verbs: [list, delete]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $fullname }}-webhook-certificate], verbs: [list, delete]}
-  {{- if not .Values.cluster.gossipKey.existingSecret }}
+  {{- if include "pico.makesGossipKey" . }}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ include "pico.gossipSecret" . }}], verbs: [list, delete]}
   {{- end }}
 ---

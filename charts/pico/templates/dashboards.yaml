@@ -1,6 +1,7 @@
 {{- with .Values.monitoring.dashboards }}
 {{- if .enabled }}
-{{- range $dashboard := list "overview" "endpoint" "cluster" "agents" }}
+{{- /* A workload cluster has metrics only for the agents, and for the controller's panels in "cluster". */}}
+{{- range $dashboard := ternary (list "cluster" "agents") (list "overview" "endpoint" "cluster" "agents") (empty (include "pico.hasServers" $)) }}
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -1,5 +1,5 @@
 {{- /* Google's load balancers would ask for / on the port that they forward to, and cut each response after 30 s. */ -}}
-{{- if (default dict .Values.gke).enabled }}
+{{- if and (include "pico.hasServers" .) (default dict .Values.gke).enabled }}
 {{- $protocol := ternary "HTTPS" "HTTP" (ne .Values.server.tls.adminSecret "") }}
 {{- $timeout := default 86400 .Values.gke.timeoutSeconds | int64 }}
 {{- /* The balancer keeps an old server's connections for as long as its pod may stay. Google allows an hour at most. */}}

@@ -4,7 +4,7 @@
 {{- with .Values.monitoring.podMonitor }}
 {{- if .enabled }}
 {{- range $component := list "server" "controller" }}
-{{- if or (eq $component "server") $.Values.controller.enabled }}
+{{- if ternary (include "pico.hasServers" $) $.Values.controller.enabled (eq $component "server") }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
@@ -63,6 +63,7 @@ spec:
 {{- end }}
 {{- with .Values.monitoring.serviceMonitor }}
 {{- if .enabled }}
+{{- if include "pico.hasServers" $ }}
 ---
 # Kubernetes takes a terminating pod out of the admin Service, but a server that lingers still has traffic to count.
 apiVersion: v1
@@ -106,6 +107,7 @@ spec:
       {{- with .relabelings }}
         {{- toYaml . | nindent 8 }}
       {{- end }}
+{{- end }}
 {{- if $.Values.controller.enabled }}
 ---
 apiVersion: v1

@@ -1,5 +1,5 @@
 {{- $signUp := default dict .Values.signUp }}
-{{- if and .Values.rbac.create $signUp.serviceAccounts }}
+{{- if and (include "pico.hasServers" .) .Values.rbac.create $signUp.serviceAccounts }}
 {{- $name := printf "%s-signup" (include "pico.fullname" .) }}
 {{- $verbs := list "create" "get" "list" "watch" }}
 {{- if $signUp.mayChange }}{{ $verbs = concat $verbs (list "update" "patch" "delete") }}{{ end }}

@@ -1,4 +1,5 @@
 {{- /* Ways in from outside: Ingress and Gateway API routes for the proxy and the upstream port. */ -}}
+{{- if include "pico.hasServers" . }}
 {{- range $port := list "proxy" "upstream" }}
 {{- $name := printf "%s-%s" (include "pico.fullname" $) $port }}
 {{- $service := index $.Values.server.services $port }}
@@ -54,6 +55,7 @@ spec:
       timeouts: {request: 0s}
       {{- end }}
       backendRefs: [{group: "", kind: Service, name: {{ $name }}, port: {{ $service.port }}, weight: 1}]
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

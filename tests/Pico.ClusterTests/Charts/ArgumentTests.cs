@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Pico.AgentCommands;
 using Pico.Tests.Cli;
 
 namespace Pico.ClusterTests.Charts;
@@ -51,7 +52,7 @@ public sealed partial class ArgumentTests : IDisposable
         Assert.True(answer.ExitCode == 0, $"{pod} is not taken: {answer.Error}");
     }
 
-    private Task<(int ExitCode, string Out, string Error)> AskAsync(Rendering rendering, PodTemplate pod, JsonNode container)
+    private async Task<(int ExitCode, string Out, string Error)> AskAsync(Rendering rendering, PodTemplate pod, JsonNode container)
     {
         PutConfigMaps(rendering, pod, container);
         var arguments = container["args"]!.AsArray().Select(a => Local((string)a!)).ToArray();
@@ -62,7 +63,13 @@ public sealed partial class ArgumentTests : IDisposable
             environment[(string)variable["name"]!] = Reference().Replace(value, m => environment[m.Groups[1].Value]);
         }
 
-        return CommandLine.RunInAsync(environment, [.. arguments, "--print-config"]);
+        if (!$"{container["image"]}".Contains("pico-agent", StringComparison.Ordinal))
+            return await CommandLine.RunInAsync(environment, [.. arguments, "--print-config"]);
+
+        using var output = new StringWriter();
+        using var error = new StringWriter();
+        var exitCode = await AgentVerbs.CreateProgram().RunAsync([.. arguments, "--print-config"], environment, output, error, TimeProvider.System);
+        return (exitCode, output.ToString(), error.ToString());
     }
 
     private static string FieldOf(string path) => path switch

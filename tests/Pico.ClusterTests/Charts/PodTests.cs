@@ -53,7 +53,7 @@ public sealed class PodTests
         foreach (var container in (await Helm.RenderAsync(values, kubernetes)).Pods().SelectMany(p => p.Containers))
         {
             Assert.Null(container["command"]);
-            Assert.Matches("(^|/)pico-server(:|@)", (string?)container["image"]);
+            Assert.Matches("(^|/)pico-(server|agent)(:|@)", (string?)container["image"]);
             string[] handlers = [.. ((string[])["startupProbe", "livenessProbe", "readinessProbe"]).Where(p => container[p] is not null)];
             Assert.All(handlers, handler => Assert.NotNull(container[handler]!["httpGet"]));
             foreach (var hook in container["lifecycle"] as JsonObject ?? [])

@@ -46,7 +46,7 @@ public sealed class SecretTests
     }
 
     [Theory]
-    [MemberData(nameof(All))]
+    [MemberData(nameof(ValueSets.WithServers), MemberType = typeof(ValueSets))]
     public async Task Servers_WaitForTheirGossipKey(string values, string kubernetes)
     {
         var volume = Assert.Single(

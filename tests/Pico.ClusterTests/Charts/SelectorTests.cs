@@ -32,8 +32,13 @@ public sealed class SelectorTests
             Assert.All(service.Spec["ports"]!.AsArray(), port =>
                 Assert.Contains(pods[0].Ports, p => p.Name == (string?)port!["targetPort"] && p.Protocol == ((string?)port["protocol"] ?? "TCP")));
         });
+    }
 
-        var gossip = rendering.Get("Service", "pico-gossip");
+    [Theory]
+    [MemberData(nameof(ValueSets.WithServers), MemberType = typeof(ValueSets))]
+    public async Task GossipService_IsHeadless_AndListsUnreadyServers(string values, string kubernetes)
+    {
+        var gossip = (await Helm.RenderAsync(values, kubernetes)).Get("Service", "pico-gossip");
         Assert.Equal("None", (string?)gossip.Spec["clusterIP"]);
         Assert.True((bool)gossip.Spec["publishNotReadyAddresses"]!);
         Assert.Equal(["TCP", "UDP"], gossip.Spec["ports"]!.AsArray().Select(p => (string?)p!["protocol"] ?? "TCP").Order());

@@ -6,6 +6,7 @@ internal static class ValueSets
     public const string Default = "default";
     public const string Everything = "everything";
     public const string Namespaced = "namespaced";
+    public const string Workload = "workload";
 
     /// <summary>This and the versions after it have CEL in CRDs.</summary>
     public const string FirstWithCel = "1.25.0";
@@ -23,6 +24,9 @@ internal static class ValueSets
     /// <summary>Every set on every version; those of platforms on the newest.</summary>
     public static IEnumerable<TheoryDataRow<string, string>> All { get; } =
         [.. Names.SelectMany(n => (Platforms.Contains(n) ? Kubernetes[^1..] : Kubernetes).Select(k => new TheoryDataRow<string, string>(n, k)))];
+
+    /// <summary>The same, without the set that has no servers.</summary>
+    public static IEnumerable<TheoryDataRow<string, string>> WithServers => All.Where(row => row.Data.Item1 != Workload);
 
     public static string File(string name) => Path.Combine(Helm.Chart, "ci", name + "-values.yaml");
 

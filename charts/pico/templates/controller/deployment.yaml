@@ -72,10 +72,13 @@ spec:
             - --watch-namespaces={{ join "," . }}
             {{- end }}
             {{- include "pico.releaseFlags" . | nindent 12 }}
-            {{- if not .Values.cluster.gossipKey.existingSecret }}
+            {{- if include "pico.makesGossipKey" . }}
             - --gossip-key.entry={{ first .Values.cluster.gossipKey.entries }}
             {{- end }}
             - --controller-deployment={{ $name }}
+            {{- if not (include "pico.hasServers" .) }}
+            - --local-servers=false
+            {{- end }}
             - --service-refs={{ dig "serviceRefs" true $controller }}
             - --check-agents={{ dig "checkAgents" true $controller }}
             {{- if $asksServers }}
@@ -117,6 +120,15 @@ spec:
             {{- with include "pico.proxyServerName" . }}
             - --agent.proxy-name={{ . }}
             {{- end }}
+            {{- end }}
+            {{- with include "pico.agentConfig" . }}
+            - {{ printf "--agent.config=%s" . | quote }}
+            {{- end }}
+            {{- with $agent.tolerations }}
+            - {{ printf "--agent.tolerations=%s" (toJson .) | quote }}
+            {{- end }}
+            {{- with $agent.nodeSelector }}
+            - {{ printf "--agent.node-selector=%s" (include "pico.strings" . | fromYaml | toJson) | quote }}
             {{- end }}
             {{- with .Values.images.agentPullSecrets }}
             - --agent.image-pull-secrets={{ join "," . }}

@@ -58,7 +58,7 @@ rules:
   {{- if .Values.images.copyAgentPullSecrets }}
   - {apiGroups: [""], resources: [secrets], resourceNames: {{ toJson .Values.images.agentPullSecrets }}, verbs: [get]}
   {{- end }}
-  {{- if or $makesCertificate (not .Values.cluster.gossipKey.existingSecret) }}
+  {{- if or $makesCertificate (include "pico.makesGossipKey" .) }}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   {{- end }}
   {{- if $makesCertificate }}

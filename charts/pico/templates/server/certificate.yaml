@@ -1,4 +1,4 @@
-{{- with .Values.server.tls.upstreamIssuerRef }}
+{{- with and (include "pico.hasServers" .) .Values.server.tls.upstreamIssuerRef }}
 {{- /* A public authority signs no name of the cluster, so the Service's name is there only if there is no other. */}}
 apiVersion: cert-manager.io/v1
 kind: Certificate

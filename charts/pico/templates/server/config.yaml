@@ -64,6 +64,7 @@
   "log" (dict "level" $server.log.level "format" $server.log.format) -}}
 {{- toYaml (mergeOverwrite (deepCopy $server.config) $mine) -}}
 {{- end -}}
+{{- if include "pico.hasServers" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -81,3 +82,4 @@ data:
   {{- range $who := list "agents" "clients" "operators" }}
   {{ $who }}: {{ join "\n" (default list (get $.Values.auth $who).revoked) | quote }}
   {{- end }}
+{{- end }}

@@ -1,4 +1,5 @@
 {{- include "pico.checkValues" . }}
+{{- if include "pico.hasServers" . }}
 {{- $name := printf "%s-server" (include "pico.fullname" .) }}
 {{- $server := .Values.server }}
 {{- $authSecrets := dict "agents" .Values.auth.agents.keysSecret "clients" .Values.auth.clients.keysSecret "operators" .Values.auth.operators.keysSecret }}
@@ -171,3 +172,4 @@ spec:
         {{- with $server.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+{{- end }}

@@ -1,3 +1,4 @@
+{{- if include "pico.hasServers" . }}
 {{- $name := printf "%s-server" (include "pico.fullname" .) }}
 {{- with .Values.server.podDisruptionBudget }}
 {{- if .enabled }}
@@ -38,5 +39,6 @@ spec:
   behavior:
     {{- toYaml . | nindent 4 }}
   {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

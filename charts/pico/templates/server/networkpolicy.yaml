@@ -1,4 +1,4 @@
-{{- if .Values.networkPolicy.enabled }}
+{{- if and (include "pico.hasServers" .) .Values.networkPolicy.enabled }}
 {{- $server := .Values.server }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

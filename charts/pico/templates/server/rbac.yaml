@@ -1,3 +1,4 @@
+{{- if include "pico.hasServers" . }}
 {{- $name := printf "%s-server" (include "pico.fullname" .) }}
 {{- $account := include "pico.server.serviceAccount" . }}
 {{- $namespaces := .Values.controller.watchNamespaces }}
@@ -50,6 +51,7 @@ subjects:
 {{- if not $namespaces }}
 {{- include "pico.grant" (dict "root" . "component" "server" "suffix" "server-keys" "serviceAccount" $account "namespaces" list
   "rules" (list (dict "nonResourceURLs" (list "/openid/v1/jwks") "verbs" (list "get")))) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

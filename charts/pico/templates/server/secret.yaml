@@ -1,4 +1,4 @@
-{{- if not .Values.cluster.gossipKey.existingSecret }}
+{{- if include "pico.makesGossipKey" . }}
 {{- $name := include "pico.gossipSecret" . }}
 {{- $existing := lookup "v1" "Secret" .Release.Namespace $name }}
 {{- /* Made once. Where Helm only renders, the controller makes it, and then it stays the controller's. */}}

@@ -1,3 +1,4 @@
+{{- if include "pico.hasServers" . }}
 {{- range $port := list "proxy" "upstream" }}
 {{- $service := index $.Values.server.services $port }}
 {{- $name := printf "%s-%s" (include "pico.fullname" $) $port }}
@@ -63,3 +64,4 @@ spec:
   ports:
     - {name: gossip, port: {{ .Values.server.ports.gossip }}, targetPort: gossip}
     - {name: gossip-udp, port: {{ .Values.server.ports.gossip }}, targetPort: gossip-udp, protocol: UDP}
+{{- end }}

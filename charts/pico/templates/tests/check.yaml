@@ -1,4 +1,4 @@
-{{- if and .Values.tests.enabled (include "pico.hasHooks" .) }}
+{{- if and .Values.tests.enabled (include "pico.hasServers" .) (include "pico.hasHooks" .) }}
 {{- /*
 helm test: (1) a request goes the whole way, as a user's would: an agent beside a small service registers at the upstream Service, and a client asks through the proxy
 Service, each time on a connection of its own; (2) the admin Service tells of it.

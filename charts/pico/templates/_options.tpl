@@ -1,0 +1,46 @@
+{{/* Reads the options that users pass to Pico's programs, in server.config and injector.agent.config. */}}
+
+{{/* A mapping of options, with nested or dotted keys, as JSON that maps each option's environment variable to its text. Nulls are left out. */}}
+{{- define "pico.variables" -}}
+{{- $variables := dict -}}
+{{- range $key, $value := . -}}
+{{- $name := printf "PICO_%s" (regexReplaceAll "[.-]" $key "_" | upper) -}}
+{{- if kindIs "map" $value -}}
+{{- range $inner, $text := include "pico.variables" $value | fromJson }}{{ $_ := set $variables (print $name (trimPrefix "PICO" $inner)) $text }}{{ end -}}
+{{- else if kindIs "slice" $value -}}
+{{- $_ := set $variables $name (join "," $value) -}}
+{{- else if not (kindIs "invalid" $value) -}}
+{{- $_ := set $variables $name (ternary $value (toJson $value) (kindIs "string" $value)) -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $variables -}}
+{{- end -}}
+
+{{/* The same for server.config and server.extraEnv together. */}}
+{{- define "pico.server.variables" -}}
+{{- $variables := include "pico.variables" .Values.server.config | fromJson -}}
+{{- range .Values.server.extraEnv }}{{ $_ := set $variables .name (or .value .valueFrom) }}{{ end -}}
+{{- toJson $variables -}}
+{{- end -}}
+
+{{/* Whether the proxy port has keys for clients' tokens, which opens the door to them. */}}
+{{- define "pico.hasClientAuth" -}}
+{{- $has := .Values.auth.clients.keysSecret -}}
+{{- $given := include "pico.server.variables" . | fromJson -}}
+{{- range list "SECRET" "SECRET_FILES" "PUBLIC_KEY" "PUBLIC_KEY_FILES" "JWKS_FILE" "JWKS_URL" -}}
+{{- $has = or $has (get $given (print "PICO_PROXY_AUTH_" .)) -}}
+{{- end -}}
+{{- if $has }}true{{ end -}}
+{{- end -}}
+
+{{/* Whether the proxy port requires client certificates. */}}
+{{- define "pico.hasClientCertificates" -}}
+{{- $given := include "pico.server.variables" . | fromJson -}}
+{{- $mode := default "auto" $given.PICO_PROXY_TLS_CLIENT_AUTH | toString | lower -}}
+{{- if and $given.PICO_PROXY_TLS_CLIENT_CA_FILE (has $mode (list "auto" "require")) }}true{{ end -}}
+{{- end -}}
+
+{{/* The value of the controller's --agent.config; empty if there is none. The kubelet would expand $(NAME), and reads $$ as $. */}}
+{{- define "pico.agentConfig" -}}
+{{- with .Values.injector.agent.config }}{{ toJson . | replace "$" "$$" }}{{ end -}}
+{{- end -}}
