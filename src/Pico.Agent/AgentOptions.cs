@@ -41,6 +41,9 @@ public sealed class AgentOptions
     /// <summary>If set, it gives the credential in the place of <see cref="Token"/> and <see cref="TokenFile"/>.</summary>
     internal ICredentialSource? Credentials { get; set; }
 
+    /// <summary>The settings that the message of a failed dial recommends.</summary>
+    internal DialAdvice Advice { get; set; } = DialAdvice.ForAgent();
+
     /// <summary>How many tunnels are held, to distinct nodes where there are as many; 1 to 16. Default 2.</summary>
     public int Connections { get; set; } = 2;
 

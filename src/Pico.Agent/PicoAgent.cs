@@ -77,6 +77,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         var connector = new ServerConnector(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time)
         {
             Congestion = options.CongestionControl,
+            Advice = options.Advice,
         };
         _credentials = options.Credentials ?? new CredentialSource(options.Token, options.TokenFile, time, _logger);
         var dialer = new TunnelDialer(options.Servers, TunnelPath, connector, _credentials, time);

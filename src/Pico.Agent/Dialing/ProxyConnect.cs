@@ -9,7 +9,7 @@ namespace Pico.Agent.Dialing;
 internal static class ProxyConnect
 {
     /// <summary>After it <paramref name="stream"/> leads to <paramref name="server"/>. Throws <see cref="TunnelException"/> when the proxy refuses.</summary>
-    public static async Task ConnectAsync(Stream stream, HttpProxy proxy, Uri server, CancellationToken cancellationToken)
+    public static async Task ConnectAsync(Stream stream, HttpProxy proxy, Uri server, CancellationToken cancellationToken, DialAdvice? advice = null)
     {
         var target = $"{HostName.Of(server)}:{server.Port}";
         var authorization = proxy.Authorization is { } credentials ? $"Proxy-Authorization: {credentials}\r\n" : "";
@@ -20,7 +20,7 @@ internal static class ProxyConnect
         if (answer.Status[0] != '2')
         {
             var cause = CauseOf(answer);
-            var message = $"the proxy {proxy} does not connect to {target}: {Reason(answer, cause, proxy)}";
+            var message = $"the proxy {proxy} does not connect to {target}: {Reason(answer, cause, proxy, advice ?? DialAdvice.Flags)}";
             throw DialRefusalException.Create(TunnelError.TransportLost, cause, message);
         }
     }
@@ -32,11 +32,11 @@ internal static class ProxyConnect
         _ => null,
     };
 
-    private static string Reason(AnswerHead answer, DialCause? cause, HttpProxy proxy) => answer.Status switch
+    private static string Reason(AnswerHead answer, DialCause? cause, HttpProxy proxy, DialAdvice advice) => answer.Status switch
     {
         _ when cause == DialCause.ProxyLoginScheme =>
             $"it offers only {string.Join(" and ", Schemes(answer))} for the login (HTTP 407), and Pico speaks only Basic. "
-            + "Run a local helper proxy that logs in, such as Px or Cntlm, and give that as --http-proxy",
+            + $"Run a local helper proxy that logs in, such as Px or Cntlm, and give that as {advice.Proxy}",
         "407" when proxy.Authorization is null => "it wants a user and password (HTTP 407), given as user:password@ in its URL",
         "407" or "401" => $"it refuses the user and password of its URL (HTTP {answer.Status})", // Tinyproxy says 401
         "403" => "it is not allowed (HTTP 403)",

@@ -21,6 +21,9 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
     /// <summary>TCP's congestion control for its connections.</summary>
     public string Congestion { get; init; } = CongestionControl.Default;
 
+    /// <summary>The settings that its errors recommend.</summary>
+    public DialAdvice Advice { get; init; } = DialAdvice.Flags;
+
     /// <summary>How servers are trusted, and what is shown to them.</summary>
     public TlsSettings Tls => tls;
 
@@ -34,7 +37,7 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
         {
             var proxy = _proxies.For(server);
             return proxy is { IsSocks: true }
-                ? throw new FormatException($"the environment names the SOCKS proxy {proxy}, but tunnels need an HTTP proxy: give --http-proxy URL, or none")
+                ? throw new FormatException($"the environment names the SOCKS proxy {proxy}, but tunnels need an HTTP proxy: give {Advice.Proxy} URL, or none")
                 : proxy;
         }
         catch (FormatException e)
@@ -62,8 +65,8 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
             if (proxy is not null)
             {
                 if (proxy.Address.Scheme == "https")
-                    stream = await TlsClient.AuthenticateAsync(stream, proxy.Address.IdnHost, new TlsSettings { CaFile = proxies.CaFile }, TlsAdvice.Proxy, cancellationToken);
-                await ProxyConnect.ConnectAsync(stream, proxy, server, cancellationToken);
+                    stream = await TlsClient.AuthenticateAsync(stream, proxy.Address.IdnHost, new TlsSettings { CaFile = proxies.CaFile }, Advice.ProxyTls, cancellationToken);
+                await ProxyConnect.ConnectAsync(stream, proxy, server, cancellationToken, Advice);
                 onAnswer?.Invoke();
             }
 
@@ -83,7 +86,7 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
     private async Task<(Stream Stream, DateTimeOffset? CertificateEnd)> SecureAsync(
         Stream stream, Uri server, HandshakeTrace trace, CancellationToken cancellationToken)
     {
-        var secure = await TlsClient.AuthenticateAsync(new RecordStream(stream), server.IdnHost, tls, TlsAdvice.Server, cancellationToken, trace: trace);
+        var secure = await TlsClient.AuthenticateAsync(new RecordStream(stream), server.IdnHost, tls, Advice.ServerTls, cancellationToken, trace: trace);
         // Once it was asked for, the stream no longer disposes of it.
         using var certificate = secure.RemoteCertificate as X509Certificate2;
         return (new BatchedTls(secure), certificate?.NotAfter.ToUniversalTime());

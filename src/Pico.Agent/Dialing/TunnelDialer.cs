@@ -151,7 +151,8 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
             var connection = await opening;
             stream = connection.Stream;
             _handshakes[target.Way.Server].RecordSuccess();
-            await WebSocketUpgrade.UpgradeAsync(stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd, connector.Tls);
+            await WebSocketUpgrade.UpgradeAsync(
+                stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd, connector.Tls, connector.Advice);
             return new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line, Limit = _messageLimit };
         }
         catch (Exception e)

@@ -19,28 +19,28 @@ internal static class UpgradeRefusal
     /// Creates the exception for <paramref name="answer"/>, the response to the request for <paramref name="path"/>. Reads the body only from a Pico server.
     /// </summary>
     public static async Task<TunnelException> ExplainAsync(
-        AnswerHead answer, Stream stream, Uri server, string path, bool hasToken, CancellationToken cancellationToken)
+        AnswerHead answer, Stream stream, Uri server, string path, bool hasToken, DialAdvice settings, CancellationToken cancellationToken)
     {
         var code = answer.Header("x-pico-error");
         // A gateway may remove headers that it does not know.
         var isPicoChallenge = answer.Header("www-authenticate")?.StartsWith("Bearer realm=\"pico\"", StringComparison.Ordinal) == true;
         if (code is null && !isPicoChallenge)
-            return OfIntermediary(answer, server, path);
+            return OfIntermediary(answer, server, path, settings);
 
         var problem = await answer.ReadProblemAsync(stream, cancellationToken);
         return WrongPort.Explain(path, code, problem) is { } advice
             ? new(TunnelError.ProtocolError, $"{server.Authority}: {advice}")
-            : OfServer(answer, code, Detail(problem), server, hasToken);
+            : OfServer(answer, code, Detail(problem), server, hasToken, settings);
     }
 
-    private static TunnelException OfServer(AnswerHead answer, string? code, string detail, Uri server, bool hasToken)
+    private static TunnelException OfServer(AnswerHead answer, string? code, string detail, Uri server, bool hasToken, DialAdvice settings)
     {
         var (error, text) = (answer.Status, code) switch
         {
             (_, RefusedCertificateException.ClientCode) => (TunnelError.TransportLost, $"refuses the connection{detail}"),
             ("401", "token_expired") => (TunnelError.TokenExpired, $"says that the token has expired{Reason(answer)}"),
             ("401", _) when !hasToken =>
-                (TunnelError.Unauthorized, $"wants a token, and none was given: use --token-file or --token (HTTP 401){Reason(answer)}"),
+                (TunnelError.Unauthorized, $"wants a token, and none was given: use {settings.Token} (HTTP 401){Reason(answer)}"),
             ("401", _) => (TunnelError.Unauthorized, $"refuses the credential (HTTP 401){Reason(answer)}"),
             ("403", _) => (TunnelError.Unauthorized, $"refuses what the credential is used for (HTTP 403){detail}"),
             ("404", _) => (TunnelError.ProtocolError, NoSuchPath(server)),
@@ -55,10 +55,10 @@ internal static class UpgradeRefusal
         return DialRefusalException.Create(error, cause, $"{server.Authority} {text}");
     }
 
-    private static TunnelException OfIntermediary(AnswerHead answer, Uri server, string path)
+    private static TunnelException OfIntermediary(AnswerHead answer, Uri server, string path, DialAdvice settings)
     {
         if (answer.Status[0] == '3' && Uri.TryCreate(server, answer.Header("location"), out var target))
-            return new(TunnelError.ProtocolError, $"{server.Authority} {Redirect(answer.Status, server, target, path)}");
+            return new(TunnelError.ProtocolError, $"{server.Authority} {Redirect(answer.Status, server, target, path, settings)}");
         if (answer.Status == "404")
             return DialRefusalException.Create(TunnelError.ProtocolError, DialCause.NoRoute, $"{server.Authority} {NoSuchPath(server)}");
 
@@ -81,11 +81,11 @@ internal static class UpgradeRefusal
         + (server.AbsolutePath == "/" ? "" : $" A load balancer must remove the prefix {server.AbsolutePath}");
 
     // The suggested URL omits Pico's own path, because the agent appends that path itself.
-    private static string Redirect(string status, Uri server, Uri target, string path)
+    private static string Redirect(string status, Uri server, Uri target, string path, DialAdvice settings)
     {
         var address = target.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
         return address.EndsWith(path, StringComparison.Ordinal) && ServerUrl.TryParse(address[..^path.Length], out var moved, out _) && IsAdvisable(moved)
-            ? $"redirects (HTTP {status}): give --server {Cut(moved.AbsoluteUri.TrimEnd('/'))} instead"
+            ? $"redirects (HTTP {status}): give {settings.Server} {Cut(moved.AbsoluteUri.TrimEnd('/'))} instead"
             : $"redirects to {Cut(UrlText.HideCredentials(address))} (HTTP {status}), which may be a login page or a filter's notice: "
                 + "Pico's paths must pass without it";
 

@@ -24,8 +24,9 @@ internal static class WebSocketUpgrade
     /// With the <paramref name="tls"/> of the connection, it names a client certificate that the far end has refused without an answer.</remarks>
     public static async Task UpgradeAsync(
         Stream stream, Uri server, string path, string token, CancellationToken cancellationToken, DateTimeOffset? certificateEnd = null,
-        TlsSettings? tls = null)
+        TlsSettings? tls = null, DialAdvice? advice = null)
     {
+        advice ??= DialAdvice.Flags;
         var key = NewKey();
         var request = new StringBuilder()
             .Append(CultureInfo.InvariantCulture, $"GET {server.AbsolutePath.TrimEnd('/')}{path} HTTP/1.1\r\nHost: {HostName.Authority(server)}\r\n")
@@ -45,13 +46,13 @@ internal static class WebSocketUpgrade
         catch (IOException e) when (server.Scheme == "wss" && tls is not null && e is not TunnelException { Error: TunnelError.ProtocolError })
         {
             await PoolThread.Enter(); // the certificate's files are read
-            if (FindCertificateRefusal(e, tls) is { } refusal)
+            if (FindCertificateRefusal(e, tls, advice.ServerTls) is { } refusal)
                 throw DialRefusalException.Create(TunnelError.TransportLost, DialCause.ClientCertificate, $"TLS with {server.Authority} failed: {refusal}");
             throw;
         }
 
         if (answer.Status != "101")
-            throw await UpgradeRefusal.ExplainAsync(answer, stream, server, path, hasToken: token.Length > 0, cancellationToken);
+            throw await UpgradeRefusal.ExplainAsync(answer, stream, server, path, hasToken: token.Length > 0, advice, cancellationToken);
         if (answer.Header("sec-websocket-accept") != Accept(key))
             throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority} answered the upgrade with a wrong Sec-WebSocket-Accept");
         if (answer.Header("sec-websocket-protocol") is not (null or SubProtocol))
@@ -59,8 +60,8 @@ internal static class WebSocketUpgrade
     }
 
     // Balancers send an alert. The proxy port and servers up to 0.3.0 just close, so only a flaw of the certificate points to it.
-    private static string? FindCertificateRefusal(IOException failure, TlsSettings tls) =>
-        TlsAdvice.Server.FindClientRefusal(failure, tls)
+    private static string? FindCertificateRefusal(IOException failure, TlsSettings tls, TlsAdvice advice) =>
+        advice.FindClientRefusal(failure, tls)
         ?? (ClientCertificate.FindFlaw(tls, TimeProvider.System.GetUtcNow()) is { } flaw ? $"it closes the connection without an answer, and {flaw}" : null);
 
     /// <summary>Sixteen bytes that no cache on the way has seen (RFC 6455 section 10.3): nothing secret, so a random GUID does.</summary>
