@@ -31,4 +31,7 @@ internal static partial class Log
         "The configuration key {Key} restricts nothing, since it is outside the section Pico. "
         + "Write such keys as Pico:PathPrefixes, or as PICO__PATHPREFIXES with two underscores in a variable")]
     public static partial void StrayKey(ILogger logger, string key);
+
+    [LoggerMessage(4007, LogLevel.Warning, "Check Pico's configuration: {Reason}")]
+    public static partial void IgnoredOption(ILogger logger, string reason);
 }

@@ -83,4 +83,10 @@ public sealed class PicoOptions
 
     /// <summary>Errors from binding the configuration, which are reported together with validation errors.</summary>
     internal List<string> BindingErrors { get; } = [];
+
+    /// <summary>Configured values that have no effect. They are logged at startup.</summary>
+    internal List<string> BindingWarnings { get; } = [];
+
+    /// <summary>The <see cref="Configuration.ConfiguredList.IsOverride"/> of <see cref="Servers"/>.</summary>
+    internal bool HasServerOverride { get; set; }
 }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Options;
 using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
 using Pico.Options.Endpoints;
 using Pico.Tunnel.Protocol;
 
@@ -17,10 +18,25 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
     // Three settings are not offered, because they hide the host that the client asked for. An in-process application always gets that host.
     private static readonly string[] SettingNames = [.. EndpointPolicy.Names.Except(["host", "origin", "forwarded"])];
 
+    // An application has none of the agent's flags, and no option that skips the certificate check.
+    private static readonly DialAdvice Advice = new(
+        TlsAdvice.Server with { Trust = "set Pico:CaFile", Name = "set Pico:ServerName", Client = "set Pico:CertificateFile and Pico:KeyFile" },
+        TlsAdvice.Proxy with { Trust = "set Pico:HttpProxyCaFile" },
+        Server: "Pico:Server",
+        Proxy: "Pico:HttpProxy",
+        Token: "Pico:TokenFile, Pico:Token or TokenProvider");
+
     /// <summary>A key made of the connection options. Endpoints with equal keys share one agent and its tunnels.</summary>
     public object SharingKey => (
         string.Join(' ', Options.Servers), Options.Token ?? "", Options.TokenFile ?? "", Options.TokenProvider,
         Tls, Proxy, Options.Name ?? "", Options.Connections, Options.CongestionControl);
+
+    /// <summary>A message for each configured value that has no effect.</summary>
+    public IEnumerable<string> Warnings => HasUnusedTls
+        ? Options.BindingWarnings.Append("no server URL begins with wss://, so the tunnel is not encrypted, and the TLS options are ignored")
+        : Options.BindingWarnings;
+
+    private bool HasUnusedTls => Tls != TlsSettings.Default && !Options.Servers.Any(server => server is { IsAbsoluteUri: true, Scheme: "wss" or "https" });
 
     private TlsSettings Tls => new()
     {
@@ -57,6 +73,7 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         Name = string.IsNullOrEmpty(Options.Name) ? Environment.MachineName : Options.Name,
         Connections = Options.Connections,
         CongestionControl = Options.CongestionControl,
+        Advice = Advice,
     };
 
     private static ListenedEndpoint Read(string id, PicoOptions options, List<string> errors)
@@ -98,8 +115,9 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
             yield return "No server is given: set Pico:Server, or Server in this endpoint's ListenOnPico, to a URL such as wss://tunnel.example.com.";
             agent.Servers = new AgentOptions().Servers; // keeps Validate from reporting the same problem
         }
-        else if (Tls != TlsSettings.Default && !agent.Servers.Any(server => server is { IsAbsoluteUri: true, Scheme: "wss" or "https" }))
+        else if (HasUnusedTls && !Options.HasServerOverride)
         {
+            // An override only gets a warning: up to 0.8.0 it was ignored, so the application started.
             yield return "No server begins with wss://, so CaFile, CertificateFile and ServerName would not be used.";
         }
 
@@ -115,7 +133,7 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
             yield return "Token is the path of a file. Give that to TokenFile.";
         if (!Enum.IsDefined(Options.Protocol))
             yield return $"Protocol is {Options.Protocol}: give Http or H2C.";
-        foreach (var prefix in Options.PathPrefixes.Where(prefix => prefix is not ['/', ..] || prefix.AsSpan().ContainsAny('*', '?', '{')))
+        foreach (var prefix in Options.PathPrefixes.Where(prefix => !OptionsBinder.IsPathPrefix(prefix)))
             yield return $"\"{prefix}\" is no path prefix: give a path such as /api, without wildcards.";
     }
 }

@@ -16,11 +16,12 @@ internal static class OptionsBinder
     /// <summary>The section that has a section for each endpoint.</summary>
     public const string EndpointsSection = "Pico:Endpoints";
 
+    private static readonly string[] ServerKeys = [nameof(PicoOptions.Server), nameof(PicoOptions.Servers)];
+    private static readonly string[] ListKeys = [.. ServerKeys, nameof(PicoOptions.PathPrefixes)];
+
     // Each setter returns an error message, or null on success.
     private static readonly Dictionary<string, Func<PicoOptions, IConfigurationSection, string?>> Keys = new(StringComparer.OrdinalIgnoreCase)
     {
-        [nameof(PicoOptions.Server)] = SetServers,
-        [nameof(PicoOptions.Servers)] = SetServers,
         [nameof(PicoOptions.Token)] = (o, s) => SetText(s, v => o.Token = v),
         [nameof(PicoOptions.TokenFile)] = (o, s) => SetText(s, v => o.TokenFile = v),
         [nameof(PicoOptions.CaFile)] = (o, s) => SetText(s, v => o.CaFile = v),
@@ -33,7 +34,6 @@ internal static class OptionsBinder
         [nameof(PicoOptions.Connections)] = SetConnections,
         [nameof(PicoOptions.CongestionControl)] = (o, s) => SetText(s, v => o.CongestionControl = v ?? ""),
         [nameof(PicoOptions.Protocol)] = SetProtocol,
-        [nameof(PicoOptions.PathPrefixes)] = SetPathPrefixes,
         [nameof(PicoOptions.Settings)] = SetSettings,
         [nameof(PicoOptions.AutoStart)] = (o, s) => SetSwitch(s, v => o.AutoStart = v),
         [nameof(PicoOptions.OpenPorts)] = (o, s) => SetSwitch(s, v => o.OpenPorts = v),
@@ -43,11 +43,32 @@ internal static class OptionsBinder
     public static void Bind(PicoOptions options, IConfiguration configuration, string endpointId)
     {
         var shared = configuration.GetSection(Section).GetChildren().Where(key => !key.Path.Equals(EndpointsSection, StringComparison.OrdinalIgnoreCase));
-        foreach (var key in shared.Concat(configuration.GetSection($"{EndpointsSection}:{endpointId}").GetChildren()))
+        var lists = new ListReader(configuration, options.BindingWarnings);
+        BindSection(options, [.. shared], lists);
+        BindSection(options, [.. configuration.GetSection($"{EndpointsSection}:{endpointId}").GetChildren()], lists);
+    }
+
+    /// <summary>True for a valid item of <see cref="PicoOptions.PathPrefixes"/>.</summary>
+    public static bool IsPathPrefix(string text) => text is ['/', ..] && !text.AsSpan().ContainsAny('*', '?', '{');
+
+    private static void BindSection(PicoOptions options, IConfigurationSection[] keys, ListReader lists)
+    {
+        if (lists.Read(keys, ServerKeys, text => ServerUrl.TryParse(text, out _, out _)) is { } servers)
+            Report(servers.Path, SetServers(options, servers));
+        if (lists.Read(keys, [nameof(PicoOptions.PathPrefixes)], IsPathPrefix) is { } prefixes)
+            Report(prefixes.Path, SetPathPrefixes(options, prefixes));
+        foreach (var key in keys.Where(key => !ListKeys.Contains(key.Key, StringComparer.OrdinalIgnoreCase)))
         {
-            var problem = Keys.TryGetValue(key.Key, out var set) ? set(options, key) : $"This is no option: give {string.Join(", ", Keys.Keys)}.";
+            if (Keys.TryGetValue(key.Key, out var set))
+                Report(key.Path, set(options, key));
+            else
+                Report(key.Path, $"This is no option: give {string.Join(", ", ListKeys.Concat(Keys.Keys))}.");
+        }
+
+        void Report(string path, string? problem)
+        {
             if (problem is not null)
-                options.BindingErrors.Add($"{key.Path}: {problem}");
+                options.BindingErrors.Add($"{path}: {problem}");
         }
     }
 
@@ -81,10 +102,11 @@ internal static class OptionsBinder
         return null;
     }
 
-    private static string? SetServers(PicoOptions options, IConfigurationSection key)
+    private static string? SetServers(PicoOptions options, ConfiguredList list)
     {
+        options.HasServerOverride = list.IsOverride;
         options.Servers.Clear();
-        foreach (var text in ListOf(key))
+        foreach (var text in list.Items)
         {
             if (!ServerUrl.TryParse(text, out var server, out var problem))
                 return problem;
@@ -94,10 +116,10 @@ internal static class OptionsBinder
         return null;
     }
 
-    private static string? SetPathPrefixes(PicoOptions options, IConfigurationSection key)
+    private static string? SetPathPrefixes(PicoOptions options, ConfiguredList list)
     {
         options.PathPrefixes.Clear();
-        foreach (var prefix in ListOf(key))
+        foreach (var prefix in list.Items)
             options.PathPrefixes.Add(prefix);
         // An empty list would expose every path, so reject it. A deployment template may have left a variable empty by mistake.
         return options.PathPrefixes.Count == 0 ? "The list is empty: give paths such as /api, or / for all paths." : null;
@@ -109,8 +131,4 @@ internal static class OptionsBinder
             options.Settings[setting.Key] = setting.Value ?? "";
         return string.IsNullOrEmpty(key.Value) ? null : $"Give a key for each setting, such as {key.Path}:session.";
     }
-
-    // An environment variable or argument supplies one comma-separated value, which overrides a list from a file.
-    private static IEnumerable<string> ListOf(IConfigurationSection key) =>
-        string.IsNullOrEmpty(key.Value) ? key.GetChildren().Select(item => item.Value ?? "") : key.Value.Split(',', StringSplitOptions.TrimEntries);
 }

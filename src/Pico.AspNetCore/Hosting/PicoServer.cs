@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Pico.AspNetCore.Configuration;
 using Pico.AspNetCore.Observing;
 
@@ -49,6 +50,10 @@ internal sealed class PicoServer(IServer? own, IServiceProvider services) : ISer
         where TContext : notnull
     {
         var endpoints = ListenedEndpoint.ReadAll(services);
+        var logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(Log.Category);
+        foreach (var warning in endpoints.SelectMany(endpoint => endpoint.Warnings).Distinct())
+            Log.IgnoredOption(logger, warning);
+
         if (own is not null && Array.TrueForAll(endpoints, endpoint => endpoint.Options.OpenPorts))
         {
             await own.StartAsync(application, cancellationToken).ConfigureAwait(false); // (1)

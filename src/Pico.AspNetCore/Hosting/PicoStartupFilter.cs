@@ -34,12 +34,19 @@ internal sealed class PicoStartupFilter(IServer server, ILoggerFactory loggers) 
         return Task.CompletedTask;
     }
 
+    // The OpenAPI generators of Microsoft, Swashbuckle and NSwag each have a private NoopServer.
+    // WebApplicationFactory.UseKestrel registers an ordinary Kestrel, so only its loaded assembly tells it from a misplaced call.
+    private static bool IsChosenByTool(Type server) =>
+        server.Name == "NoopServer"
+        || server.Namespace == "Microsoft.AspNetCore.TestHost"
+        || Array.Exists(AppDomain.CurrentDomain.GetAssemblies(), assembly => assembly.GetName().Name == "Microsoft.AspNetCore.Mvc.Testing");
+
     // The server that is registered last wins, and ListenOnPico cannot see a later registration. So check at startup that PicoServer was not replaced.
     private void RequirePicoServer()
     {
         if (server is PicoServer)
             return;
-        if (server.GetType().Namespace != "Microsoft.AspNetCore.TestHost")
+        if (!IsChosenByTool(server.GetType()))
         {
             throw new InvalidOperationException(
                 $"The web server {server.GetType().Name} was chosen after ListenOnPico, so no tunnel would open. Call ListenOnPico after UseKestrel.");

@@ -116,6 +116,30 @@ public sealed class OptionsTests(SharedServer shared)
     }
 
     [Fact]
+    public async Task FailedDial_RecommendsASettingThatItsReaderHas()
+    {
+        using var folder = new TempFolder();
+        using var issuer = new TokenIssuer("key");
+        var tls = await Certificates.MakeAsync(folder, "localhost");
+        await using var server = await StartServerAsync(folder, issuer, "--upstream.tls.certificate-file", tls.Certificate, "--upstream.tls.key-file", tls.Key);
+
+        await AssertAdviceAsync("set Pico:CaFile", _ => { });
+        await AssertAdviceAsync("use Pico:TokenFile", o => o.CaFile = tls.Certificate);
+        await AssertAdviceAsync("set Pico:HttpProxyCaFile", o => o.HttpProxy = $"https://{server.Upstream.Authority}");
+        await using var inPod = BackgroundProcess.Start(
+            "env", ["KUBERNETES_SERVICE_HOST=127.0.0.1", .. PicoProgram.Pico, "agent", "web/1", "--server", $"{server.Upstream}", "--http-proxy", "none"]);
+        await inPod.WaitForLogAsync("pico.dev/server-ca");
+
+        async Task AssertAdviceAsync(string advice, Action<PicoOptions> configure)
+        {
+            await using var app = new TunneledApp(server.Upstream, configure);
+            await app.StartAsync(_ => { });
+            var state = await app.WaitForProblemAsync(advice);
+            Assert.DoesNotContain(" --", state.Problem, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task TokenProvider_ThatFailsAndThenGivesARejectedToken_IsAskedUntilOneWorks()
     {
         using var folder = new TempFolder();
