@@ -1,6 +1,7 @@
 # Alerts of Prometheus: docs/observability.md#dashboards-and-alerts. The chart makes a PrometheusRule of them (monitoring.prometheusRule); without it, name this file in rule_files.
 # runbook_url is relative to the documentation's folder; the chart puts monitoring.prometheusRule.runbookBase before it.
 # `make docs` writes the runbook's sections from the annotations. They are Markdown, and their links are relative to the same folder.
+# Every aggregation keeps the namespace label, by which an AlertmanagerConfig routes.
 groups:
   - name: pico
     rules:
@@ -41,8 +42,8 @@ groups:
         expr: >-
           increase(pico_events_total{kind="node_failed"}[10m]) > 0
           or changes(pico_node_start_time_seconds[10m]) > 0
-          unless on (job, instance) max_over_time(pico_node_draining[20m]) == 1
-          unless on (job) increase(pico_events_total{kind="node_left"}[20m]) > 0
+          unless on (namespace, job, instance) max_over_time(pico_node_draining[20m]) == 1
+          unless on (namespace, job) increase(pico_events_total{kind="node_left"}[20m]) > 0
         labels: {severity: warning}
         annotations:
           summary: 'A node has failed'
@@ -53,7 +54,7 @@ groups:
           runbook_url: 'runbook.md#piconodefailed'
       - alert: PicoClusterSplit
         expr: >-
-          count by (job) (pico_node_info) - 1 > on (job) min by (job) (pico_cluster_peers)
+          count by (namespace, job) (pico_node_info) - 1 > on (namespace, job) min by (namespace, job) (pico_cluster_peers)
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -64,7 +65,7 @@ groups:
           runbook_url: 'runbook.md#picoclustersplit'
       - alert: PicoGossipDropped
         expr: >-
-          sum by (job, reason) (rate(pico_gossip_dropped_total[5m])) > 0.1
+          sum by (namespace, job, reason) (rate(pico_gossip_dropped_total[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -75,7 +76,8 @@ groups:
           runbook_url: 'runbook.md#picogossipdropped'
       - alert: PicoCustomerOffline
         expr: >-
-          count by (job, customer) (pico_customer_offline) == on (job) group_left count by (job) (pico_customers{state="offline"})
+          count by (namespace, job, customer) (pico_customer_offline)
+          == on (namespace, job) group_left count by (namespace, job) (pico_customers{state="offline"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -86,7 +88,7 @@ groups:
           runbook_url: 'runbook.md#picocustomeroffline'
       - alert: PicoAgentCloned
         expr: >-
-          max by (job) (pico_customers_warned{cause="cloned_agent"}) > 0
+          max by (namespace, job) (pico_customers_warned{cause="cloned_agent"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -100,8 +102,8 @@ groups:
           runbook_url: 'runbook.md#picoagentcloned'
       - alert: PicoCertificateEnding
         expr: >-
-          min by (job, port) (pico_certificate_remaining_seconds{port!="ingress"}) < 1209600 > 0
-          or max by (job, port) (pico_certificate_remaining_seconds{port="ingress"}) < 1209600
+          min by (namespace, job, port) (pico_certificate_remaining_seconds{port!="ingress"}) < 1209600 > 0
+          or max by (namespace, job, port) (pico_certificate_remaining_seconds{port="ingress"}) < 1209600
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -114,9 +116,9 @@ groups:
           runbook_url: 'runbook.md#picocertificateending'
       - alert: PicoCertificateEnded
         expr: >-
-          min by (job, port) (pico_certificate_remaining_seconds{port!="ingress"}) <= 0
-          or max by (job, port) (pico_certificate_remaining_seconds{port="ingress"}) <= 0
-          and on (job) sum by (job) (pico_tunnels) < 0.9 * sum by (job) (pico_tunnels offset 1h)
+          min by (namespace, job, port) (pico_certificate_remaining_seconds{port!="ingress"}) <= 0
+          or max by (namespace, job, port) (pico_certificate_remaining_seconds{port="ingress"}) <= 0
+          and on (namespace, job) sum by (namespace, job) (pico_tunnels) < 0.9 * sum by (namespace, job) (pico_tunnels offset 1h)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -131,7 +133,7 @@ groups:
           runbook_url: 'runbook.md#picocertificateended'
       - alert: PicoListBroken
         expr: >-
-          max by (job, list) (pico_list_broken) == 1
+          max by (namespace, job, list) (pico_list_broken) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -144,7 +146,7 @@ groups:
           runbook_url: 'runbook.md#picolistbroken'
       - alert: PicoListsDiffer
         expr: >-
-          min by (job, list) (pico_list_digest) != max by (job, list) (pico_list_digest)
+          min by (namespace, job, list) (pico_list_digest) != max by (namespace, job, list) (pico_list_digest)
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -159,7 +161,8 @@ groups:
           runbook_url: 'runbook.md#picolistsdiffer'
       - alert: PicoEndpointDown
         expr: >-
-          sum by (job, endpoint) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m])) / sum by (job, endpoint) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.5
+          sum by (namespace, job, endpoint) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m]))
+          / sum by (namespace, job, endpoint) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.5
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -170,7 +173,8 @@ groups:
           runbook_url: 'runbook.md#picoendpointdown'
       - alert: PicoEndpointErrors
         expr: >-
-          sum by (job, endpoint) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m])) / sum by (job, endpoint) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.05
+          sum by (namespace, job, endpoint) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m]))
+          / sum by (namespace, job, endpoint) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.05
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -181,10 +185,10 @@ groups:
           runbook_url: 'runbook.md#picoendpointerrors'
       - alert: PicoConnectionsFail
         expr: >-
-          sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total{cause=~"not_admitted|unknown_endpoint"}[3m])) > 0
-          or sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m])) > 0
-          unless sum by (job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m]))
-          < on (job, endpoint) group_left 0.05 * sum by (job, endpoint) (rate(pico_tcp_connections_total[3m]))
+          sum by (namespace, job, endpoint, customer, cause) (rate(pico_tcp_failures_total{cause=~"not_admitted|unknown_endpoint"}[3m])) > 0
+          or sum by (namespace, job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m])) > 0
+          unless sum by (namespace, job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m]))
+          < on (namespace, job, endpoint) group_left 0.05 * sum by (namespace, job, endpoint) (rate(pico_tcp_connections_total[3m]))
         for: 6m
         labels: {severity: warning}
         annotations:
@@ -200,9 +204,9 @@ groups:
           runbook_url: 'runbook.md#picoconnectionsfail'
       - alert: PicoConnectionsCut
         expr: >-
-          sum by (job, endpoint, customer, cause) (
+          sum by (namespace, job, endpoint, customer, cause) (
           increase(pico_tcp_cuts_total{cause!="withdrawn"}[10m]) > 0
-          or pico_tcp_cuts_total{cause!="withdrawn"} > 0 and on (job, instance) time() - pico_node_start_time_seconds < 600)
+          or pico_tcp_cuts_total{cause!="withdrawn"} > 0 and on (namespace, job, instance) time() - pico_node_start_time_seconds < 600)
         labels: {severity: warning}
         annotations:
           summary: 'Open TCP connections to {{ $labels.endpoint }} were cut ({{ $labels.cause }})'
@@ -217,7 +221,8 @@ groups:
           runbook_url: 'runbook.md#picoconnectionscut'
       - alert: PicoEndpointUnavailable
         expr: >-
-          max by (job, endpoint) (pico_endpoint_upstreams{state="open"}) == 0 and on (job, endpoint) max by (job, endpoint) (pico_endpoint_upstreams{state="ejected"}) > 0
+          max by (namespace, job, endpoint) (pico_endpoint_upstreams{state="open"}) == 0
+          and on (namespace, job, endpoint) max by (namespace, job, endpoint) (pico_endpoint_upstreams{state="ejected"}) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -228,7 +233,7 @@ groups:
           runbook_url: 'runbook.md#picoendpointunavailable'
       - alert: PicoEndpointSlow
         expr: >-
-          histogram_quantile(0.99, sum by (job, endpoint, le) (rate(pico_request_time_to_head_seconds_bucket{endpoint!=""}[5m]))) > 2.5
+          histogram_quantile(0.99, sum by (namespace, job, endpoint, le) (rate(pico_request_time_to_head_seconds_bucket{endpoint!=""}[5m]))) > 2.5
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -241,7 +246,8 @@ groups:
           runbook_url: 'runbook.md#picoendpointslow'
       - alert: PicoRequestsForNobody
         expr: >-
-          sum by (job) (rate(pico_requests_total{error="no_available_upstreams"}[5m])) / sum by (job) (rate(pico_requests_total[5m])) > 0.1
+          sum by (namespace, job) (rate(pico_requests_total{error="no_available_upstreams"}[5m]))
+          / sum by (namespace, job) (rate(pico_requests_total[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -252,7 +258,7 @@ groups:
           runbook_url: 'runbook.md#picorequestsfornobody'
       - alert: PicoLimitReached
         expr: >-
-          sum by (job, limit) (rate(pico_limit_hits_total[5m])) > 0.1
+          sum by (namespace, job, limit) (rate(pico_limit_hits_total[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -263,7 +269,7 @@ groups:
           runbook_url: 'runbook.md#picolimitreached'
       - alert: PicoTokensRefused
         expr: >-
-          sum by (job, port, reason) (rate(pico_token_refusals_total[5m])) > 0.1
+          sum by (namespace, job, port, reason) (rate(pico_token_refusals_total[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -274,7 +280,7 @@ groups:
           runbook_url: 'runbook.md#picotokensrefused'
       - alert: PicoAgentsLost
         expr: >-
-          sum by (job) (increase(pico_events_total{kind="agent_lost"}[10m])) > 0.5 * sum by (job) (pico_tunnels) + 1
+          sum by (namespace, job) (increase(pico_events_total{kind="agent_lost"}[10m])) > 0.5 * sum by (namespace, job) (pico_tunnels) + 1
         labels: {severity: warning}
         annotations:
           summary: 'More than half of the tunnels broke within ten minutes'
@@ -343,7 +349,7 @@ groups:
           runbook_url: 'runbook.md#picoagenttokenexpires'
       - alert: PicoControllerNoLeader
         expr: >-
-          max by (job) (pico_controller_leader) == 0
+          max by (namespace, job) (pico_controller_leader) == 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -354,7 +360,7 @@ groups:
           runbook_url: 'runbook.md#picocontrollernoleader'
       - alert: PicoReconcilesFail
         expr: >-
-          sum by (job, kind) (rate(pico_controller_reconcile_duration_seconds_count{result="error"}[5m])) > 0
+          sum by (namespace, job, kind) (rate(pico_controller_reconcile_duration_seconds_count{result="error"}[5m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -365,7 +371,7 @@ groups:
           runbook_url: 'runbook.md#picoreconcilesfail'
       - alert: PicoPodsMissed
         expr: >-
-          max by (job) (pico_controller_pods_missed) > 0
+          max by (namespace, job) (pico_controller_pods_missed) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -378,7 +384,7 @@ groups:
           runbook_url: 'runbook.md#picopodsmissed'
       - alert: PicoInjectionFails
         expr: >-
-          sum by (job) (rate(pico_controller_admissions_total{outcome="failed"}[5m])) > 0
+          sum by (namespace, job) (rate(pico_controller_admissions_total{outcome="failed"}[5m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -389,7 +395,7 @@ groups:
           runbook_url: 'runbook.md#picoinjectionfails'
       - alert: PicoWebhookCertificateExpires
         expr: >-
-          min by (job) (pico_controller_certificate_remaining_seconds) < 259200
+          min by (namespace, job) (pico_controller_certificate_remaining_seconds) < 259200
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -400,7 +406,7 @@ groups:
           runbook_url: 'runbook.md#picowebhookcertificateexpires'
       - alert: PicoControllerProblem
         expr: >-
-          max by (job, kind) (pico_controller_problems{kind!="other_release"}) > 0
+          max by (namespace, job, kind) (pico_controller_problems{kind!="other_release"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
