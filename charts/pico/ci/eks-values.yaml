@@ -31,6 +31,9 @@ server:
           target_health_state.unhealthy.draining_interval_seconds=900,\
           deregistration_delay.timeout_seconds=900"
 # For an Ingress that you enable. An ALB would ask for / on the port that it forwards to.
+# Set its className to alb. By default, an ALB is internal and serves only HTTP, and it ignores tls.secretName. For public HTTPS, add these annotations:
+#   alb.ingress.kubernetes.io/scheme: internet-facing
+#   alb.ingress.kubernetes.io/certificate-arn: ARN   # of a certificate in AWS Certificate Manager
 ingress:
   proxy:
     annotations: &alb

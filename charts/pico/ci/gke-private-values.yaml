@@ -4,6 +4,7 @@ controller: {ports: {webhook: 10250}}
 # For an Ingress or a Gateway. GKE refuses routes with timeouts. Google's load balancers keep idle connections for 600 s, and need a while to drop a server.
 # With server.sessionGracePeriod, a load balancer and an upgrade of the nodes wait for a server for an hour at most, and a scale-down for 10 minutes.
 # With networkPolicy.enabled, put the addresses of Google's health checkers into networkPolicy.adminFrom. A LoadBalancer Service does not need that.
+# GKE ignores an Ingress that has only a className. Leave that empty, and set the annotation kubernetes.io/ingress.class to gce or gce-internal.
 gke: {enabled: true}
 gateway: {timeouts: false}
 server:
