@@ -25,6 +25,9 @@ public sealed class ControllerOptions
     /// <summary>The controller's own Deployment, which gets conditions and Events about the installation. Default: none.</summary>
     public string Deployment { get; set; } = "";
 
+    /// <summary>False if the release has no servers, so its agents connect to another cluster's. Default true.</summary>
+    public bool HasLocalServers { get; set; } = true;
+
     /// <summary>Whether agents are run for PicoEndpoints with a <c>serviceRef</c>. Default true.</summary>
     public bool ServiceRefs { get; set; } = true;
 

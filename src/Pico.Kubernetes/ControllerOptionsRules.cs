@@ -34,5 +34,7 @@ public static class ControllerOptionsRules
             yield return ("agent.cpu-request", "more than agent.cpu-limit");
         if (Quantity.IsMore(agent.MemoryRequest, agent.MemoryLimit))
             yield return ("agent.memory-request", "more than agent.memory-limit");
+        foreach (var problem in agent.NodeSelector.Select(label => AgentPlacement.CheckLabel(label.Key, label.Value)).OfType<string>())
+            yield return ("agent.node-selector", problem);
     }
 }

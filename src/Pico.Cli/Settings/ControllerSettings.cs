@@ -78,6 +78,9 @@ internal sealed class ControllerSettings
             "controller-deployment", Name, o => o.Deployment, (o, v) => o.Deployment = v,
             "The controller's own Deployment. It gets conditions and Events about the problems of the installation.")
         .Add(
+            "local-servers", OptionTypes.Switch, o => o.HasLocalServers, (o, v) => o.HasLocalServers = v,
+            "Whether this installation has its own servers. Without them, pico.dev/forward, PicoCustomers and remote endpoints are unavailable.")
+        .Add(
             "service-refs", OptionTypes.Switch, o => o.ServiceRefs, (o, v) => o.ServiceRefs = v,
             "Run agents for PicoEndpoints with a serviceRef. Needs permission to create Deployments and ServiceAccounts.")
         .Add(
@@ -123,6 +126,14 @@ internal sealed class ControllerSettings
         .Add(
             "agent.server-name", HostName, o => o.ServerName, (o, v) => o.ServerName = v,
             "The name that agents expect in the certificate of agent.server.", defaultText: "the host of that URL")
+        .Add(
+            "agent.config", new TextMapType("""{"log": {"level": "debug"}}"""), o => o.Config, (o, v) => o.Config = v,
+            "Default options for agents: those that an annotation can set, except server and endpoints. Annotations override them.", secret: true)
+        .Rules(o => AgentConfigRules.Check(o).Select(problem => ("agent.config", problem)))
+        .Add("agent.tolerations", AgentPlacement.Tolerations, o => o.Tolerations, (o, v) => o.Tolerations = v, "Tolerations for the agents of a serviceRef.")
+        .Add(
+            "agent.node-selector", new TextMapType("""{"pool": "edge"}"""), o => o.NodeSelector, (o, v) => o.NodeSelector = v,
+            "Node selector for the agents of a serviceRef, in addition to kubernetes.io/os=linux.")
         .Add(
             "agent.token-audience", OptionTypes.Matching("text", "the audience that servers expect", t => t.Length > 0), o => o.TokenAudience, (o, v) => o.TokenAudience = v,
             "Audience of the agents' ServiceAccount tokens.")

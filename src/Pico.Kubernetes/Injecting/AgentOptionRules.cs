@@ -12,7 +12,7 @@ public sealed record AgentOptionRules(IReadOnlySet<string> Names, Func<string, s
     public Func<string, string, IEnumerable<string>> FindDoubts { get; init; } = static (_, _) => [];
 
     /// <summary>True for an option that depends on how the pod is put together, or on files, which are not in it, or that is a secret.</summary>
-    internal static bool IsReserved(string name) => OfThePod.Contains(name) || name.EndsWith("-file", StringComparison.Ordinal);
+    public static bool IsReserved(string name) => OfThePod.Contains(name) || name.EndsWith("-file", StringComparison.Ordinal);
 
     /// <summary>The option's environment variable.</summary>
     internal static string Variable(string name) => "PICO_" + name.Replace('.', '_').Replace('-', '_').ToUpperInvariant();

@@ -1,3 +1,6 @@
+using System.Collections.ObjectModel;
+using k8s.Models;
+
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>What the agents are like that the controller and the injector make, unless a pod's annotations say otherwise.</summary>
@@ -32,6 +35,15 @@ public sealed class AgentTemplate
 
     /// <summary>The name that agents expect in the certificate of <see cref="Server"/>, and of no other server. Empty, the default: the URL's host.</summary>
     public string ServerName { get; set; } = "";
+
+    /// <summary>Default agent options by name, such as <c>log.level</c> (<see cref="AgentDefaults"/>). Default: none.</summary>
+    public IReadOnlyDictionary<string, string> Config { get; set; } = ReadOnlyDictionary<string, string>.Empty;
+
+    /// <summary>Tolerations for the agents of a <c>serviceRef</c>. Default: none.</summary>
+    public IReadOnlyList<V1Toleration> Tolerations { get; set; } = [];
+
+    /// <summary>Node labels that those agents require. Default: any Linux node.</summary>
+    public IReadOnlyDictionary<string, string> NodeSelector { get; set; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>The audience of the projected ServiceAccount token. Default <c>pico</c>.</summary>
     public string TokenAudience { get; set; } = "pico";

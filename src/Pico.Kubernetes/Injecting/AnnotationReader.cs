@@ -47,7 +47,7 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
                 problems.AddRange(rules.FindDoubts(name, accepted).Select(doubt => $"{key}: {doubt}"));
         }
 
-        return Consistent(settings, problems);
+        return AgentDefaults.Apply(Consistent(settings, problems), template);
     }
 
     private static string Advice(string key, string value, IDictionary<string, string> annotations) => key switch

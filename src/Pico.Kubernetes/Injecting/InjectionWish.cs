@@ -18,6 +18,9 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
     /// <summary>True if the pod is meant to complete, as a Job's is, whoever owns it.</summary>
     public bool RunsToItsEnd { get; private init; }
 
+    /// <summary>True if the sidecar works only with servers in the same cluster.</summary>
+    public bool NeedsLocalServers { get; private init; }
+
     public bool CanBeGranted => Asks && Obstacle is null;
 
     public static InjectionWish Of(V1Pod pod)
@@ -40,7 +43,7 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
         if (SidecarLayout.Forwarder.Find(pod.Spec) is not null || Value(pod.Metadata.Labels, PicoNames.Component) is not null)
             return None;
         if (Value(pod.Metadata.Annotations, ForwardAnnotation.Name) is not null)
-            return new(true, ObstacleOfForwarder(pod)) { RunsToItsEnd = pod.Spec.RestartPolicy is "Never" or "OnFailure" };
+            return new(true, ObstacleOfForwarder(pod)) { NeedsLocalServers = true, RunsToItsEnd = pod.Spec.RestartPolicy is "Never" or "OnFailure" };
         var advice = AnnotationAdvice.FailedAttemptToForward(pod.Metadata.Annotations, pod.Metadata.Labels);
         return advice is null ? None : new(true, new(SkipReason.UnclearWish, advice));
     }

@@ -26,6 +26,9 @@ internal enum SkipReason
 
     /// <summary>A ResourceQuota or LimitRange admits it only without an agent.</summary>
     NoRoom,
+
+    /// <summary>It asks for a forward sidecar, and the release has no servers.</summary>
+    NoServers,
 }
 
 /// <summary>The same in words for people.</summary>

@@ -32,7 +32,7 @@ internal static class SidecarContainer
             all[name] = value;
         // Disable the HTTP proxy for in-cluster servers.
         // Platforms such as AKS put HTTP_PROXY into every container, and their NO_PROXY lacks the cluster's names.
-        if (all["server"].Split(',', StringSplitOptions.TrimEntries).All(IsServiceOfARelease))
+        if (AreServicesOfARelease(all["server"]))
             all.TryAdd("http-proxy", ProxyChoice.None);
         List<V1VolumeMount> mounts = [Mount(layout.TokenVolume, TokenFolder)];
         if (settings.ServerCa.Length > 0)
@@ -62,6 +62,9 @@ internal static class SidecarContainer
         if (settings.ServerCa.Length > 0)
             yield return ServerAuthorities.Volume(layout.CaVolume, settings.ServerCa);
     }
+
+    /// <summary>True if each of the comma-separated URLs is a Service of a Pico release in this cluster.</summary>
+    public static bool AreServicesOfARelease(string servers) => servers.Split(',', StringSplitOptions.TrimEntries).All(IsServiceOfARelease);
 
     public static V1VolumeMount Mount(string volume, string folder) => new() { Name = volume, MountPath = folder, ReadOnlyProperty = true };
 

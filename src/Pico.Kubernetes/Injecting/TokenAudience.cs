@@ -9,12 +9,18 @@ internal static class TokenAudience
     /// <summary>The audience for an agent of <paramref name="servers"/>, URLs separated by commas.</summary>
     public static string Of(string servers, AgentTemplate template)
     {
-        var own = Split(template.Server).Select(Place).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var other = Array.Find(Split(servers), s => !own.Contains(Place(s)));
+        var other = FindOtherServer(servers, template);
         if (other is null)
             return template.TokenAudience;
         // What is no URL the agent refuses, with words; nobody else gets to see its token.
         return Uri.TryCreate(other, UriKind.Absolute, out var url) && url.Host.Length > 0 ? url.IdnHost.ToLowerInvariant() : other;
+    }
+
+    /// <summary>The first of <paramref name="servers"/> that is not one of the template's; null if there is none.</summary>
+    public static string? FindOtherServer(string servers, AgentTemplate template)
+    {
+        var own = Split(template.Server).Select(Place).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        return Array.Find(Split(servers), s => !own.Contains(Place(s)));
     }
 
     private static string[] Split(string servers) => servers.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

@@ -2,6 +2,7 @@ using k8s.Models;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
+using Pico.Options;
 
 namespace Pico.Kubernetes.Reconciling;
 
@@ -45,7 +46,8 @@ internal static class Gateway
     private const string FilesFolder = "/etc/pico/endpoints";
     private const int MaxName = 63;
     private const int DefaultReplicas = 2; // a node's drain takes one away
-    private const int TerminationSeconds = 70; // the agent's grace period and what it needs around it
+    private const int DefaultGraceSeconds = 60;
+    private const int ReserveSeconds = 10; // what the agent needs around its grace period
 
     /// <summary>The name of both. Long ones are cut and told apart by a hash.</summary>
     public static string NameFor(string endpointName)
@@ -129,23 +131,30 @@ internal static class Gateway
             [served.Option] = served.Value,
             ["server"] = spec.Server ?? template.Server,
         };
+        var terminationSeconds = GraceSeconds(template) + ReserveSeconds;
         var settings = AgentResources.Fit(SidecarSettings.Of(template), null, facts) with
         {
+            Options = options,
+            TokenLifetime = terminationSeconds > DefaultGraceSeconds + ReserveSeconds
+                ? TokenLifetime.Fit(template.TokenLifetime, terminationSeconds)
+                : template.TokenLifetime,
             TokenSecret = spec.TokenSecretRef?.Name ?? "",
             TokenAudience = TokenAudience.Of(options["server"], template),
             ServerCa = spec.Server is null ? template.ServerCa : "",
             ServerName = spec.Server is null ? template.ServerName : "",
         };
+        var agent = AgentContainer.Create(AgentDefaults.Apply(settings, template), []);
         return new V1PodSpec
         {
             ServiceAccountName = NameFor(endpoint.Key.Name),
             AutomountServiceAccountToken = false,
             EnableServiceLinks = false,
-            NodeSelector = new Dictionary<string, string> { ["kubernetes.io/os"] = "linux" },
+            NodeSelector = new Dictionary<string, string>(template.NodeSelector) { ["kubernetes.io/os"] = "linux" },
+            Tolerations = template.Tolerations.Count == 0 ? null : [.. template.Tolerations],
             ImagePullSecrets = template.ImagePullSecrets.Count == 0 ? null : [.. template.ImagePullSecrets.Select(s => new V1LocalObjectReference { Name = s })],
-            TerminationGracePeriodSeconds = TerminationSeconds,
+            TerminationGracePeriodSeconds = terminationSeconds,
             SecurityContext = new V1PodSecurityContext { RunAsNonRoot = true, SeccompProfile = new V1SeccompProfile { Type = "RuntimeDefault" } },
-            Containers = [AgentContainer.Create(settings, options)],
+            Containers = [agent],
             Volumes = [.. AgentContainer.Volumes(settings)],
             TopologySpreadConstraints =
             [
@@ -159,6 +168,9 @@ internal static class Gateway
             ],
         };
     }
+
+    private static long GraceSeconds(AgentTemplate template) =>
+        template.Config.TryGetValue("grace-period", out var text) && Duration.TryParse(text, out var grace) ? (long)grace.TotalSeconds : DefaultGraceSeconds;
 
     private static V1ObjectMeta Metadata(PicoEndpoint endpoint) => new()
     {

@@ -122,6 +122,16 @@ public sealed class OptionSet<T>
         return problems.Count > 0 ? string.Join("; ", problems) : null;
     }
 
+    /// <summary>Returns the rules that <paramref name="values"/> break together. Each value must already be valid by itself.</summary>
+    public IEnumerable<(string Name, string Problem)> FindConflicts(IReadOnlyDictionary<string, string> values)
+    {
+        ArgumentNullException.ThrowIfNull(values);
+        var target = new T();
+        foreach (var option in _options.Where(o => values.ContainsKey(o.Definition.Name)))
+            option.Apply(target, [values[option.Definition.Name]]);
+        return AskRules(target);
+    }
+
     private OptionSet<T> Add(BoundOption<T> option)
     {
         if (Definitions.Any(d => d.Name == option.Definition.Name))

@@ -1,0 +1,28 @@
+namespace Pico.Kubernetes.Injecting;
+
+/// <summary>Decides which options of <see cref="AgentTemplate.Config"/> apply to an agent.</summary>
+internal static class AgentDefaults
+{
+    /// <summary>Adds the defaults that suit the agent's server. Options that <paramref name="settings"/> already has take precedence.</summary>
+    public static SidecarSettings Apply(SidecarSettings settings, AgentTemplate template)
+    {
+        var options = new Dictionary<string, string>(settings.Options, StringComparer.Ordinal);
+        foreach (var (name, value) in template.Config.Where(option => Applies(option.Key, settings, template)))
+            options.TryAdd(name, value);
+        return settings with { Options = options };
+    }
+
+    private static bool Applies(string name, SidecarSettings settings, AgentTemplate template)
+    {
+        var servers = settings.Options["server"];
+        if (name == "http-proxy")
+            return !SidecarContainer.AreServicesOfARelease(servers);
+        if (!name.StartsWith("server-tls.", StringComparison.Ordinal))
+            return true;
+        // The agent would trust both CAs, but pico.dev/server-ca is meant to replace the default.
+        var hasOwnCa = settings.ServerCa.Length > 0 && settings.ServerCa != template.ServerCa;
+        if (name == "server-tls.ca" && hasOwnCa)
+            return false;
+        return ServerAuthorities.AreFor(servers) && TokenAudience.FindOtherServer(servers, template) is null;
+    }
+}
