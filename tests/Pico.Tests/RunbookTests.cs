@@ -39,6 +39,27 @@ public sealed partial class RunbookTests
     [Fact]
     public void RefusalOfAStream_EveryError_IsInItsTable() => HasAll<StreamError>(Section("## Why a stream was refused\n"), except: "none");
 
+    [Fact]
+    public void Message_ThatIsQuoted_IsOneThatPicoPrints()
+    {
+        var source = ProductSource.Read();
+        var messages = QuotedMessage().Matches(Page).Select(m => m.Groups["message"]).Where(g => g.Success).Select(g => g.Value).ToArray();
+
+        Assert.NotEmpty(messages);
+        Assert.DoesNotContain(messages, message => !source.Contains(message, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Reason_ThatIsQuoted_IsOneThatTheControllerReports()
+    {
+        var source = ProductSource.Read("Pico.Kubernetes");
+        var workloads = Page.Split("\n## ").Single(part => part.StartsWith("Troubleshoot Kubernetes", StringComparison.Ordinal));
+        var reasons = QuotedReason().Matches(Section("## Troubleshoot a customer\n") + workloads).Select(m => m.Groups["reason"].Value).ToArray();
+
+        Assert.Contains("WebhookNotCalled", reasons);
+        Assert.DoesNotContain(reasons, reason => !Regex.IsMatch(source, $@"\b{reason}\b"));
+    }
+
     // The same words as in metrics.
     private static void HasAll<T>(string section, string? except = null)
         where T : struct, Enum =>
@@ -55,6 +76,13 @@ public sealed partial class RunbookTests
 
     [GeneratedRegex(@"(StatusCodes\.Status\w+|\b[45]\d\d),\s*""(?<code>[a-z]+(_[a-z]+)*)""")]
     private static partial Regex CodeBehindStatus();
+
+    // Code and HTML are matched first, so that their quotation marks are skipped.
+    [GeneratedRegex(@"```[^`]*```|`[^`]*`|<a [^>]*>|""(?<message>[^""\n]+)""")]
+    private static partial Regex QuotedMessage();
+
+    [GeneratedRegex("`(?<reason>([A-Z][a-z]+){2,})`")]
+    private static partial Regex QuotedReason();
 
     [GeneratedRegex("^#{1,3} ", RegexOptions.Multiline)]
     private static partial Regex NextHeading();

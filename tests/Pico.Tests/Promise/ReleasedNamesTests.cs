@@ -6,7 +6,7 @@ namespace Pico.Tests.Promise;
 
 /// <summary>
 /// What users have written against a released version keeps its meaning: each file beside this one has the names of the version that it is called after, as docs/reference.json has today's.
-/// Names may be added there, never removed.
+/// Names may be added there, never removed. Values stay, but the prose around them may change.
 /// </summary>
 public sealed class ReleasedNamesTests
 {
@@ -14,10 +14,6 @@ public sealed class ReleasedNamesTests
 
     // The defaults that have changed on purpose. CHANGELOG.md tells users of each.
     private static readonly string[] ChangedDefaults = ["/reconnect.max-delay/default was \"15s\" and is \"5s\""];
-
-    // The options that now take more than they did.
-    private static readonly string[] Widened =
-        ["/forward/options/server-tls.ca-file/allowed was \"the path of a file that exists\" and is \"the path of a file\""];
 
     public static TheoryData<string> Releases { get; } = [.. Directory.EnumerateFiles(Folder, "*.json").Select(f => Path.GetFileNameWithoutExtension(f))];
 
@@ -31,7 +27,7 @@ public sealed class ReleasedNamesTests
 
         var broken = new List<string>();
         Compare("", then, JsonNode.Parse(output), broken);
-        broken.RemoveAll(change => ChangedDefaults.Concat(Widened).Any(known => change.EndsWith(known, StringComparison.Ordinal)));
+        broken.RemoveAll(change => ChangedDefaults.Any(known => change.EndsWith(known, StringComparison.Ordinal)));
 
         Assert.True(broken.Count == 0, $"Users of {release} rely on these names; give a new one beside the old one instead:\n{string.Join('\n', broken)}");
     }
@@ -57,6 +53,32 @@ public sealed class ReleasedNamesTests
         Assert.Contains($"/{path} is gone", broken);
     }
 
+    [Theory]
+    [InlineData("default", "15s", "5s")]
+    [InlineData("default", "auto", "off")]
+    [InlineData("default", "", "the hostname")]
+    [InlineData("default", "the host name", "pico")]
+    [InlineData("default", "GET, or POST with a body", "GET, or PUT with a body")]
+    [InlineData("allowed", "a whole number from 1 to 16", "a whole number from 1 to 8")]
+    [InlineData("allowed", "a duration such as 30s, from 1s to 24d", "a duration such as 30s, from 1s to 24h")]
+    [InlineData("allowed", "a duration from 0 to 5m; 0 means no wait", "a duration from 0 to 5m")]
+    [InlineData("allowed", "any text", "any text of up to 63 characters")]
+    [InlineData("allowed", "a list, each item any text", "any text")]
+    [InlineData("allowed", "one of open, prefix", "one of open, strict")]
+    [InlineData("allowed", "one of open, prefix", "only open")]
+    [InlineData("allowed", "yaml or json", "yaml or text")]
+    [InlineData("allowed", "a quantity, or '' for none", "a quantity")]
+    [InlineData("allowed", "a URL beginning with https:// or http://", "a URL beginning with https://")]
+    [InlineData("name", "Last Seen", "Last Connected")]
+    public void Value_ThatChanges_IsNoticed(string key, string then, string now) => Assert.NotEmpty(Changes(key, then, now));
+
+    [Theory]
+    [InlineData("default", "the system's authorities", "the system's CAs")]
+    [InlineData("allowed", "a whole number from 1 to 16", "an integer between 1 and 16")]
+    [InlineData("allowed", "a duration from 0 to 24d; 0 means none is slow", "a duration from 0 to 24d; 0 disables the check")]
+    [InlineData("allowed", "one of open, prefix", "one of open, prefix, strict")]
+    public void Description_ThatKeepsItsValues_MayChange(string key, string then, string now) => Assert.Empty(Changes(key, then, now));
+
     [Fact]
     public void EndpointSettings_AllOfThem_AreTaken() => Assert.All(EndpointBuilder.Settings, setting => Assert.True(new EndpointBuilder().TrySet(setting, "", out _)));
 
@@ -81,11 +103,22 @@ public sealed class ReleasedNamesTests
             case JsonValue when ChoicesOf(then) is { } choices && ChoicesOf(now) is { } offered:
                 broken.AddRange(choices.Except(offered).Select(choice => $"{path} has no {choice} any more"));
                 break;
+            case JsonValue when IsDescription(path) && ChoicesOf(then) is null && DescribedValues.AreKept(then.ToString(), now?.ToString() ?? ""):
+                break;
             default:
                 if (!JsonNode.DeepEquals(then, now))
                     broken.Add($"{path} was {Text(then)} and is {Text(now)}");
                 break;
         }
+    }
+
+    private static bool IsDescription(string path) => path.Split('/')[^1] is "allowed" or "default";
+
+    private static List<string> Changes(string key, string then, string now)
+    {
+        var broken = new List<string>();
+        Compare("", new JsonObject { [key] = then }, new JsonObject { [key] = now }, broken);
+        return broken;
     }
 
     // An option may get more choices, as a list may get more values.
