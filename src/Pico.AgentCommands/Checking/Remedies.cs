@@ -50,11 +50,17 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     };
 
     /// <summary>The remedy for a credential that the server refuses.</summary>
-    public static string OfRefusal(bool isSuspended, bool hasCredential)
+    public static string OfRefusal(bool isSuspended, Credential? credential)
     {
         if (isSuspended)
             return "Nothing is wrong on this machine. Ask the server's operator to end the suspension.";
-        return hasCredential
+        if (credential is { Subject: var (issuer, name) } && name.StartsWith("system:serviceaccount:", StringComparison.Ordinal))
+        {
+            return $"This is a ServiceAccount token from the issuer {issuer}. The servers must list this cluster in auth.issuers, "
+                + "with its current keys and the token's audience (injector.agent.tokenAudience). See docs/workload-clusters.md.";
+        }
+
+        return credential is { Token.Length: > 0 }
             ? "Ask the server's operator for a new file. If this machine has made the secret, send the operator its hash, which install prints."
             : "The file has no secret. pico-agent install makes one, and prints the hash that the server's operator needs.";
     }

@@ -31,6 +31,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
     private string _step = CheckStep.Proxy;
     private HttpProxy? _proxy;
     private Stream? _stream;
+    private Credential? _credential;
 
     // Each step gets the agent's full connect time-out.
     private TimeSpan StepTimeout => options.ServerConnectTimeout;
@@ -103,7 +104,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         string? unsent = null;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(Begin(CheckStep.Tls));
         var securing = TlsClient.AuthenticateAsync(
-            _stream!, server.IdnHost, options.ServerTls, TlsAdvice.Server, ending.Token,
+            _stream!, server.IdnHost, options.ServerTls, options.Advice.ServerTls, ending.Token,
             onTrusted: chain => unsent = FindUnsentIssuer(chain, options.ServerTls), trace: _handshake);
         if (await HandshakeWatch.LosesLargePacketsAsync(securing, socket, _handshake, time))
         {
@@ -130,14 +131,14 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
 
     private async Task<TunnelConnection> OpenTunnelAsync()
     {
-        var credential = await new CredentialSource(options.Token, options.TokenFile, time, NullLogger.Instance).ReadAsync(Begin(CheckStep.Credential));
-        await WebSocketUpgrade.UpgradeAsync(_stream!, server, PicoAgent.TunnelPath, credential.Token, Begin(CheckStep.WebSocket), tls: options.ServerTls);
+        _credential = await new CredentialSource(options.Token, options.TokenFile, time, NullLogger.Instance).ReadAsync(Begin(CheckStep.Credential));
+        await WebSocketUpgrade.UpgradeAsync(_stream!, server, PicoAgent.TunnelPath, _credential.Token, Begin(CheckStep.WebSocket), tls: options.ServerTls);
 
         // Some firewalls pass the upgrade and then drop what follows, so the step lasts until the node has answered.
         var transport = new WebSocketTransport(_stream!, isClient: true, server.Authority);
         var tunnel = await DryTunnel.OpenAsync(transport, options.Name, time, Begin(CheckStep.WebSocket));
         report.Pass(_step, $"node {tunnel.Remote.Id} answers ({tunnel.Remote.Software})");
-        report.Pass(CheckStep.Credential, credential.Token.Length > 0 ? "the server accepts it" : "the server asks for none");
+        report.Pass(CheckStep.Credential, _credential.Token.Length > 0 ? "the server accepts it" : "the server asks for none");
         return tunnel;
     }
 
@@ -169,7 +170,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         {
             var isSuspended = cause == DialCause.Suspended;
             report.IsCredentialUnknown |= !isSuspended;
-            report.Fail(CheckStep.Credential, text, Remedies.OfRefusal(isSuspended, hasCredential: options.Token.Length + options.TokenFile.Length > 0));
+            report.Fail(CheckStep.Credential, text, Remedies.OfRefusal(isSuspended, _credential));
             return;
         }
 
