@@ -1,6 +1,6 @@
 apiVersion: v2
 name: pico
-description: A reverse tunnel for services that nobody can dial - servers, agents injected into pods, and PicoEndpoint resources.
+description: A self-hosted reverse tunnel with a Kubernetes operator, for HTTP, gRPC, WebSocket and TCP.
 type: application
 version: 0.9.0
 appVersion: 0.9.0

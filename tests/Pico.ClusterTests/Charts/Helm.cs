@@ -61,6 +61,14 @@ internal static class Helm
     /// <summary>A text as one line, however it was wrapped.</summary>
     public static string Unwrapped(string text) => string.Join(' ', text.Split('\n', StringSplitOptions.TrimEntries));
 
+    /// <summary>Saves the chart of the commit <paramref name="released"/> in <paramref name="folder"/>, and returns its path.</summary>
+    public static async Task<string> ExportAsync(string released, TempFolder folder)
+    {
+        var chart = folder.File("pico.tgz");
+        (await Command.RunAsync(Tool.Git, "-C", Repository.Root, "archive", "--output", chart, $"{released}:charts")).Succeeded();
+        return chart;
+    }
+
     /// <summary>Runs Helm 3. All other calls are Helm 4's.</summary>
     public static Task<CommandResult> RunOlderAsync(params string[] arguments) =>
         new Command(new("helm3", "helm"), arguments) { Environment = Environment }.RunAsync();

@@ -25,6 +25,12 @@ internal sealed class NodeTool
     /// <summary>It is back; its kubelet has yet to say so.</summary>
     public Task RestoreAsync(string node) => RunAsync("restore", node);
 
+    /// <summary>Drops all packets between the node's pods and <paramref name="address"/>, by <c>cut NAME ADDRESS</c>.</summary>
+    public Task CutAsync(string node, string address) => RunAsync("cut", node, address);
+
+    /// <summary>Lets them pass again, by <c>reconnect NAME ADDRESS</c>.</summary>
+    public Task ReconnectAsync(string node, string address) => RunAsync("reconnect", node, address);
+
     /// <summary>The first container of <paramref name="pod"/> gets SIGKILL, by <c>crash NAME CONTAINER-ID</c>.</summary>
     public Task CrashAsync(JsonNode pod) => CrashContainerAsync(pod, pod["status"]!["containerStatuses"]![0]!);
 

@@ -7,7 +7,7 @@ namespace Pico.ClusterTests.Fixtures;
 
 /// <summary>
 /// A second Pico, as if it were elsewhere: servers only, which know this cluster's ServiceAccounts by a set of keys in a ConfigMap, and speak TLS with agents by an authority of their own. An agent with a
-/// token that lives for ten minutes serves there, and requests go to it from the beginning on, beside whatever else is tested.
+/// token that lives for ten minutes serves there, and requests go to it.
 /// </summary>
 internal sealed class OtherPico : IAsyncDisposable
 {
@@ -42,10 +42,17 @@ internal sealed class OtherPico : IAsyncDisposable
     /// <summary>When the token expires that the agent came with.</summary>
     public DateTimeOffset FirstExpiry { get; private set; }
 
-    public static async Task<OtherPico> StartAsync(PicoRelease pico)
+    /// <summary>Starts only the servers, without the agent and its requests.</summary>
+    public static async Task<OtherPico> StartServersAsync(PicoRelease pico)
     {
         var other = new OtherPico(pico, await pico.CreateNamespaceAsync());
         await other.InstallAsync();
+        return other;
+    }
+
+    public static async Task<OtherPico> StartAsync(PicoRelease pico)
+    {
+        var other = await StartServersAsync(pico);
         await other.Scene.ApplyAsync(other.AgentWithAShortToken());
         await other.Scene.Kubectl.RunAsync("rollout", "status", $"deployment/{Agent}", "--namespace", other.Scene.Name, "--timeout=120s");
         other.Load = await (await pico.LoadAsync()).Client.BeginAsync(other.Scene.Endpoint(Agent), RequestsPerSecond, other.Proxy);
@@ -69,7 +76,8 @@ internal sealed class OtherPico : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Load.DisposeAsync();
+        if (Load is not null)
+            await Load.DisposeAsync();
         foreach (var admin in _admins)
             await admin.DisposeAsync();
         (await _pico.HelmAsync("uninstall", Release, "--namespace", Scene.Name)).Succeeded();

@@ -30,14 +30,9 @@ public sealed class PicoRelease : IAsyncDisposable
     private readonly SemaphoreSlim _installing = new(1);
     private readonly ConcurrentDictionary<string, Lazy<Task<PodPort>>> _servers = [];
     private readonly Lazy<Task<LoadGenerator>> _load;
-    private readonly Lazy<Task<OtherPico>> _other;
     private bool _isInstalled;
 
-    public PicoRelease()
-    {
-        _load = new(() => LoadGenerator.StartAsync(this));
-        _other = new(() => OtherPico.StartAsync(this));
-    }
+    public PicoRelease() => _load = new(() => LoadGenerator.StartAsync(this));
 
     internal Kubectl Kubectl => _cluster.Value.IsCompletedSuccessfully ? _cluster.Value.Result.Kubectl : throw new InvalidOperationException("Await ClusterAsync first.");
 
@@ -82,13 +77,6 @@ public sealed class PicoRelease : IAsyncDisposable
         return await _load.Value;
     }
 
-    /// <summary>A second Pico beside this one.</summary>
-    internal async Task<OtherPico> OtherAsync()
-    {
-        await EnsureInstalledAsync();
-        return await _other.Value;
-    }
-
     /// <summary><c>helm</c> on this cluster.</summary>
     internal async Task<CommandResult> HelmAsync(params string[] arguments) => await new Command(new("helm", "helm"), arguments)
     {
@@ -109,8 +97,7 @@ public sealed class PicoRelease : IAsyncDisposable
     internal async Task InstallReleasedAsync(string released, params IEnumerable<string> values)
     {
         using var folder = new TempFolder();
-        var chart = folder.File("pico.tgz");
-        (await Command.RunAsync(Tool.Git, "-C", Repository.Root, "archive", "--output", chart, $"{released}:charts")).Succeeded();
+        var chart = await Charts.Helm.ExportAsync(released, folder);
         (await HelmAsync(
         [
             "install", Name, chart, "--namespace", Namespace, "--create-namespace", "--wait",
@@ -197,8 +184,6 @@ public sealed class PicoRelease : IAsyncDisposable
         await using var cluster = await _cluster.Value;
         foreach (var server in _servers.Values.Where(s => s.Value.IsCompletedSuccessfully))
             await server.Value.Result.DisposeAsync();
-        if (_other.IsValueCreated && _other.Value.IsCompletedSuccessfully)
-            await _other.Value.Result.DisposeAsync();
         if (_load.IsValueCreated && _load.Value.IsCompletedSuccessfully)
             await _load.Value.Result.DisposeAsync();
         if (_isInstalled && !Keeps)

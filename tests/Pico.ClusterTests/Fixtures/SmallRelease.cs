@@ -11,6 +11,9 @@ internal sealed class SmallRelease(TestNamespace scene) : IAsyncDisposable
     /// <summary>The name of its cluster-wide objects.</summary>
     public string ClusterName => $"{scene.Name}-{Name}";
 
+    /// <summary>The chart for the next installation or upgrade.</summary>
+    public string Chart { get; set; } = Helm.Chart;
+
     /// <summary>Installs or upgrades it; the caller judges the exit code.</summary>
     public Task<CommandResult> UpgradeAsync(IEnumerable<string> values, params string[] options)
     {
@@ -19,7 +22,7 @@ internal sealed class SmallRelease(TestNamespace scene) : IAsyncDisposable
             "crd.install=false", "server.replicas=1", "server.drainDelay=0s", "server.resources.requests.cpu=10m", "controller.replicas=1",
             $"controller.watchNamespaces={{{scene.Name}}}",
         ];
-        return HelmAsync(["upgrade", Name, Helm.Chart, "--install", "--set", string.Join(',', [.. Images.ChartValues, .. small, .. values]), .. options]);
+        return HelmAsync(["upgrade", Name, Chart, "--install", "--set", string.Join(',', [.. Images.ChartValues, .. small, .. values]), .. options]);
     }
 
     /// <summary>Goes back to a revision.</summary>

@@ -3,7 +3,6 @@ using Pico.ClusterTests.Fixtures;
 namespace Pico.ClusterTests.Identity;
 
 /// <summary>Pods whose agents belong to another Pico: it knows them by their cluster's keys in a file, and they know it by an authority in a ConfigMap.</summary>
-[Trait(UnderLoad.Trait, UnderLoad.Runs)]
 public sealed class OtherPicoTests(PicoRelease pico)
 {
     private const int AgentPort = 8004;
@@ -12,7 +11,7 @@ public sealed class OtherPicoTests(PicoRelease pico)
     [Fact]
     public async Task Pod_OfAnotherPico_ServesByTlsWhatItsNamespaceMayRegisterThere_AndNothingElse()
     {
-        var other = await pico.OtherAsync();
+        await using var other = await OtherPico.StartServersAsync(pico);
         var (open, closed) = ($"open-{other.Scene.Name[^8..]}", other.Scene.Endpoint("closed"));
 
         await other.Scene.DeployAsync(

@@ -3,7 +3,7 @@ using Pico.ClusterTests.Fixtures;
 namespace Pico.ClusterTests.Identity;
 
 /// <summary>
-/// A token of ten minutes is renewed by the kubelet while requests run. Awaited after the other tests, beside which they have run; nearly ten minutes if this runs by itself. What counts as failed:
+/// A token of ten minutes is renewed by the kubelet while requests run. The test takes nearly that long. What counts as failed:
 /// <see cref="Load.LoadRun"/>.
 /// </summary>
 [Collection(nameof(Alone))]
@@ -16,7 +16,7 @@ public sealed class TokenRenewalTests(PicoRelease pico)
     [Fact]
     public async Task Token_RenewedByTheKubelet_FailsNoRequest()
     {
-        var other = await pico.OtherAsync();
+        await using var other = await OtherPico.StartAsync(pico);
 
         IReadOnlyList<DateTimeOffset> expiries = [];
         using var second = new PeriodicTimer(TimeSpan.FromSeconds(1), TimeProvider.System);

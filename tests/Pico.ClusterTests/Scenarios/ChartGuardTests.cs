@@ -6,6 +6,9 @@ namespace Pico.ClusterTests.Scenarios;
 /// <summary>How the chart keeps pods from running without a working sidecar.</summary>
 public sealed class ChartGuardTests(PicoRelease pico)
 {
+    /// <summary>The commit of 0.8.0, the last release without <c>server.enabled</c>.</summary>
+    private const string BeforeWorkloadClusters = "4f1a9a1";
+
     /// <summary>No pod of such a release finds a node, so no controller answers.</summary>
     private static readonly string[] NoPods = ["server.nodeSelector.absent=true", "controller.nodeSelector.absent=true"];
 
@@ -54,6 +57,26 @@ public sealed class ChartGuardTests(PicoRelease pico)
         Assert.Contains(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
         await scene.Kubectl.RunAsync("create", "secret", "generic", "pico-clients", "--namespace", scene.Name, "--from-literal=clients.pub=key");
         Assert.DoesNotContain(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Upgrade_ThatReusesOlderValues_KeepsTheServers_AndWarnsWhenAgentsMove()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        using var folder = new TempFolder();
+        await using var release = new SmallRelease(scene) { Chart = await Helm.ExportAsync(BeforeWorkloadClusters, folder) };
+        (await release.UpgradeAsync(NoPods)).Succeeded();
+        release.Chart = Helm.Chart;
+
+        Assert.DoesNotContain("sidecars", await NotesAsync(), StringComparison.Ordinal);
+        Assert.NotNull(await scene.Kubectl.FindAsync(scene.Name, "deployment/pico-server"));
+
+        Assert.Matches("^WARNING: .*is removed with the servers", await NotesAsync("server.enabled=false", "injector.agent.server=wss://a.example.com"));
+        Assert.Matches("^WARNING: This upgrade changes injector.agent.server. ", await NotesAsync("injector.agent.server=wss://b.example.com"));
+        Assert.Matches("^WARNING: This upgrade changes injector.agent.config. ", await NotesAsync("injector.agent.config.http-proxy=none"));
+        Assert.DoesNotContain("WARNING", await NotesAsync(), StringComparison.Ordinal);
+
+        async Task<string> NotesAsync(params string[] values) => Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values, "--reuse-values")));
     }
 
     [Fact]

@@ -1,0 +1,154 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Pico.ClusterTests.Docs;
+using Pico.ClusterTests.Fixtures;
+using Pico.IntegrationTests.Docs;
+using Pico.IntegrationTests.Fixtures;
+
+namespace Pico.ClusterTests.Workload;
+
+/// <summary>A server cluster and a workload cluster, connected by the commands of docs/workload-clusters.md, with that guide's sample.</summary>
+public sealed class WorkloadScene : IAsyncDisposable
+{
+    /// <summary>The sample's namespace in the workload cluster.</summary>
+    internal const string Shop = "demo-shop";
+
+    private const string Guide = "docs/workload-clusters.md";
+    private const string ProductionPage = "docs/kubernetes.md";
+    private const string Variable = "PICO_TEST_SECOND_KUBECONFIG";
+
+    private readonly TempFolder _folder = new();
+    private readonly Lazy<Task> _started;
+    private KubernetesCluster? _second;
+    private Terminal? _terminal;
+    private TinyProxyService? _proxy;
+
+    public WorkloadScene(PicoRelease pico)
+    {
+        Pico = pico;
+        _started = new(ConnectAsync);
+    }
+
+    /// <summary>The release in the server cluster.</summary>
+    internal PicoRelease Pico { get; }
+
+    /// <summary>The workload cluster.</summary>
+    internal Kubectl Workload => _second!.Kubectl;
+
+    /// <summary>The proxy that the guide's <c>proxy.yaml</c> names.</summary>
+    internal TinyProxyService Proxy => _proxy!;
+
+    /// <summary>The address of a node of the server cluster.</summary>
+    internal string ServerAddress { get; private set; } = "";
+
+    /// <summary>The commands under a heading of the guide, including its subsections.</summary>
+    internal static DocumentedCommand[] CommandsOf(string heading)
+    {
+        var lines = File.ReadAllLines(Path.Combine(Repository.Root, Guide));
+        var start = Array.IndexOf(lines, heading);
+        Assert.True(start >= 0, $"{Guide} has no heading '{heading}'.");
+        var level = heading.Split(' ')[0];
+        var length = lines.Skip(start + 1).Select(line => line.Split(' ')[0]).TakeWhile(word => word != "##" && word != level).Count();
+        return [.. DocumentedCommand.Of(Guide).Where(command => command.Line > start && command.Line <= start + length)];
+    }
+
+    /// <summary>Sets up both clusters on the first call. Skips the test if there is no second cluster.</summary>
+    internal Task StartAsync() => _started.Value;
+
+    /// <summary>Runs the commands under a heading of the guide, and returns the last one's output.</summary>
+    internal async Task<string> FollowAsync(string heading)
+    {
+        var output = "";
+        foreach (var command in CommandsOf(heading))
+        {
+            if (command.Kind == "forward")
+                await _terminal!.StartJob(command).WaitForLogAsync("Forwarding from");
+            else
+                output = await _terminal!.RunAsync(command);
+            Assert.All(command.Shown.Where(line => line != "…"), line => Assert.Contains(line, output, StringComparison.Ordinal));
+        }
+
+        await _terminal!.StopJobsAsync();
+        return output;
+    }
+
+    /// <summary>Runs a command in the reader's shell. It must succeed, or fail if it begins with <c>!</c>.</summary>
+    internal Task<string> RunAsync(string text) => _terminal!.RunAsync(new(nameof(WorkloadScene), 0, text));
+
+    public async ValueTask DisposeAsync()
+    {
+        using var folder = _folder;
+        await using var second = _second;
+        await using var proxy = _proxy;
+        await using var terminal = _terminal;
+        if (terminal is null)
+            return;
+        await RunAsync("helm --kube-context $WORKLOAD -n pico uninstall pico --ignore-not-found");
+        await Workload.TryAsync("delete", "namespace", Shop, "--ignore-not-found");
+        await Pico.ClusterWithoutItAsync();
+        await Pico.Kubectl.TryAsync(
+            "delete", "secret/agents-tls", "configmap/pico-ca", "configmap/edge-keys", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
+    }
+
+    private static async Task<string> FindNodeAddressAsync(Kubectl kubectl) =>
+        (await kubectl.RunAsync("get", "nodes", "--output", """jsonpath={..addresses[?(@.type=="InternalIP")].address}""")).Split()[0];
+
+    // Connecting a UDP socket only looks up the route.
+    private static IPAddress FindOwnAddress(string peer)
+    {
+        var address = IPAddress.Parse(peer);
+        using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+        socket.Connect(address, port: 9);
+        return ((IPEndPoint)socket.LocalEndPoint!).Address;
+    }
+
+    private async Task ConnectAsync()
+    {
+        var kubeConfig = Environment.GetEnvironmentVariable(Variable) ?? "";
+        Assert.SkipWhen(kubeConfig.Length == 0, $"This test needs a second cluster. Set {Variable}.");
+        var servers = await Pico.ClusterWithoutItAsync();
+        _second = await KubernetesCluster.ConnectAsync(kubeConfig);
+        ServerAddress = await FindNodeAddressAsync(servers);
+        _proxy = await TinyProxyService.StartAsync(FindOwnAddress(await FindNodeAddressAsync(Workload)));
+        _terminal = await Terminal.OpenAsync(
+            Pico,
+            // As in the guide's section "Connect without DNS".
+            ("server: wss://agents.example.com", $"server: wss://{ServerAddress}:30443\n    config: {{server-tls: {{server-name: agents.example.com}}}}"),
+            ("http://proxy.example.com:3128", _proxy.Url),
+            // Fewer pods, because both clusters may share one small machine.
+            ("resources: {requests: {cpu: 500m}}", "replicas: 2"),
+            ("\nserver:", "\ncontroller: {replicas: 1}\nserver:"));
+
+        var contexts = $"{await SaveContextAsync(servers, "my-server-cluster")}:{await SaveContextAsync(Workload, "my-workload-cluster")}";
+        await RunAsync($"export KUBECONFIG='{contexts}' VERSION={Images.ChartVersion} PATH=\"$PWD/artifacts/kit/bin:$PATH\"");
+        await RunAsync("cd artifacts/kit");
+        await FollowAsync("## Before you begin");
+        await PublishServersAsync();
+        await _terminal.SaveFilesAsync(Guide);
+        await FollowAsync("## Connect the cluster");
+        await FollowAsync("## Test the connection");
+        Assert.Matches($"edge.*{Shop}", await FollowAsync("## Expose a service"));
+    }
+
+    private async Task PublishServersAsync()
+    {
+        await Pico.Kubectl.TryAsync("create", "namespace", PicoRelease.Namespace);
+        await _terminal!.SaveFilesAsync(ProductionPage);
+        foreach (var command in DocumentedCommand.Of(ProductionPage).TakeWhile(c => !c.Text.StartsWith("helm ", StringComparison.Ordinal)))
+            await _terminal.RunAsync(command);
+        await RunAsync("helm -n pico install pico pico-$VERSION.tgz -f values.yaml --wait");
+    }
+
+    // The two kubeconfigs may use the same names, so each is rewritten with the name that the guide gives its context.
+    private async Task<string> SaveContextAsync(Kubectl kubectl, string name)
+    {
+        var config = JsonNode.Parse(await kubectl.RunAsync("config", "view", "--raw", "--output", "json"))!;
+        config["clusters"]![0]!["name"] = name;
+        config["users"]![0]!["name"] = name;
+        config["contexts"]![0] = JsonSerializer.SerializeToNode(new { name, context = new { cluster = name, user = name } });
+        config["current-context"] = name;
+        return _folder.Write(name, config.ToJsonString());
+    }
+}
