@@ -38,11 +38,26 @@ public sealed class LibraryTests
             .Replace("localhost:8000", server.Proxy.Authority, StringComparison.Ordinal));
         var exports = $"export RELEASE={release.Path} NUGET_PACKAGES={folder.File("cache")} no_proxy='*' UseSharedCompilation=false MSBUILDDISABLENODEREUSE=1";
         var url = new Uri($"http://127.0.0.1:{Ports.Free()}");
-        Assert.Equal(5, lines.Count);
-        await Installed.RunAsync(folder, string.Join('\n', [exports, .. lines[..3]]));
+        Assert.Equal(6, lines.Count);
+        var manual = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "aspnetcore.md"));
+        folder.Write("nuget.config", manual.Split("```xml\n")[1].Split("```")[0]);
+        await Installed.RunAsync(folder, string.Join('\n', [exports, .. lines[..4]]));
+
+        // A second machine has the committed files at another path, and neither the release nor the package cache.
+        using var clone = new TempFolder();
+        await Installed.RunAsync(clone, $"""
+            {exports} NUGET_PACKAGES={clone.File("cache")}
+            rm "$RELEASE"/*.nupkg
+            cp --recursive {folder.File("nuget.config")} {folder.File("local-packages")} {folder.File("orders")} .
+            rm --recursive orders/obj
+            dotnet restore orders
+            """);
+        var origin = Assert.Single(Directory.GetFiles(clone.File("cache/pico.aspnetcore"), ".nupkg.metadata", SearchOption.AllDirectories));
+        Assert.Contains(clone.File("local-packages"), await File.ReadAllTextAsync(origin), StringComparison.Ordinal);
+
         folder.Write("orders/Properties/launchSettings.json", $$"""{ "profiles": { "http": { "commandName": "Project", "applicationUrl": "{{url}}" } } }""");
 
-        await using (var application = Run(lines[3].TrimEnd('&')))
+        await using (var application = Run(lines[4].TrimEnd('&')))
         {
             await AskAsync(application);
             Assert.Equal("Hello World!", await Readiness.GetAsync(url));
@@ -60,7 +75,7 @@ public sealed class LibraryTests
         {
             await application.WaitUntilAsync(
                 "it is registered", _ => Task.FromResult(application.Log.Contains("Registered orders", StringComparison.Ordinal)), 5 * TunneledApp.Patience);
-            Assert.Equal("Hello World!", await Installed.RunAsync(folder, $"{exports}; {lines[4]}"));
+            Assert.Equal("Hello World!", await Installed.RunAsync(folder, $"{exports}; {lines[5]}"));
         }
     }
 }
