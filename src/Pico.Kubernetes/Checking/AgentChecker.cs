@@ -28,6 +28,10 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
     // A pod without a readiness probe is Ready before its application listens.
     private static readonly TimeSpan StartupTime = TimeSpan.FromSeconds(60);
 
+    // An agent reports a failure 5 s after a reset, or 30 s after its link falls silent, and redials every 2 s at first.
+    // With this on top, an endpoint stays Ready through an outage of 10 s, and a dead link shows within 45 s.
+    private static readonly TimeSpan ResumeTime = TimeSpan.FromSeconds(8);
+
     private readonly WorkQueue<ObjectKey> _queue = new(time);
     private readonly ConcurrentDictionary<ObjectKey, int> _silences = new(); // in a row
 
@@ -84,19 +88,34 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
         var before = view.ReportOf(pod);
         var serviceFails = pod.EndpointIds.Any(id => report.FaultOf(id) is { IsOfService: true });
         long? failsSince = serviceFails && hasStarted ? before?.ServiceFailsSince ?? time.GetTimestamp() : null;
-        report = report with
+        report = TrackFailure(report, before) with
         {
-            HasFailedBefore = report.Failure is not null && before?.Failure is not null,
             ServiceFailsSince = failsSince,
             IsServiceFailureConfirmed = failsSince is { } since && time.GetElapsedTime(since) >= Often,
         };
         if (before is null || (silences is 0 or >= SilencesToBelieve && !before.SaysTheSameAs(report)))
             view.Reports.Set(key, report);
-        var isInDoubt = report is { Failure: not null, HasFailedBefore: false } or { ServiceFailsSince: not null, IsServiceFailureConfirmed: false };
+        var isDialing = report.Failure is null && pod.EndpointIds.Any(id => report.FaultOf(id)?.Reason == Fault.NotConnected);
+        var isInDoubt = isDialing
+            || report is { Failure: not null, HasFailedBefore: false } or { ServiceFailsSince: not null, IsServiceFailureConfirmed: false };
         var pause = silences >= SilencesToBelieve || (endpoint is null && pod.IsReady && !isInDoubt) ? Seldom : Often;
         if (serviceFails && startupLeft is { Ticks: > 0 } left && left < pause)
             pause = left;
         return TimeSpan.FromSeconds(Math.Max(pause.TotalSeconds, view.Reports.Count / MaxPerSecond));
+    }
+
+    private AgentReport TrackFailure(AgentReport report, AgentReport? before)
+    {
+        if (report.Failure is null)
+            return report;
+        var since = before?.FailsSince ?? time.GetTimestamp();
+        return report with
+        {
+            FailsSince = since,
+            HasFailedBefore = before?.Failure is not null,
+            // A new leader must not make an endpoint Ready again in the middle of an outage.
+            IsCutOff = before is null || before.IsCutOff || time.GetElapsedTime(since) >= ResumeTime,
+        };
     }
 
     // The agent tries a TCP service again when the state differs from the one that it was given last.

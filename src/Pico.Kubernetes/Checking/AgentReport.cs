@@ -9,6 +9,9 @@ internal sealed record Fault(string Reason, string Text)
     /// <summary>The reason when the servers refuse the endpoint.</summary>
     public const string Refused = "RegistrationRefused";
 
+    /// <summary>The reason when the agent has no working tunnel.</summary>
+    public const string NotConnected = "NotConnected";
+
     /// <summary>The reason while a change is on its way to the agent.</summary>
     public const string NotLoaded = "NotLoaded";
 
@@ -29,12 +32,19 @@ internal sealed record Fault(string Reason, string Text)
 internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fault?>? Endpoints, string Doubt)
 {
     private const int MaxText = 400;
+    private static readonly string[] TlsWords = ["its certificate", "client certificate", "TLS"];
 
     /// <summary>Why the agent has no tunnel, in its own words; null if it has one, or does not say.</summary>
     public string? Failure { get; private init; }
 
     /// <summary>True if the answer before this one had a <see cref="Failure"/> too, so it is more than a moment of a roll.</summary>
     public bool HasFailedBefore { get; init; }
+
+    /// <summary>The timestamp since which every answer has had a <see cref="Failure"/>; null if this one has none.</summary>
+    public long? FailsSince { get; init; }
+
+    /// <summary>True if the failure has lasted too long to keep counting the tunnels that wait to be resumed.</summary>
+    public bool IsCutOff { get; init; }
 
     /// <summary>The timestamp from which checks found an annotated service failing, though its pod had time to start; null if none fails.</summary>
     public long? ServiceFailsSince { get; init; }
@@ -55,29 +65,36 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
 
     /// <summary>Null if nothing is known to be wrong with the endpoint.</summary>
     public Fault? FaultOf(string endpointId) => Endpoints is null ? null
+        : IsCutOff ? Disconnected(Failure)
         : Endpoints.TryGetValue(endpointId, out var fault) ? fault
         : new(Fault.NotLoaded, "its agent has not read the endpoint yet");
 
     /// <summary>True if <paramref name="other"/> has no news.</summary>
     public bool SaysTheSameAs(AgentReport other) => PodUid == other.PodUid && Doubt == other.Doubt
-        && Failure == other.Failure && HasFailedBefore == other.HasFailedBefore
+        && Failure == other.Failure && HasFailedBefore == other.HasFailedBefore && IsCutOff == other.IsCutOff
         && ServiceFailsSince == other.ServiceFailsSince && IsServiceFailureConfirmed == other.IsServiceFailureConfirmed
-        && Endpoints?.Count == other.Endpoints?.Count && Endpoints?.All(e => other.FaultOf(e.Key) == e.Value) != false;
+        && Endpoints?.Count == other.Endpoints?.Count && Endpoints?.All(e => other.FaultOf(e.Key) == FaultOf(e.Key)) != false;
 
     private static Fault? Judge(JsonElement endpoint, JsonElement[] tunnels, string? failure)
     {
         var (id, target) = (Text(endpoint, "id")!, Text(endpoint, "target"));
         if (tunnels.Length == 0)
-            return new("NotConnected", $"its agent is connected to no server: {failure ?? "the log of the container pico-agent says why"}");
+            return Disconnected(failure);
         var refusals = Array.ConvertAll(tunnels, t => Text(t.GetProperty("refused"), id));
         if (Array.TrueForAll(refusals, r => r is not null))
             return new(Fault.Refused, $"the servers refuse the endpoint {id}: {refusals[0]}");
         if (Text(endpoint, "unreachable") is { } cause)
-            return new(Fault.Unreachable, $"its agent cannot connect to {target} ({cause}): {Advise(target)}");
+            return new(Fault.Unreachable, $"its agent cannot connect to {target} ({cause}){(IsOfTls(cause) ? "" : $": {Advise(target)}")}");
         if (!endpoint.GetProperty("healthy").GetBoolean())
             return new(Fault.Unhealthy, $"the health check of {target} fails; the log of the container pico-agent says how");
         return Array.Exists(tunnels, t => t.GetProperty("registered").GetInt32() > 0) ? null : new(Fault.NotLoaded, "its agent is not registered yet");
     }
+
+    private static Fault Disconnected(string? failure) =>
+        new(Fault.NotConnected, $"its agent is connected to no server: {failure?.TrimEnd('.') ?? "the log of the container pico-agent says why"}");
+
+    // A service that fails the handshake does listen.
+    private static bool IsOfTls(string cause) => Array.Exists(TlsWords, word => cause.Contains(word, StringComparison.Ordinal));
 
     private static string Advise(string? target) => Uri.TryCreate(target, UriKind.Absolute, out var url) && url.IsLoopback
         ? "check that the service listens on this port of localhost. If it listens only on the pod's IP address, use a PicoEndpoint with serviceRef"

@@ -16,6 +16,9 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     /// <summary>The reason while an agent waits for another container of its pod.</summary>
     public const string PodNotReady = "PodNotReady";
 
+    /// <summary>A warning if old agents serve, and a new one keeps failing to connect; otherwise null.</summary>
+    public string? BlockedRollout { get; private init; }
+
     /// <summary>Not ready, for the reason of the condition Programmed.</summary>
     public static EndpointReadiness NotProgrammed(Programming programming, int agents) => new(programming.Reason, programming.Message, 0, agents);
 
@@ -23,7 +26,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     public static EndpointReadiness Of(PicoEndpoint endpoint, Programming programming, ClusterView view, bool asksAgents)
     {
         var agents = view.Pods.In(endpoint.Key.Namespace).Where(p => programming.Reason != Programming.NotAccepted && p.IsLive && p.Serves(endpoint))
-            .OrderBy(p => p.Key.Name, StringComparer.Ordinal).Select(p => Judge(p, view.ReportOf(p), endpoint.Spec.EndpointId!, asksAgents)).ToList();
+            .OrderBy(p => p.Key.Name, StringComparer.Ordinal).Select(p => Judge(p, view.ReportOf(p), endpoint, asksAgents)).ToList();
         // Agents that run go on serving when their Deployment cannot be changed.
         if (!programming.IsDone && !(agents.Count > 0 && programming.Reason == Programming.Refused))
             return NotProgrammed(programming, agents.Count);
@@ -34,25 +37,39 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
 
         var serving = agents.FindAll(a => a.Fault is null);
         var failing = agents.Find(a => a.Fault?.Reason == Checking) ?? agents.Find(a => a.Fault is not null);
-        var why = failing is null ? "" : $" Pod {failing.Pod}: {failing.Fault!.Text}.";
+        var why = failing is null ? "" : $" Pod {failing.Pod.Key.Name}: {failing.Fault!.Text}.";
         if (serving.Count == 0)
             return new(failing!.Fault!.Reason, $"None of {agents.Count} {(agents.Count == 1 ? "agent" : "agents")} is ready.{why}", 0, agents.Count);
+
+        var awaited = agents.Find(a => serving.Exists(old => IsWaitingToReplace(a.Pod, old.Pod)));
+        if (awaited is not null)
+            why = $" The rollout is waiting for pod {awaited.Pod.Key.Name}: {awaited.Fault!.Text}.";
         var message = $"{serving.Count} of {agents.Count} {(agents.Count == 1 ? "agent is" : "agents are")} ready.{why}";
-        return serving.Exists(a => a.Doubt.Length == 0)
+        EndpointReadiness ready = serving.Exists(a => a.Doubt.Length == 0)
             ? new("AgentsReady", message, serving.Count, agents.Count)
-            : new("NotVerified", $"{message} Pod {serving[0].Pod}: {serving[0].Doubt}.", serving.Count, agents.Count);
+            : new("NotVerified", $"{message} Pod {serving[0].Pod.Key.Name}: {serving[0].Doubt}.", serving.Count, agents.Count);
+        var isBlocked = awaited is not null && view.ReportOf(awaited.Pod) is { HasFailedBefore: true };
+        return isBlocked ? ready with { BlockedRollout = why.TrimStart() } : ready;
     }
 
-    private static Judged Judge(AgentPod pod, AgentReport? report, string endpointId, bool asksAgents)
+    private static bool IsWaitingToReplace(AgentPod pod, AgentPod old) =>
+        pod is { Agent: PicoNames.Gateway, IsReady: false } && pod.Created >= old.Created && RevisionOf(pod) != RevisionOf(old);
+
+    private static string? RevisionOf(AgentPod pod) => pod.Labels.GetValueOrDefault("pod-template-hash");
+
+    private static Judged Judge(AgentPod pod, AgentReport? report, PicoEndpoint endpoint, bool asksAgents)
     {
+        var endpointId = endpoint.Spec.EndpointId!;
         var fault = pod.UnpulledImage.Length > 0 ? new("ImageNotPulled", $"the agent's image {pod.UnpulledImage} cannot be pulled") : report?.FaultOf(endpointId);
-        if (pod is { ReadyMark: "false", UnreadyContainer: { } container, Address: not null } && fault?.Reason is not ("NotConnected" or Fault.Refused))
+        if (pod is { ReadyMark: "false", UnreadyContainer: { } container, Address: not null } && fault?.Reason is not (Fault.NotConnected or Fault.Refused))
             fault = new(PodNotReady, $"its container {container} is not ready");
         if (!pod.IsReady)
             fault ??= new("AgentsNotReady", pod.Trouble);
         else if (report is null && asksAgents && pod.Address is not null)
             fault ??= new(Checking, "its agent has not been asked yet");
-        return new(pod.Key.Name, fault, report?.Doubt ?? "");
+        if (fault is not null)
+            fault = fault with { Text = AgentAdvice.ForResource(fault, endpoint) };
+        return new(pod, fault, report?.Doubt ?? "");
     }
 
     private static EndpointReadiness WithoutAgents(PicoEndpoint endpoint, ClusterView view)
@@ -89,5 +106,5 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         string Describe(string type, string objectName) => $"kubectl describe {type.ToLowerInvariant()} {objectName} --namespace {endpoint.Key.Namespace}";
     }
 
-    private sealed record Judged(string Pod, Fault? Fault, string Doubt);
+    private sealed record Judged(AgentPod Pod, Fault? Fault, string Doubt);
 }

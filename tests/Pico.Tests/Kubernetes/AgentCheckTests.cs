@@ -2,7 +2,12 @@ using System.Net;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Local;
+using Pico.Agent.Net;
+using Pico.Kubernetes.Checking;
 using Pico.Tests.Agent;
+using Pico.Tests.Certificates;
+using Pico.Tests.Server.Cluster;
+using Pico.Tests.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Kubernetes;
@@ -32,6 +37,93 @@ public sealed class AgentCheckTests
 
         Assert.Contains($"{Host}:{port}", await leader.EventAsync("orders", "ServiceUnreachable"), StringComparison.Ordinal);
         Assert.Equal("0/1", (string?)api.Get(RunningLeader.Orders)!["status"]!["agents"]);
+    }
+
+    [Fact]
+    [Slow(OnlyWaits = true)]
+    public async Task Ready_WhileTheTunnelWaitsToBeResumed_OutlastsAShortOutageButNotALongOne()
+    {
+        await using var servers = await TestCluster.StartAsync(1);
+        using var link = new TestBalancer(IPEndPoint.Parse($"{servers[0].Server.UpstreamAddress}"));
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        await using var agent = new RunningAgent(
+            new() { Servers = [link.Url], Connections = 1, GracePeriod = TimeSpan.Zero, Endpoints = [service.Spec("orders")], BindAddress = "127.0.0.1:0" },
+            time: PacedClock.Shared);
+        using var api = Cluster(agent.Agent.LocalAddress!.Port);
+        await using var leader = new RunningLeader(api, new());
+        await leader.ReadyAsync("True", "AgentsReady");
+
+        var server = link.Target;
+        var cutAt = PacedClock.Shared.GetTimestamp();
+        link.Target = null;
+        link.Cut();
+        await leader.EventAsync("p1", "NotConnected");
+        await leader.ReadyAsync("False", "NotConnected");
+
+        // After an outage of 10 s, the agent redials within 2 s.
+        Assert.True(PacedClock.Shared.GetElapsedTime(cutAt) > TimeSpan.FromSeconds(12));
+        link.Target = server;
+        await leader.ReadyAsync("True", "AgentsReady");
+    }
+
+    [Fact]
+    public async Task Rollout_WhoseNewAgentCannotConnect_SaysWhyItWaits()
+    {
+        await using var node = new TestNode { Answer = "503 Service Unavailable" };
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        await using var agent = Start(node, service.Spec("orders"));
+        using var api = Cluster(agent.Agent.LocalAddress!.Port);
+        api.Put("/api/v1/namespaces/shop/services/web", Manifests.Parse("spec: {ports: [{port: 80}]}"));
+        api.Put(RunningLeader.Orders, Manifests.ForService("orders", "web", "80"));
+        var uid = api.Get(RunningLeader.Orders)!["metadata"]!["uid"];
+        var starting = api.Objects("/pods/")[0];
+        starting["status"]!["containerStatuses"]![0]!["ready"] = false;
+        foreach (var (name, pod) in new[] { ("p0", Manifests.Sidecar("orders", isReady: true)), ("p1", starting) })
+        {
+            pod["metadata"]!["labels"] = Manifests.Parse($"{{pico.dev/agent: gateway, pico.dev/endpoint-uid: {uid}, pod-template-hash: {name}}}");
+            api.Put(InjectedPods.Path + name, pod);
+        }
+
+        await using var leader = new RunningLeader(api, new());
+
+        Assert.Matches("^The rollout is waiting for pod p1: .*503", await leader.EventAsync("orders", "RolloutBlocked"));
+        Assert.Matches("^1 of 2 agents are ready. The rollout is waiting for pod p1: .*503", await leader.ReadyAsync("True", "AgentsReady"));
+    }
+
+    [Fact]
+    public async Task Ready_OfAnHttpsServiceWithAPrivateCa_AdvisesOnlyWhatTheResourceOffers()
+    {
+        using var authority = new TestAuthority("private");
+        using var certificate = authority.Issue("orders.test");
+        var context = TestTls.Context(certificate);
+        using var service = new TestService
+        {
+            Serve = async socket => await (await TestTls.AcceptAsync(socket, new() { ServerCertificateContext = context })).DisposeAsync(),
+        };
+        await using var node = new TestNode();
+        await using var agent = Start(node, service.Spec("orders") with { Protocol = EndpointProtocol.Http, Tls = new() { ServerName = "orders.test" } });
+        using var api = Cluster(agent.Agent.LocalAddress!.Port);
+        await using var leader = new RunningLeader(api, new());
+
+        var message = "";
+        await Eventually.TrueAsync(async () => (message = await leader.ReadyAsync("False", "ServiceUnreachable")).Contains("certif", StringComparison.Ordinal));
+
+        Assert.Contains("spec.tls.insecureSkipVerify", message, StringComparison.Ordinal);
+        Assert.DoesNotMatch(@"\?|listens", message);
+    }
+
+    [Fact]
+    public void Advice_OfTheAgent_IsReplacedWhereKubernetesHasNoSuchSetting()
+    {
+        var resource = Manifests.Resource("serviceRef: {name: web, port: 443}");
+        var advice = TlsAdvice.Service;
+        var noTls = advice.Explain(new IOException("wrong version number")).Message;
+
+        Assert.All(
+            [advice.Trust, advice.Name, advice.Ciphers, advice.Client, noTls, TlsAdvice.NoHttp2],
+            text => Assert.DoesNotMatch(@"\?|://", AgentAdvice.ForResource(new(Fault.Unreachable, text), resource)));
+        Assert.All([advice.Trust, advice.Client, TlsAdvice.Server.Trust], text => Assert.DoesNotMatch("FILE", AgentAdvice.ForSidecar(text)));
+        Assert.DoesNotMatch("FILE", AgentAdvice.ForResource(new(Fault.NotConnected, TlsAdvice.Server.Trust), resource));
     }
 
     [Fact]
