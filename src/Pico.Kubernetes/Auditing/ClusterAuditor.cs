@@ -7,6 +7,8 @@ namespace Pico.Kubernetes.Auditing;
 /// <summary>Finds the problems that nobody reports to Pico, and tells the objects concerned by Events.</summary>
 internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, ControllerOptions options, EventRecorder events)
 {
+    private readonly EndpointIdAuditor _ids = new(view, options, events);
+
     /// <summary>Looks at everything that the view knows.</summary>
     public List<Problem> Audit()
     {
@@ -19,7 +21,7 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
             .. ours.Where(p => p.Wish.Obstacle?.Reason == SkipReason.NoRoom).Select(p => new Problem(ProblemKind.AdmissionRefused, $"The pod {p.Key} runs without its agent: {p.Wish.Obstacle!.Text}.")),
             .. ours.Where(p => p.UnpulledImage.Length > 0).Select(p => new Problem(ProblemKind.ImageNotPulled, auditor.AdviceOnImage(p))),
             .. ours.SelectMany(p => auditor.MismatchesOf(p).Take(1), (p, text) => new Problem(ProblemKind.SidecarOutdated, $"Pod {p.Key}: {text}")),
-            .. SharedEndpoints(ours),
+            .. _ids.Audit(ours),
             .. OtherReleases(live).Distinct(),
         ];
     }
@@ -53,22 +55,6 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
                 + $"injector.agent or annotations such as {PicoNames.Prefix}cpu-limit and {PicoNames.Prefix}run-as-user. The refusal: {refusal}";
             events.Warning(target, nameof(ProblemKind.AdmissionRefused), text);
             yield return new(ProblemKind.AdmissionRefused, text);
-        }
-    }
-
-    private IEnumerable<Problem> SharedEndpoints(AgentPod[] pods)
-    {
-        var served = pods.Where(p => p.IsReady).SelectMany(p => p.EndpointIds.Where(id => auditor.RefusalOf(p, id) is null).Select(id => (Id: id, Pod: p)));
-        foreach (var group in served.GroupBy(s => (s.Id, s.Pod.Server), s => s.Pod))
-        {
-            var namespaces = group.Select(p => p.Key.Namespace).Distinct().Order(StringComparer.Ordinal).ToList();
-            if (namespaces.Count < 2)
-                continue;
-            // A tenant does not learn the names of other namespaces.
-            var advice = $"Pods of another namespace serve the endpoint {group.Key.Id} too, and get a part of its requests. Claim the ID with a PicoEndpoint, or give another one in {PicoNames.Endpoints}.";
-            foreach (var pod in group)
-                events.Warning(EventTarget.Of(pod), nameof(ProblemKind.EndpointShared), advice);
-            yield return new(ProblemKind.EndpointShared, $"The namespaces {string.Join(", ", namespaces)} share the requests of the endpoint {group.Key.Id}. auth.serviceAccounts.policy: prefix prevents this.");
         }
     }
 

@@ -8,7 +8,7 @@ namespace Pico.Kubernetes.Auditing;
 /// <summary>Tells, by Events on a pod, why it lacks a sidecar or why one does not work.</summary>
 internal sealed class PodAuditor(ClusterView view, ControllerOptions options, ApiVersion version, EventRecorder events)
 {
-    private readonly InjectionPolicy _policy = new(options.Webhook.ExcludedNamespaces);
+    private readonly InjectionPolicy _policy = InjectionPolicy.Of(options);
 
     /// <summary>Why pods miss the injector, by what is known now.</summary>
     public MissedCause Cause
@@ -36,16 +36,6 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
                 + $"images.agentPullSecrets are right, run: kubectl delete pod {pod.Key.Name} --namespace {pod.Key.Namespace}";
     }
 
-    /// <summary>Why the servers refuse an endpoint of the pod's annotation; null if they do not.</summary>
-    public string? RefusalOf(AgentPod pod, string endpointId)
-    {
-        if (view.ReportOf(pod) is { Endpoints: not null } report)
-            return report.FaultOf(endpointId) is { Reason: Fault.Refused } fault ? fault.Text : null;
-        return !pod.HasOwnToken && pod.Server.Length == 0 && view.Claims.Owner(endpointId) is { } owner && owner.Key.Namespace != pod.Key.Namespace
-            ? $"a PicoEndpoint of another namespace has the endpoint ID {endpointId}"
-            : null;
-    }
-
     /// <summary>A message for each of the pod's sidecars that was made before TLS was switched on or off.</summary>
     public IEnumerable<string> MismatchesOf(AgentPod pod) => ((string?[])
     [
@@ -67,12 +57,6 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
 
         if (pod.UnpulledImage.Length > 0)
             events.Warning(target, nameof(ProblemKind.ImageNotPulled), AdviceOnImage(pod));
-        foreach (var id in pod.EndpointIds)
-        {
-            if (RefusalOf(pod, id) is { } refusal)
-                events.Warning(target, Fault.Refused, $"The pod gets no requests: {refusal}. Give an ID of your own, such as {PicoNames.Endpoints}: \"{key.Namespace}-{id}/PORT\".");
-        }
-
         foreach (var (wish, sidecar) in Wishes(pod))
         {
             if (Obstacle(pod, wish) is { } obstacle)
@@ -95,7 +79,7 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         foreach (var id in pod.EndpointIds)
         {
             if (report.FaultOf(id) is { IsOfService: true } fault)
-                events.Warning(target, fault.Reason, $"The pod cannot serve the endpoint {id}: {fault.Text}.");
+                events.Warning(target, fault.Reason, $"The pod cannot serve the endpoint {id}: {AgentAdvice.ForSidecar(fault.Text)}.");
         }
     }
 
@@ -108,7 +92,11 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         var mismatches = MismatchesOf(pod).ToList();
         mismatches.ForEach(mismatch => events.Warning(target, nameof(ProblemKind.SidecarOutdated), mismatch));
         if (mismatches.Count == 0 && pod.AgentLink is { } link && view.ReportOf(pod) is { Failure: { } failure, HasFailedBefore: true })
-            events.Warning(target, "NotConnected", link.Explain(failure, pod.Key.Namespace, pod.Server.Length == 0 ? options.Agent.ServerCa : ""));
+        {
+            var caOfNewPods = pod.Server.Length == 0 ? options.Agent.ServerCa : "";
+            events.Warning(target, Fault.NotConnected, link.Explain(AgentAdvice.ForSidecar(failure), pod.Key.Namespace, caOfNewPods));
+        }
+
         if (pod.ForwarderCrash.Length > 0)
             events.Warning(target, "SidecarCrashed", $"The container {SidecarLayout.Forwarder.Container} keeps ending: {pod.ForwarderCrash}");
     }

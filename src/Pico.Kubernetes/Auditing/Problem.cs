@@ -20,6 +20,9 @@ internal enum ProblemKind
 
     /// <summary>Sidecars were made before TLS was switched on or off at the servers.</summary>
     SidecarOutdated,
+
+    /// <summary>The servers refuse annotated pods, because a PicoEndpoint of another namespace has claimed their endpoint ID.</summary>
+    EndpointTaken,
 }
 
 /// <summary>One case, in words for the people who run Pico.</summary>

@@ -1,0 +1,105 @@
+using Pico.Kubernetes.Checking;
+using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Resources;
+
+namespace Pico.Kubernetes.Auditing;
+
+/// <summary>Finds annotated endpoint IDs that the servers refuse, or that several namespaces serve. Only the operator's problems list the namespaces.</summary>
+internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions options, EventRecorder events)
+{
+    // Servers in another cluster cannot see this cluster's PicoEndpoints, so a claim protects nothing there.
+    private readonly bool _usesLocalServers = options.HasLocalServers && Release.Behind(options.Agent.Server).Length > 0;
+
+    /// <summary>Records Events for the tenants, and returns the problems for the operator.</summary>
+    /// <param name="pods">The release's live pods.</param>
+    public IEnumerable<Problem> Audit(AgentPod[] pods)
+    {
+        var endpoints = pods.SelectMany(p => p.EndpointIds, (pod, id) => (Id: id, Pod: pod)).GroupBy(s => (s.Id, s.Pod.Server), s => s.Pod);
+        foreach (var annotated in endpoints)
+        {
+            var (id, server) = annotated.Key;
+            if (AuditRefusals(id, annotated) is { } taken)
+                yield return taken;
+            if (AuditSharing(id, server, [.. annotated.Where(p => IsServing(p, id))]) is { } shared)
+                yield return shared;
+        }
+    }
+
+    private Problem? AuditRefusals(string id, IEnumerable<AgentPod> pods)
+    {
+        var owner = view.Claims.Owner(id);
+        var displaced = new List<AgentPod>();
+        foreach (var pod in pods)
+        {
+            if (RefusalOf(pod, id) is not { } refusal)
+                continue;
+            var isDisplaced = IsShutOutBy(owner, pod);
+            events.Warning(EventTarget.Of(pod), Fault.Refused, $"The pod gets no requests: {refusal}. {Advise(pod, id, isDisplaced)}");
+            if (isDisplaced)
+                displaced.Add(pod);
+        }
+
+        if (displaced.Count == 0)
+            return null;
+        return new(
+            ProblemKind.EndpointTaken,
+            $"The PicoEndpoint {owner!.Key} has claimed the endpoint ID {id}, so the pods that are annotated with it in {NamespacesOf(displaced)} "
+            + "get no requests. Delete that PicoEndpoint, or change the pods' ID. An admission policy can restrict claims (docs/kubernetes.md).");
+    }
+
+    private Problem? AuditSharing(string id, string server, List<AgentPod> annotated)
+    {
+        var areClaimsEnforced = _usesLocalServers && server.Length == 0;
+        var owner = areClaimsEnforced ? null : view.Claims.Owner(id);
+        var ofOwner = owner is null ? [] : AgentsOf(owner, server);
+        List<AgentPod> serving = [.. annotated, .. ofOwner];
+        if (serving.DistinctBy(p => p.Key.Namespace).Count() < 2)
+            return null;
+
+        var warning = $"Pods of another namespace serve the endpoint {id} too, and get a part of its requests. " + (areClaimsEnforced
+            ? $"Claim the ID with a PicoEndpoint, or give another one in {PicoNames.Endpoints}."
+            : "Use a different ID, or ask the servers' administrator to restrict this one to your namespace.");
+        foreach (var pod in annotated)
+            events.Warning(EventTarget.Of(pod), nameof(ProblemKind.EndpointShared), warning);
+        if (ofOwner.Length > 0)
+            events.Warning(EventTarget.Of(owner!), nameof(ProblemKind.EndpointShared), warning);
+        var remedy = areClaimsEnforced
+            ? "auth.serviceAccounts.policy: prefix prevents this."
+            : "To prevent this, narrow the namespaces rules for this cluster in the servers' auth.issuers.";
+        return new(ProblemKind.EndpointShared, $"The namespaces {NamespacesOf(serving)} share the requests of the endpoint {id}. {remedy}");
+    }
+
+    private AgentPod[] AgentsOf(PicoEndpoint endpoint, string server) => !view.IsOurs(endpoint) ? [] : Array.FindAll(
+        view.Pods.In(endpoint.Key.Namespace),
+        p => p.Serves(endpoint) && (endpoint.Spec.Server ?? p.Server) == server && IsServing(p, endpoint.Spec.EndpointId!));
+
+    private bool IsServing(AgentPod pod, string id) => pod is { IsLive: true, IsReady: true } && RefusalOf(pod, id) is null;
+
+    // Without an answer from the agent, the refusal is inferred from the claims.
+    private string? RefusalOf(AgentPod pod, string id)
+    {
+        if (view.ReportOf(pod) is { Endpoints: not null } report)
+            return report.FaultOf(id) is { Reason: Fault.Refused } fault ? fault.Text : null;
+        var isRefused = _usesLocalServers && !pod.HasOwnToken && IsShutOutBy(view.Claims.Owner(id), pod);
+        return isRefused ? $"a PicoEndpoint of another namespace has the endpoint ID {id}" : null;
+    }
+
+    private bool IsShutOutBy(PicoEndpoint? owner, AgentPod pod) =>
+        options.HasLocalServers && pod.Server.Length == 0 && owner is not null && owner.Key.Namespace != pod.Key.Namespace;
+
+    private string Advise(AgentPod pod, string id, bool isDisplaced)
+    {
+        var prefix = $"{pod.Key.Namespace}-";
+        var followsLocalRules = _usesLocalServers && pod is { Server.Length: 0, HasOwnToken: false };
+        var prefixHelps = followsLocalRules && !$"{id}-".StartsWith(prefix, StringComparison.Ordinal);
+        var where = prefixHelps ? $", such as {PicoNames.Endpoints}: \"{prefix}{id}/PORT\"" : $" in {PicoNames.Endpoints}";
+        return isDisplaced
+            ? "If the ID is yours, create a PicoEndpoint for it, and ask your cluster administrator to delete the other namespace's. "
+                + $"Otherwise, use a different ID{where}."
+            : $"Use an ID that the servers permit{where}.";
+    }
+
+    private static string NamespacesOf(IEnumerable<AgentPod> pods) =>
+        string.Join(", ", pods.Select(p => p.Key.Namespace).Distinct().Order(StringComparer.Ordinal));
+}
