@@ -6,6 +6,7 @@ metadata:
   name: picoendpoints.pico.dev
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
   labels:
     app.kubernetes.io/part-of: pico
 spec:
@@ -123,7 +124,7 @@ spec:
                 endpointId:
                   description: >-
                     The endpoint's ID, unique in the whole of Pico. An ID that a PicoCustomer claims is available only to a remote resource.
-                    If several resources name the same ID, a remote one owns it. If none is remote, the oldest valid one owns it.
+                    If several resources name the same ID, a remote one owns it. If none is remote, the valid one that has named it for longest owns it.
                   type: string
                   minLength: 1
                   maxLength: 63
@@ -464,6 +465,18 @@ spec:
                   description: The generation of the spec that this status describes.
                   type: integer
                   format: int64
+                claim:
+                  description: Since when the resource has named its endpoint ID. Of several resources with the same ID, the earliest owns it.
+                  type: object
+                  required: [endpointId, since]
+                  properties:
+                    endpointId:
+                      description: The ID that the controller last saw in the spec.
+                      type: string
+                    since:
+                      description: When the resource was created, or when the controller saw its ID change.
+                      type: string
+                      format: date-time
                 agents:
                   description: Ready agents out of all live agents.
                   type: string

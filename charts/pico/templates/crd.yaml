@@ -19,6 +19,7 @@ oneOf:
 {{- /* The definition of PicoCustomer, with the parts that it shares with PicoEndpoint. */ -}}
 {{- define "pico.customerDefinition" -}}
 {{- $crd := .Files.Get "files/picocustomers.yaml" | fromYaml }}
+{{- $_ := set $crd.metadata.annotations "argocd.argoproj.io/sync-options" "Prune=false" }}
 {{- $customer := (first $crd.spec.versions).schema.openAPIV3Schema.properties }}
 {{- $endpoint := (first (.Files.Get "files/picoendpoints.yaml" | fromYaml).spec.versions).schema.openAPIV3Schema.properties }}
 {{- $entry := $customer.spec.properties.endpoints.items.properties }}

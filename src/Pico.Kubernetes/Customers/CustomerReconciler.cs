@@ -68,6 +68,8 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
 
     private Verdict? FindObstacle(ObjectKey key)
     {
+        if (!view.Remote.HasServers)
+            return Verdict.NoServers;
         if (key.Namespace != view.Claims.Home)
             return new(false, "WrongNamespace", $"A customer counts only in Pico's own namespace, {view.Claims.Home}: create it there.");
         return view.Remote.Obstacle is { } obstacle ? new(false, obstacle.Reason, obstacle.Message) : null;

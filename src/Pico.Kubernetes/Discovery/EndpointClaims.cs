@@ -10,7 +10,7 @@ using Pico.Options.Endpoints;
 namespace Pico.Kubernetes.Discovery;
 
 /// <summary>
-/// Maps endpoint IDs to the namespaces that claim them through PicoEndpoints, for authorization. As in the controller, the oldest valid claim wins.
+/// Maps endpoint IDs to the namespaces that claim them through PicoEndpoints, for authorization. It ranks claims as the controller does.
 /// Keeps the last known state while the API server is unavailable. Thread-safe.
 /// </summary>
 /// <remarks>
@@ -133,8 +133,8 @@ public sealed partial class EndpointClaims
             Renew(present);
     }
 
-    private static (string Uid, long? Generation, DateTime? Deleted, int? Port) Essence(PicoEndpoint endpoint) =>
-        (endpoint.Metadata.Uid, endpoint.Metadata.Generation, endpoint.Metadata.DeletionTimestamp, endpoint.Status?.TargetPort);
+    private static (string Uid, long? Generation, DateTime? Deleted, int? Port, DateTime? Since) Essence(PicoEndpoint endpoint) =>
+        (endpoint.Metadata.Uid, endpoint.Metadata.Generation, endpoint.Metadata.DeletionTimestamp, endpoint.Status?.TargetPort, endpoint.ClaimedSince);
 
     private void Renew(string endpointId)
     {
@@ -191,7 +191,7 @@ public sealed partial class EndpointClaims
     {
         endpoint.Metadata.ManagedFields = null;
         endpoint.Metadata.Annotations = null;
-        endpoint.Status = endpoint.Status?.TargetPort is { } port ? new() { TargetPort = port } : null;
+        endpoint.Status = endpoint.Status is { } status ? new() { TargetPort = status.TargetPort, Claim = status.Claim } : null;
         return endpoint;
     }
 

@@ -174,6 +174,7 @@ internal sealed class ClusterView
 
     private static PicoEndpoint Trim(PicoEndpoint endpoint)
     {
+        endpoint.SetsProtocol = endpoint.IsForService && AppProtocols.IsProtocolInManifest(endpoint);
         endpoint.Metadata.ManagedFields = null;
         endpoint.Metadata.Annotations = null;
         return endpoint;

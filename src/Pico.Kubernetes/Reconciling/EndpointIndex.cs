@@ -5,8 +5,8 @@ using Pico.Options.Endpoints;
 namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>
-/// Who claims which endpoint ID. Of several claims the oldest wins: by creation, then namespace, then name, so that every observer names the same one.
-/// A remote endpoint comes before all others, or a tenant could take its ID by editing an older resource. For the same reason
+/// Who claims which endpoint ID. The resource that has named the ID for longest wins (<see cref="PicoEndpoint.ClaimedSince"/>). Ties go by creation,
+/// namespace and name, so that every observer names the same one. A remote endpoint comes before all others, and
 /// only remote endpoints claim an ID that a customer's record holds. From any thread.
 /// </summary>
 /// <param name="home">The release's own namespace. A remote endpoint elsewhere claims nothing.</param>
@@ -105,21 +105,43 @@ internal sealed class EndpointIndex(string home = "")
         return isInDoubt ? new() { Access = AccessRule.Nobody } : PicoEndpointPolicy.ForServers(oldest);
     }
 
+    /// <summary>The record to write into the resource's status; null if none is due. Writing it does not change the order of the claims.</summary>
+    /// <param name="endpoint">The resource.</param>
+    /// <param name="now">The API server's time. A time ahead of that would let a resource that is created later rank first.</param>
+    public ClaimRecord? NextRecord(PicoEndpoint endpoint, DateTimeOffset now)
+    {
+        if (endpoint.Spec.EndpointId is not { } id || endpoint.Status?.Claim?.EndpointId == id)
+            return null;
+        if (endpoint.ClaimedSince is { } created)
+            return new(id, created);
+
+        List<PicoEndpoint> rivals;
+        lock (_lock)
+            rivals = _claims.GetValueOrDefault(id)?.FindAll(c => c.Key != endpoint.Key) ?? [];
+        // Resources that changed to this ID while no controller ran get their records one by one, in the order that the servers already use.
+        if (rivals.Exists(r => r is { ClaimedSince: null, Metadata.DeletionTimestamp: null } && ByAge.Compare(Age(r), Age(endpoint)) < 0))
+            return null;
+        var thisSecond = DateTime.UnixEpoch.AddSeconds(now.ToUnixTimeSeconds());
+        return new(id, rivals.Select(r => r.ClaimedSince?.AddSeconds(1) ?? thisSecond).Append(thisSecond).Max());
+    }
+
     private List<PicoEndpoint>? ClaimsOf(string endpointId) =>
         _claims.GetValueOrDefault(endpointId) is not { } claims ? null : _held.Contains(endpointId) ? claims.FindAll(c => c.IsRemote) : claims;
 
     private static Comparer<Rank> ByAge { get; } = Comparer<Rank>.Create(
         (a, b) => a.IsRemote != b.IsRemote ? b.IsRemote.CompareTo(a.IsRemote)
+            : a.Since != b.Since ? a.Since.CompareTo(b.Since)
             : a.Created != b.Created ? a.Created.CompareTo(b.Created)
             : string.CompareOrdinal(a.Namespace, b.Namespace) is not 0 and var order ? order
             : string.CompareOrdinal(a.Name, b.Name));
 
-    private static Rank Age(PicoEndpoint endpoint) =>
-        new(endpoint.IsRemote, endpoint.Metadata.CreationTimestamp ?? DateTime.MaxValue, endpoint.Key.Namespace, endpoint.Key.Name);
+    private static Rank Age(PicoEndpoint endpoint) => new(
+        endpoint.IsRemote, endpoint.ClaimedSince ?? DateTime.MaxValue, endpoint.Metadata.CreationTimestamp ?? DateTime.MaxValue,
+        endpoint.Key.Namespace, endpoint.Key.Name);
 
     // What is not valid claims nothing; what is being deleted does no more.
     private static bool IsValidClaim(PicoEndpoint endpoint) =>
         endpoint.Metadata.DeletionTimestamp is null && PicoEndpointRules.Problems(endpoint.Spec).Count == 0;
 
-    private readonly record struct Rank(bool IsRemote, DateTime Created, string Namespace, string Name);
+    private readonly record struct Rank(bool IsRemote, DateTime Since, DateTime Created, string Namespace, string Name);
 }

@@ -1,4 +1,5 @@
 using k8s.Models;
+using Pico.Kubernetes.Auditing;
 using Pico.Kubernetes.Checking;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
@@ -19,6 +20,8 @@ internal sealed class EndpointReconciler(
     public async Task<TimeSpan?> ReconcileAsync(ObjectKey key, CancellationToken stop)
     {
         var endpoint = view.Endpoints.Get(key);
+        if (endpoint is { IsRemote: false })
+            await RecordClaimAsync(endpoint, stop);
         if (endpoint is null || endpoint.Metadata.DeletionTimestamp is not null || !view.IsOurs(endpoint))
             return null;
         if (endpoint.IsRemote)
@@ -42,7 +45,29 @@ internal sealed class EndpointReconciler(
             Tell(endpoint, status); // 5.
         }
 
+        if (readiness.BlockedRollout is { } blocked)
+            events.Warning(EventTarget.Of(endpoint), "RolloutBlocked", blocked);
+        if (programming.IsDone && AppProtocols.FindMismatch(endpoint, view) is { } mismatch)
+            events.Warning(EventTarget.Of(endpoint), "AppProtocolIgnored", mismatch);
         return programming.Reason is Programming.NameTaken or Programming.Refused ? BeforeNextTry : null;
+    }
+
+    // A resource without a record could take any younger resource's ID. So this write comes first, and does not depend on the rest succeeding.
+    // It also covers resources that no release looks after, because the servers rank those too.
+    private async Task RecordClaimAsync(PicoEndpoint endpoint, CancellationToken stop)
+    {
+        if (view.Claims.NextRecord(endpoint, client.ServerTime) is not { } claim)
+            return;
+        if (!view.IsOurs(endpoint) && view.Releases.IsAtWork(view.OwnerOf(endpoint), endpoint.Key.Namespace))
+            return;
+        try
+        {
+            await client.MergeAsync(ResourceTypes.PicoEndpoints, endpoint.Key, "status", StatusWriter.Patch(claim, endpoint.Metadata.ResourceVersion), stop);
+        }
+        catch (KubeApiException e) when (e.IsConflict)
+        {
+            // The watch delivers the newer version, which is reconciled in turn.
+        }
     }
 
     private async Task<Programming> ProgramAsync(PicoEndpoint endpoint, Verdict verdict, CancellationToken stop)

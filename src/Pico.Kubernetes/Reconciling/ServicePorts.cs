@@ -4,13 +4,13 @@ using k8s.Models;
 namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>A port of a Service; <paramref name="Target"/> is the number or name of the pods' port.</summary>
-internal sealed record ServicePort(string Name, int Number, string Target);
+internal sealed record ServicePort(string Name, int Number, string Target, string? AppProtocol = null);
 
 /// <summary>What the controller keeps of a Service.</summary>
 internal sealed record ServicePorts(IReadOnlyList<ServicePort> Ports, bool IsHeadless, bool SelectsPods)
 {
     public static ServicePorts Of(V1Service service) => new(
-        [.. (service.Spec?.Ports ?? []).Select(p => new ServicePort(p.Name ?? "", p.Port, p.TargetPort?.Value ?? $"{p.Port}"))],
+        [.. (service.Spec?.Ports ?? []).Select(p => new ServicePort(p.Name ?? "", p.Port, p.TargetPort?.Value ?? $"{p.Port}", p.AppProtocol))],
         service.Spec?.ClusterIP == "None",
         service.Spec is { Selector.Count: > 0, Type: not "ExternalName" });
 

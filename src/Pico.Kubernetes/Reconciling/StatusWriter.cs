@@ -57,6 +57,7 @@ internal static class StatusWriter
         current is null
         || current.ObservedGeneration != next.ObservedGeneration || current.Agents != next.Agents || current.ReadyAgents != next.ReadyAgents || current.Url != next.Url
         || current.Release != next.Release || current.TargetPort != next.TargetPort || current.Address != next.Address || current.TokenExpires != next.TokenExpires
+        || (next.Claim is not null && current.Claim != next.Claim)
         || !(current.Conditions ?? []).Select(Shape).SequenceEqual(next.Conditions!.Select(Shape));
 
     /// <summary>The merge patch that writes <paramref name="status"/>.</summary>
@@ -67,6 +68,13 @@ internal static class StatusWriter
             json.TryAdd(optional, null); // removes one that was there
         return new JsonObject { ["status"] = json };
     }
+
+    /// <summary>The merge patch that writes only <paramref name="claim"/>. It fails on another version, so a stale cache overwrites no record.</summary>
+    public static JsonObject Patch(ClaimRecord claim, string resourceVersion) => new()
+    {
+        ["metadata"] = new JsonObject { ["resourceVersion"] = resourceVersion },
+        ["status"] = JsonNode.Parse(KubeJson.Serialize(new PicoEndpointStatus { Claim = claim })),
+    };
 
     private static (string, string, string, string, long?) Shape(V1Condition c) => (c.Type, c.Status, c.Reason, c.Message, c.ObservedGeneration);
 }

@@ -5,6 +5,11 @@ namespace Pico.Kubernetes.Reconciling;
 /// <summary>Whether a PicoEndpoint takes part, and if not, what to change.</summary>
 internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
 {
+    /// <summary>The verdict on every PicoCustomer and remote PicoEndpoint in a workload cluster.</summary>
+    public static readonly Verdict NoServers = new(
+        false, "NoServers",
+        "This release runs no Pico servers (server.enabled is false). Create PicoCustomers and remote PicoEndpoints in the server cluster.");
+
     public static Verdict Of(PicoEndpoint endpoint, EndpointIndex index)
     {
         if (endpoint.IsRemote && endpoint.Key.Namespace != index.Home)
@@ -19,7 +24,7 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
             return new Verdict(true, "Accepted", "The spec is valid and nobody else has the endpoint ID.");
         // Another namespace's names are nobody's business here.
         return owner.Key.Namespace == endpoint.Key.Namespace
-            ? new Verdict(false, "Conflict", $"The older PicoEndpoint {owner.Key.Name} has the endpoint ID \"{endpoint.Spec.EndpointId}\": give another spec.endpointId, or delete that one.")
+            ? new Verdict(false, "Conflict", $"The PicoEndpoint {owner.Key.Name} already has the endpoint ID \"{endpoint.Spec.EndpointId}\": give another spec.endpointId, or delete that one.")
             : new Verdict(false, "Conflict", $"A PicoEndpoint of another namespace has had the endpoint ID \"{endpoint.Spec.EndpointId}\" for longer: give another spec.endpointId.");
     }
 }

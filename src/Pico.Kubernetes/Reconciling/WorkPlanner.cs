@@ -94,7 +94,7 @@ internal sealed class WorkPlanner
         if (before is { IsForService: true } && before.Metadata.Uid != after?.Metadata.Uid)
             AddLeftovers(key.Namespace);
         if (before is not null && after is not null && before.Metadata.Generation == after.Metadata.Generation
-            && before.Metadata.DeletionTimestamp == after.Metadata.DeletionTimestamp)
+            && before.Metadata.DeletionTimestamp == after.Metadata.DeletionTimestamp && before.ClaimedSince == after.ClaimedSince)
         {
             return;
         }

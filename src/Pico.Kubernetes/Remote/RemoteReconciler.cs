@@ -39,6 +39,7 @@ internal sealed class RemoteReconciler(KubeClient client, ClusterView view, Serv
             if (await ProgramAsync(endpoint, obstacle, stop) is not { } status)
                 return UntilCached;
             status.Release = isHome ? view.Releases.Own : null;
+            status.Claim = view.Claims.NextRecord(endpoint, client.ServerTime);
             await WriteAsync(endpoint, status, stop); // 4.
             // Nothing tells when a permission or a quota changes. The pause grows with the age of the failure.
             return status.Conditions!.First(c => c.Type == StatusWriter.Programmed) is { Reason: Programming.Refused or Programming.NoFreePort } failure
@@ -55,7 +56,8 @@ internal sealed class RemoteReconciler(KubeClient client, ClusterView view, Serv
     private async Task<PicoEndpointStatus?> ProgramAsync(PicoEndpoint endpoint, Programming? obstacle, CancellationToken stop)
     {
         // 2. A resource that is not accepted keeps its Service and so its address, but the servers close the port.
-        var (verdict, survey) = (Verdict.Of(endpoint, view.Claims), view.Remote.Survey);
+        var verdict = view.Remote.HasServers ? Verdict.Of(endpoint, view.Claims) : Verdict.NoServers;
+        var survey = view.Remote.Survey;
         if (!verdict.IsAccepted)
             return Unserved(Programming.Of(verdict), null);
         if (obstacle is not null)

@@ -34,7 +34,8 @@ internal sealed class RemoteView
             else if (key.Name.StartsWith(RemoteObjects.PolicyPrefix, StringComparison.Ordinal))
                 Changed?.Invoke(key.Name[RemoteObjects.PolicyPrefix.Length..]);
         };
-        IsEnabled = Options.ServerLabels.Count > 0 && (options.WatchNamespaces.Count == 0 || options.WatchNamespaces.Contains(_home));
+        HasServers = options.HasLocalServers;
+        IsEnabled = HasServers && Options.ServerLabels.Count > 0 && (options.WatchNamespaces.Count == 0 || options.WatchNamespaces.Contains(_home));
         if (IsEnabled)
         {
             Watch(ResourceTypes.Pods, string.Join(',', Options.ServerLabels), RunningServer.Of, Servers);
@@ -59,6 +60,9 @@ internal sealed class RemoteView
 
     /// <summary>How the servers are found and asked.</summary>
     public RemoteOptions Options { get; }
+
+    /// <summary>False in a workload cluster, whose controller never calls the servers.</summary>
+    public bool HasServers { get; }
 
     /// <summary>True if this installation serves remote endpoints.</summary>
     public bool IsEnabled { get; }

@@ -41,6 +41,21 @@ internal sealed class PicoEndpoint : IKubernetesObject<V1ObjectMeta>
     [JsonIgnore]
     public bool IsForSidecars => !IsForService && !IsRemote;
 
+    /// <summary>
+    /// Since when it has named its endpoint ID. Without a record, that is its creation. Null if the ID has changed, and the controller has yet to record that.
+    /// </summary>
+    [JsonIgnore]
+    public DateTime? ClaimedSince => Status?.Claim switch
+    {
+        null => Metadata.CreationTimestamp?.ToUniversalTime(),
+        var claim when claim.EndpointId == Spec.EndpointId => claim.Since.UtcDateTime,
+        _ => null,
+    };
+
+    /// <summary>True if its manifest is known to set <c>spec.protocol</c>. The spec cannot show that, because the API server fills in the default.</summary>
+    [JsonIgnore]
+    public bool SetsProtocol { get; set; }
+
     /// <summary>What the agents of a <c>serviceRef</c> connect to.</summary>
     public string ServiceAddress(int port) => $"{Spec.ServiceRef!.Name}.{Key.Namespace}.svc:{port}";
 }

@@ -14,6 +14,10 @@ internal sealed class PicoEndpointStatus
     [JsonPropertyName("conditions")]
     public IList<V1Condition>? Conditions { get; set; }
 
+    /// <summary>Ranks the resource among those with the same ID. A status that is written without it keeps the stored value.</summary>
+    [JsonPropertyName("claim")]
+    public ClaimRecord? Claim { get; set; }
+
     /// <summary>Ready and all live agents, such as <c>2/3</c>.</summary>
     [JsonPropertyName("agents")]
     public string? Agents { get; set; }
@@ -42,3 +46,8 @@ internal sealed class PicoEndpointStatus
     [JsonPropertyName("tokenExpires")]
     public DateTimeOffset? TokenExpires { get; set; }
 }
+
+/// <summary>Records since when a PicoEndpoint has named an ID, whether or not it owns that ID.</summary>
+/// <param name="EndpointId">The ID in the spec when the record was written.</param>
+/// <param name="Since">The time, in whole seconds like a creation timestamp.</param>
+internal sealed record ClaimRecord(string EndpointId, DateTimeOffset Since);

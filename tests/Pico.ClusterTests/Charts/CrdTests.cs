@@ -59,6 +59,7 @@ public sealed class CrdTests
 
         Assert.True(JsonNode.DeepEquals(expected, here.Json));
         Assert.Equal("keep", (string?)here.Json["metadata"]!["annotations"]!["helm.sh/resource-policy"]);
+        Assert.Equal("Prune=false", (string?)here.Json["metadata"]!["annotations"]!["argocd.argoproj.io/sync-options"]);
         Assert.Empty((await Helm.RenderAsync("minimal", kubernetes)).Of("CustomResourceDefinition"));
     }
 
@@ -76,6 +77,7 @@ public sealed class CrdTests
             Version.Parse(kubernetes) >= Version.Parse(ValueSets.FirstWithCel),
             Schemas(Schema(definition), "").Any(s => s.Schema.ContainsKey("x-kubernetes-validations")));
         Assert.Equal("keep", (string?)definition.Json["metadata"]!["annotations"]!["helm.sh/resource-policy"]);
+        Assert.Equal("Prune=false", (string?)definition.Json["metadata"]!["annotations"]!["argocd.argoproj.io/sync-options"]);
     }
 
     private static async Task<KubeObject> DefinitionAsync(string kubernetes, string name = "picoendpoints.pico.dev") =>

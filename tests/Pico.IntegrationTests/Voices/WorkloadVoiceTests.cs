@@ -111,7 +111,7 @@ public sealed class WorkloadVoiceTests(Browser browser) : IAsyncDisposable
             answers[$"status {kind}"] = Join(problems.Select(problem => $"{problem!["state"]}: {problem["reason"]}"));
             answers[$"events {kind}"] = Join(events.Select(e => $"{e["reason"]}: {e["message"]}").Order(StringComparer.Ordinal));
             answers[$"agent {kind}"] = Join(_scene.Agents.Where(agent => IsOf(kind, agent.Key)).SelectMany(agent => agent.Value.Log.Split('\n')));
-            if (_scene.Api.Get(WorkloadScene.Endpoints + kind)?["status"]!["conditions"]!.AsArray().Single(c => (string?)c!["type"] == "Ready") is { } ready)
+            if (_scene.Api.Get(WorkloadScene.Endpoints + kind)?["status"]!["conditions"]?.AsArray().Single(c => (string?)c!["type"] == "Ready") is { } ready)
                 answers[$"ready {kind}"] = $"{ready["status"]} {ready["reason"]}: {ready["message"]}";
         }
 

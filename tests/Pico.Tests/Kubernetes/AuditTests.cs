@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Pico.Kubernetes.Auditing;
 
 namespace Pico.Tests.Kubernetes;
@@ -59,23 +60,96 @@ public sealed class AuditTests
         await Eventually.TrueAsync(() => leader.Metrics.Problems.Count == 2);
     }
 
-    [Fact]
-    public async Task OneId_AnnotatedInTwoNamespaces_IsToldToBoth_UntilOneClaimsIt()
+    [Theory]
+    [InlineData("orders", "such as pico.dev/endpoints: \"billing-orders/PORT\".")]
+    [InlineData("billing-web", "use a different ID in pico.dev/endpoints.")]
+    public async Task OneId_AnnotatedInTwoNamespaces_IsToldToBoth_AndSoIsAClaimThatDisplacesOne(string id, string advice)
     {
         using var api = new FakeApiServer();
-        var pod = Manifests.Sidecar("web", isReady: true);
-        pod["metadata"]!["annotations"] = Manifests.Parse("pico.dev/endpoints: orders/80");
-        pod["spec"] = Manifests.Parse("containers: [{name: pico-agent, env: [{name: PICO_ENDPOINTS, value: orders/80}]}]");
-        api.Put("/api/v1/namespaces/shop/pods/a", pod);
-        api.Put("/api/v1/namespaces/billing/pods/b", pod);
-        await using var leader = new RunningLeader(api, new());
+        api.Put(Controller, "{}");
+        api.Put("/api/v1/namespaces/shop/pods/a", Annotated(id));
+        api.Put("/api/v1/namespaces/billing/pods/b", Annotated(id));
+        await using var leader = new RunningLeader(api, new() { Deployment = "pico-controller" });
 
         Assert.Equal(await leader.EventAsync("a", "EndpointShared"), await leader.EventAsync("b", "EndpointShared"));
         await Eventually.TrueAsync(() => leader.Metrics.Problems is [{ Kind: ProblemKind.EndpointShared }]);
 
-        api.Put(RunningLeader.Orders, Manifests.ForPods("orders", "web"));
+        api.Put(RunningLeader.Orders, Manifests.ForPods(id, "web"));
+        Assert.EndsWith(advice, await leader.EventAsync("b", "RegistrationRefused"), StringComparison.Ordinal);
+        Assert.Matches($"shop/orders .* {id}, .* in billing get no", await leader.EventAsync("pico-controller", "EndpointTaken"));
+        Assert.Equal(ProblemKind.EndpointTaken, Assert.Single(leader.Metrics.Problems).Kind);
+
+        api.Remove("/api/v1/namespaces/billing/pods/b");
         await Eventually.TrueAsync(() => leader.Metrics.Problems.Count == 0);
-        api.Put("/api/v1/namespaces/billing/pods/c", pod);
-        Assert.Contains("pico.dev/endpoints: \"billing-orders/PORT\"", await leader.EventAsync("c", "RegistrationRefused"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ClaimedId_AnnotatedInAnotherNamespace_IsSharedIfTheServersAreElsewhere(bool hasLocalServers)
+    {
+        using var api = new FakeApiServer();
+        api.Put(RunningLeader.Orders, Manifests.ForPods("orders", "web"));
+        api.Put("/api/v1/namespaces/shop/pods/a", Manifests.Sidecar("web", isReady: true));
+        api.Put("/api/v1/namespaces/billing/pods/b", Annotated("orders"));
+        await using var leader = new RunningLeader(api, new() { HasLocalServers = hasLocalServers, Agent = { Server = "wss://agents.example.com" } });
+
+        Assert.Equal(await leader.EventAsync("orders", "EndpointShared"), await leader.EventAsync("b", "EndpointShared"));
+        await Eventually.TrueAsync(() => leader.Metrics.Problems.Count > 0);
+        Assert.Matches("billing, shop .*auth.issuers", Assert.Single(leader.Metrics.Problems).Text);
+        Assert.DoesNotContain(api.Objects("/events/"), e => (string?)e["reason"] == "RegistrationRefused");
+        await leader.ReadyAsync("True", "AgentsReady");
+    }
+
+    [Theory]
+    [InlineData("pico")]
+    [InlineData("shop")]
+    public async Task CustomerAndRemoteEndpoint_InAClusterWithoutServers_AreToldWhereTheyBelong(string @namespace)
+    {
+        using var api = new FakeApiServer();
+        var folder = $"/apis/pico.dev/v1alpha1/namespaces/{@namespace}/";
+        api.Put(folder + "picocustomers/acme", Manifests.Parse("spec: {endpoints: [{name: web, port: 80}]}"));
+        api.Put(folder + "picoendpoints/db", Manifests.Parse("spec: {endpointId: db, remote: {}, service: {port: 80}}"));
+        await using var leader = new RunningLeader(api, new() { HasLocalServers = false, Remote = { ServerLabels = ["app=server"] } });
+
+        Assert.Contains("in the server cluster", await leader.EventAsync("acme", "NoServers"), StringComparison.Ordinal);
+        Assert.Contains("in the server cluster", await leader.EventAsync("db", "NoServers"), StringComparison.Ordinal);
+        Assert.Equal(["NoServers", "NoServers"], api.Objects(folder).Select(item => (string?)item["status"]!["conditions"]![0]!["reason"]));
+        Assert.Equal(0, api.Count("GET /api/v1/namespaces/pico/pods"));
+    }
+
+    [Theory]
+    [InlineData("https", "HTTPS")]
+    [InlineData("kubernetes.io/h2c", "H2C")]
+    public async Task AppProtocol_OfAService_IsToldOnlyToAResourceThatSetsNoProtocol(string appProtocol, string protocol)
+    {
+        using var api = new FakeApiServer();
+        var ports = $"[{{port: 80, appProtocol: http}}, {{port: 81, appProtocol: {appProtocol}}}]";
+        api.Put("/api/v1/namespaces/shop/services/web", Manifests.Parse($"spec: {{ports: {ports}}}"));
+        await using var leader = new RunningLeader(api, new() { Workers = 1 });
+
+        await PutAsync("plain", 80, "HTTP", "");
+        await PutAsync("matching", 81, protocol, "");
+        await PutAsync("client-side", 81, "HTTP", """annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"spec":{"protocol":"HTTP"}}'}""");
+        await PutAsync("server-side", 81, "HTTP", "managedFields: [{operation: Apply, fieldsV1: {'f:spec': {'f:protocol': {}}}}]");
+        await PutAsync("defaulted", 81, "HTTP", "annotations: {kubectl.kubernetes.io/last-applied-configuration: not JSON}");
+
+        Assert.EndsWith($"set spec.protocol to {protocol}.", await leader.EventAsync("defaulted", "AppProtocolIgnored"), StringComparison.Ordinal);
+        Assert.Single(api.Objects("/events/"), e => (string?)e["reason"] == "AppProtocolIgnored");
+
+        async Task PutAsync(string name, int port, string given, string metadata)
+        {
+            var resource = $"metadata: {{{metadata}}}\nspec: {{endpointId: {name}, protocol: {given}, serviceRef: {{name: web, port: {port}}}}}";
+            api.Put($"/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/{name}", Manifests.Parse(resource));
+            await leader.EventAsync(name, "Programmed");
+        }
+    }
+
+    private static JsonObject Annotated(string id)
+    {
+        var pod = Manifests.Sidecar("web", isReady: true);
+        pod["metadata"]!["annotations"] = Manifests.Parse($"pico.dev/endpoints: {id}/80");
+        pod["spec"] = Manifests.Parse($"containers: [{{name: pico-agent, env: [{{name: PICO_ENDPOINTS, value: {id}/80}}]}}]");
+        return pod;
     }
 }

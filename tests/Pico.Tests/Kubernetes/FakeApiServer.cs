@@ -131,7 +131,9 @@ internal sealed class FakeApiServer : HttpMessageHandler
         {
             Requests.Add($"{request.Method} {request.RequestUri.PathAndQuery}");
             Signal();
-            return Intercept(request) ?? Answer(request.Method.Method, path, query, body);
+            var response = Intercept(request) ?? Answer(request.Method.Method, path, query, body);
+            response.Headers.Date = Now;
+            return response;
         }
     }
 

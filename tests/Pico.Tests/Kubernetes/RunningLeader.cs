@@ -44,7 +44,7 @@ internal sealed class RunningLeader : IAsyncDisposable
     /// <summary>Waits until <see cref="Orders"/> has this condition Ready; gives its message.</summary>
     public Task<string> ReadyAsync(string status, string reason) => MessageAsync(
         $"Ready is {status}, {reason}",
-        () => _api.Get(Orders)?["status"]?["conditions"]!.AsArray().FirstOrDefault(c => $"{c!["type"]} {c["status"]} {c["reason"]}" == $"Ready {status} {reason}"));
+        () => _api.Get(Orders)?["status"]?["conditions"]?.AsArray().FirstOrDefault(c => $"{c!["type"]} {c["status"]} {c["reason"]}" == $"Ready {status} {reason}"));
 
     public async ValueTask DisposeAsync()
     {

@@ -29,6 +29,10 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
     private static readonly TimeSpan ShortestBusyPause = TimeSpan.FromSeconds(1);
 
     private readonly TimeLimit _limit = new(CallTimeout, time);
+    private long _clockOffsetTicks;
+
+    /// <summary>The time by the API server's clock, which sets creation timestamps. It follows the last response's Date header, so it lags slightly.</summary>
+    public DateTimeOffset ServerTime => time.GetUtcNow().AddTicks(Volatile.Read(ref _clockOffsetTicks));
 
     /// <summary>The API server's URL. Behind a proxy such as Rancher's it has a path.</summary>
     public string Address { get; } = http.BaseAddress!.GetLeftPart(UriPartial.Path).TrimEnd('/');
@@ -259,7 +263,10 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
             await credentials.ProcessHttpRequestAsync(request, either);
         try
         {
-            return await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, either);
+            var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, either);
+            if (response.Headers.Date is { } date)
+                Volatile.Write(ref _clockOffsetTicks, (date - time.GetUtcNow()).Ticks);
+            return response;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
