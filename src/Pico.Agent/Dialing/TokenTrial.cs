@@ -39,7 +39,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
         var trying = TryUntilPassedAsync(over.Token);
         await Task.WhenAny(trying, _ended.Task);
         await over.CancelAsync();
-        await trying.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await trying.LogFaultAsync(logger, "trying a new token");
     }
 
     /// <summary>Cancels the trial. Idempotent.</summary>
@@ -72,6 +72,10 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
             else if (failure is TunnelException { Error: TunnelError.TooManyTunnels } && _refusal.ShouldSay(failure.Message))
                 LogNoRoom(file, failure.Message);
             return rejection ?? Setback.Spare;
+        }
+        catch (TunnelException)
+        {
+            throw new OperationCanceledException(over); // the attempt has failed just as the trial ended
         }
     }
 

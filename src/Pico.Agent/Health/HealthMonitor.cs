@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
+using Pico.Tunnel;
 
 namespace Pico.Agent.Health;
 
@@ -30,7 +31,7 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
                 {
                     var gone = CancellationTokenSource.CreateLinkedTokenSource(stop);
                     watched.Add(endpoint, gone);
-                    _ = WatchAsync(endpoint, endpoint.Spec.Health!, gone);
+                    _ = WatchAsync(endpoint, endpoint.Spec.Health!, gone).LogFaultAsync(logger, "checking a service's health");
                 }
 
                 await changed.WaitAsync(stop);

@@ -94,7 +94,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     {
         dialer.Restart();
         if (Interlocked.Increment(ref _requests) == 1)
-            _ = RunAsync();
+            _ = RunAsync().LogFaultAsync(logger, "resuming a tunnel");
     }
 
     private async Task RunAsync()
@@ -104,7 +104,8 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
         {
             using var over = new CancellationTokenSource();
             var resuming = ResumeAsync(over.Token);
-            await Task.WhenAny(resuming, tunnel.Completion);
+            if (await Task.WhenAny(resuming, tunnel.Completion) == resuming)
+                await resuming.LogFaultAsync(logger, "resuming a tunnel");
             await over.CancelAsync();
             await resuming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -4,6 +4,7 @@ using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
+using Pico.Tunnel;
 
 namespace Pico.Server.Tunnels;
 
@@ -26,7 +27,7 @@ internal sealed partial class RegistrationKeeper(
     {
         customers.EndpointChanged += Note;
         customers.UnknownIdsChanged += NoteAllOf;
-        _ = KeepAsync();
+        _ = KeepAsync().LogFaultAsync(logger, "enforcing endpoint ownership");
         if (options.Claims is { } claims)
         {
             claims.Changed += Note;

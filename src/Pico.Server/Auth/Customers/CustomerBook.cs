@@ -4,6 +4,7 @@ using Pico.Model.Customers;
 using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;
+using Pico.Tunnel;
 
 namespace Pico.Server.Auth.Customers;
 
@@ -269,7 +270,7 @@ internal sealed partial class CustomerBook : IDisposable
             _expiries?.Cancel();
             _expiries?.Dispose();
             _expiries = new();
-            _ = AnnounceExpiriesAsync(list, coming, _expiries.Token);
+            _ = AnnounceExpiriesAsync(list, coming, _expiries.Token).LogFaultAsync(_logger, "expiring customers' secrets");
         }
     }
 

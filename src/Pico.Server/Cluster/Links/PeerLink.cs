@@ -174,7 +174,7 @@ internal sealed partial class PeerLink : ITunnelHandler
             if (_isHeld)
                 _replace?.TrySetResult(); // out of stream IDs
             else
-                _ = HoldAsync();
+                _ = HoldAsync().LogFaultAsync(_logger, "keeping a peer link");
             _isHeld = true;
             return attempt.Task;
         }
