@@ -97,7 +97,7 @@ public sealed class AgentSettings
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, SharedOptions.File,
-            "It may be missing at first. When the token changes, the agent replaces its tunnels without losing requests.")
+            "It may be missing at first. A renewed token with the same subject and rights keeps open connections.")
         .Add(
             "name", OptionTypes.Matching("name", "1 to 255 characters", t => t.Length is > 0 and <= 255), o => o.Name, (o, v) => o.Name = v,
             "Name shown in the servers' status and logs.", defaultText: "the host name", effect: ChangeRule.Harmless("it is only a label"))

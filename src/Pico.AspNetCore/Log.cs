@@ -13,7 +13,7 @@ internal static partial class Log
     [LoggerMessage(4001, LogLevel.Error, "The tunnels for {Endpoints} have ended after an internal error")]
     public static partial void AgentFailed(ILogger logger, Exception exception, string endpoints);
 
-    [LoggerMessage(4002, LogLevel.Information, "The token provider has given a new token; replacing the tunnels")]
+    [LoggerMessage(4002, LogLevel.Information, "The token provider has given a new token; replacing the tunnels that cannot adopt it")]
     public static partial void TokenReplaced(ILogger logger);
 
     [LoggerMessage(4003, LogLevel.Error, "Cannot get a new token; keeping the previous one: {Reason}")]

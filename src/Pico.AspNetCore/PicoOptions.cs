@@ -24,12 +24,12 @@ public sealed class PicoOptions
     /// <summary>The token for the server. Give at most one of this, <see cref="TokenFile"/> and <see cref="TokenProvider"/>.</summary>
     public string? Token { get; set; }
 
-    /// <summary>A file with the token. It is read every few seconds, and a new token replaces the tunnels without a gap.</summary>
+    /// <summary>A file with the token. It is read every few seconds. A new token with the same subject and rights keeps open connections.</summary>
     public string? TokenFile { get; set; }
 
     /// <summary>
     /// Must return the token within 30 s. It is called before the first connect, when half of a JWT's remaining time is over, and after a server has rejected
-    /// the token. A new token replaces the tunnels without a gap. After an exception it is called again later.
+    /// the token. A new token with the same subject and rights keeps open connections. After an exception the provider is called again later.
     /// </summary>
     public Func<CancellationToken, ValueTask<string>>? TokenProvider { get; set; }
 

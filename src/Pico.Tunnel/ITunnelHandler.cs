@@ -36,6 +36,13 @@ public interface ITunnelHandler
     /// <summary>The peer will take no new streams; those that are open may finish. Called once at the most.</summary>
     void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message);
 
+    /// <summary>
+    /// The peer offers a new credential. An owner that announces <see cref="TunnelHello.TakesRenewals"/> answers by <see cref="TunnelConnection.Renewals"/>.
+    /// </summary>
+    void OnRenew(TunnelConnection tunnel, Renewal renewal)
+    {
+    }
+
     /// <summary>The node was alone (<see cref="TunnelHello.IsAlone"/>), and has now met another node.</summary>
     void OnNodeJoined(TunnelConnection tunnel)
     {

@@ -148,6 +148,9 @@ public sealed partial class TunnelConnection
             case FrameType.Pong: OnPong(payload); break;
             case FrameType.Line: _lineReporter.OnLine(payload); break;
             case FrameType.Joined: Call(() => _handler.OnNodeJoined(this)); break;
+            case FrameType.Renew: OnRenew(Renewals.OnRenew(payload)); break;
+            case FrameType.Renewed: Renewals.OnAnswer(refusal: null); break;
+            case FrameType.RenewRefused: Renewals.OnAnswer(MessageCodec.ReadReason(payload).Message); break;
             case FrameType.GoAway: OnGoAway(payload); break;
             case FrameType.Register: OnRegister(header.Id, payload); break;
             case FrameType.Deregister: OnDeregister(header.Id); break;
@@ -164,6 +167,8 @@ public sealed partial class TunnelConnection
             _silence.OnUsedByPeer();
         Call(() => _handler.OnOpen(stream, open));
     }
+
+    private void OnRenew(Renewal renewal) => Call(() => _handler.OnRenew(this, renewal));
 
     private void OnPing(ReadOnlySpan<byte> payload)
     {

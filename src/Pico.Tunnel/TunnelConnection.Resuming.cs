@@ -35,7 +35,7 @@ public sealed partial class TunnelConnection
     /// <summary>True if the tunnel has an open stream, or the peer has not acknowledged a finished stream's last bytes.</summary>
     public bool HasSomethingToSave => StreamCount > 0 || _resumable?.Acknowledged < Streams.LastFinEnd;
 
-    /// <summary>On a node: the identity of the credential that the tunnel was opened with. It tells one customer's fault from an outage.</summary>
+    /// <summary>On a node: the identity of the tunnel's credential. It tells one customer's fault from an outage.</summary>
     public string Credential { get; set; } = "";
 
     internal bool DialsToResume => _isClient && _resumable is not null;

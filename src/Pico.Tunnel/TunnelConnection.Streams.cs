@@ -50,6 +50,9 @@ public sealed partial class TunnelConnection
     /// <summary>Streams that are open now, from both sides.</summary>
     public int StreamCount => Streams.Count;
 
+    /// <summary>Who has opened each of the streams that are open now; null where that is not recorded.</summary>
+    public IEnumerable<object?> Openers => Streams.All.Select(static stream => stream.Opener);
+
     /// <summary>
     /// Completes when no stream is open (at once if none is). A tunnel that can be resumed also waits until the peer has the ends of its streams:
     /// after a close nothing is sent again. For draining: combine with a deadline.
@@ -65,7 +68,10 @@ public sealed partial class TunnelConnection
     /// Opens a stream and waits until the peer has connected to the service. After a <see cref="StreamException"/> no data has been sent, so any
     /// request can try another upstream. The caller's deadline is the only one: <paramref name="cancellationToken"/> resets the stream.
     /// </summary>
-    public async ValueTask<TunnelStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken)
+    public ValueTask<TunnelStream> OpenAsync(StreamOpen open, CancellationToken cancellationToken) => OpenForAsync(opener: null, open, cancellationToken);
+
+    /// <summary>The same, and lists <paramref name="opener"/> in <see cref="Openers"/> while the stream is open.</summary>
+    public async ValueTask<TunnelStream> OpenForAsync(object? opener, StreamOpen open, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         TunnelStream? stream = null;
@@ -76,6 +82,7 @@ public sealed partial class TunnelConnection
             if (_resumable is not null && IsSilent)
                 await _silence.WhenLineIsBack().WaitAsync(cancellationToken);
             stream = Streams.BeginOpen(open);
+            stream.Opener = opener;
             var answer = stream.Opened!.Task.WaitAsync(cancellationToken);
             await answer.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             // On a socket's thread the caller goes on where the tunnel's reader stands, as it does after a read. A lost tunnel fails many opens at once.

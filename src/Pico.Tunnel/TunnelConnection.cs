@@ -85,6 +85,9 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     /// <summary>How often a stream was blocked because its send window was exhausted.</summary>
     public long WindowWaits => Sender.WindowWaits;
 
+    /// <summary>Carries renewed credentials. Created on first use, since many tunnels never see one.</summary>
+    public Renewals Renewals => field ?? Interlocked.CompareExchange(ref field, new Renewals(this), null) ?? field;
+
     internal TunnelSender Sender { get; }
 
     internal StreamTable Streams { get; }

@@ -56,6 +56,9 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     /// <summary>The tunnel that the stream belongs to.</summary>
     public TunnelConnection Tunnel { get; }
 
+    /// <summary>Who has opened it on this side, if that is recorded (<see cref="TunnelConnection.Openers"/>).</summary>
+    internal object? Opener { get; set; }
+
     /// <summary>
     /// The peer's data. Completes at the peer's half-close. Throws <see cref="StreamException"/> after a reset or tunnel loss, but first delivers
     /// data that a service had sent. Consuming data grants window, so not reading applies back-pressure. An early <see cref="PipeReader.Complete"/>

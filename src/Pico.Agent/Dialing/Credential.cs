@@ -10,6 +10,7 @@ internal sealed class Credential(string token)
     private volatile bool _isAccepted;
     private volatile bool _isRefused;
     private long _refusedSince = Never;
+    private volatile SeenCertificate[] _certificates = []; // replaced, never changed
 
     /// <summary>The token; empty where there is none.</summary>
     public string Token { get; } = token;
@@ -51,4 +52,14 @@ internal sealed class Credential(string token)
 
     /// <summary>The source has another token. Idempotent.</summary>
     public void Replace() => _replaced.TrySetResult();
+
+    /// <summary>Records the expiry of the certificate that a server showed when it accepted the token; null without TLS.</summary>
+    /// <remarks>One of two concurrent calls can be lost. That delays only a figure in the server's status.</remarks>
+    public void RecordCertificate(int server, DateTimeOffset? end) =>
+        _certificates = [.. Array.FindAll(_certificates, seen => seen.Server != server), new(server, end)];
+
+    /// <summary>What <see cref="RecordCertificate"/> has last recorded for that server; null if nothing.</summary>
+    public DateTimeOffset? FindCertificateEnd(int server) => Array.Find(_certificates, seen => seen.Server == server)?.End;
+
+    private sealed record SeenCertificate(int Server, DateTimeOffset? End);
 }

@@ -80,7 +80,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
             if (Examiner is { } examiner && CredentialPolicy.MayKeep(former, time.GetUtcNow()) && _trial is not { HasPassed: true })
             {
                 if (_trial is null)
-                    _ = FollowAsync(_trial = new TokenTrial(changed, file, examiner, time, logger));
+                    _ = FollowAsync(_trial = new TokenTrial(changed, file, examiner, time, logger)).LogFaultAsync(logger, "trying a new token");
                 return former;
             }
 
@@ -146,7 +146,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
         }
     }
 
-    [LoggerMessage(3111, LogLevel.Information, "{File} has a new token (expires {Expires:u}); replacing the tunnels")]
+    [LoggerMessage(3111, LogLevel.Information, "{File} has a new token (expires {Expires:u}); replacing the tunnels that cannot adopt it")]
     private partial void LogReplaced(string file, DateTimeOffset? expires);
 
     [LoggerMessage(3112, LogLevel.Warning, "The token in {File} expires at {Expires:u} and has not been renewed; the server closes the tunnels when it expires")]

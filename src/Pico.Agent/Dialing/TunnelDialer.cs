@@ -153,6 +153,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
             _handshakes[target.Way.Server].RecordSuccess();
             await WebSocketUpgrade.UpgradeAsync(
                 stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd, connector.Tls, connector.Advice);
+            credential.RecordCertificate(target.Way.Server, connection.CertificateEnd);
             return new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line, Limit = _messageLimit };
         }
         catch (Exception e)

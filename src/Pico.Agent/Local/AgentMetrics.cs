@@ -104,5 +104,5 @@ internal sealed class AgentMetrics
         sessions.GroupBy(static s => s.Tunnel.Remote.Id).Select(static g => (new[] { g.Key }, g.Min(static s => s.Tunnel.RoundTripTime.TotalSeconds)));
 
     private IEnumerable<(string[] Labels, double Value)> TokenRemaining() =>
-        _tunnels.Sessions.Select(static s => s.Expires).Min() is { } expires ? One((expires - _time.GetUtcNow()).TotalSeconds) : [];
+        _tunnels.Sessions.Select(static s => s.Credential.Current.Expires).Min() is { } expires ? One((expires - _time.GetUtcNow()).TotalSeconds) : [];
 }

@@ -15,7 +15,6 @@ internal sealed class TunnelSession : ITunnelHandler
 
     private readonly StreamForwarder _forwarder;
     private readonly RunningStreams _running = new();
-    private readonly Credential _credential;
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _leaving = new();
     private readonly TaskCompletionSource<TunnelEnd> _goAway = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -29,7 +28,6 @@ internal sealed class TunnelSession : ITunnelHandler
     private TunnelSession(StreamForwarder forwarder, DialedTransport dialed, TimeProvider time)
     {
         _forwarder = forwarder;
-        _credential = dialed.Credential;
         Way = dialed.Way;
         _time = time;
     }
@@ -51,12 +49,12 @@ internal sealed class TunnelSession : ITunnelHandler
 
     /// <summary>
     /// Completes with the reason when another tunnel is needed: this one ended or <see cref="IsDisplaced"/>, the node asks to be left,
-    /// or it was opened with a credential that is replaced by now.
+    /// or it has not adopted the agent's new credential.
     /// </summary>
     public Task<TunnelEnd> NeedsReplacement { get; private set; } = null!;
 
-    /// <summary>True if it was opened with a credential that is replaced by now.</summary>
-    public bool IsOutdated => _credential.Replaced.IsCompleted;
+    /// <summary>True if the agent has a newer credential than this tunnel, which may still adopt that.</summary>
+    public bool IsOutdated => Credential.Current.Replaced.IsCompleted;
 
     /// <summary>True if its node answers, and has accepted the agent's current credential.</summary>
     public bool ProvesAccess => !IsOutdated && !Tunnel.IsSilent;
@@ -64,11 +62,11 @@ internal sealed class TunnelSession : ITunnelHandler
     /// <summary>True if the node, which goes on, wants it moved to another: there is no haste.</summary>
     public bool IsMoving => _goAway.Task is { IsCompletedSuccessfully: true, Result.Error: TunnelError.Rebalance } && !_goAwaySoon.Task.IsCompleted && !Tunnel.Completion.IsCompleted;
 
-    /// <summary>Completes when a move becomes urgent: the tunnel has closed, its node is about to close it, or the token has changed.</summary>
-    public Task WhenHasteIsNeeded => Task.WhenAny(Tunnel.Completion, _goAwaySoon.Task, _credential.Replaced);
+    /// <summary>Completes when a move becomes urgent: the tunnel has closed, its node is about to close it, or it has not adopted a new token.</summary>
+    public Task WhenHasteIsNeeded => Task.WhenAny(Tunnel.Completion, _goAwaySoon.Task, Credential.NotRenewed);
 
-    /// <summary>The node will end it by then; null if that is not known.</summary>
-    public DateTimeOffset? Expires => _credential.Expires;
+    /// <summary>Its credential, and the renewals of that.</summary>
+    public TunnelCredential Credential { get; private set; } = null!;
 
     /// <summary>Completes when its node may know another one; at once unless the node said that it is alone.</summary>
     public Task WhenNodeHasPeers => Tunnel.Remote.IsAlone ? _nodeJoined.Task : Task.CompletedTask;
@@ -97,7 +95,8 @@ internal sealed class TunnelSession : ITunnelHandler
         CancellationToken cancellationToken)
     {
         var session = new TunnelSession(forwarder, dialed, time);
-        return session.With(await TunnelConnection.ConnectAsync(dialed.Transport, hello, session, options, time, logger, cancellationToken), table, logger);
+        var tunnel = await TunnelConnection.ConnectAsync(dialed.Transport, hello, session, options, time, logger, cancellationToken);
+        return session.With(tunnel, dialed.Credential, table, logger);
     }
 
     /// <summary>As <see cref="ConnectAsync"/>, for the tunnel that a node has opened with <paramref name="answer"/> in place of a resume.</summary>
@@ -105,7 +104,7 @@ internal sealed class TunnelSession : ITunnelHandler
         DialedTransport dialed, TunnelHello answer, TunnelOptions options, EndpointTable table, StreamForwarder forwarder, TimeProvider time, ILogger logger)
     {
         var session = new TunnelSession(forwarder, dialed, time);
-        return session.With(TunnelConnection.FromAnswer(dialed.Transport, answer, session, options, time, logger), table, logger);
+        return session.With(TunnelConnection.FromAnswer(dialed.Transport, answer, session, options, time, logger), dialed.Credential, table, logger);
     }
 
     /// <summary>Closes a session that is not needed, in place of <see cref="Start"/>.</summary>
@@ -221,9 +220,10 @@ internal sealed class TunnelSession : ITunnelHandler
     /// <inheritdoc/>
     public void OnResumed(TunnelConnection tunnel) => Resumer?.OnResumed();
 
-    private TunnelSession With(TunnelConnection tunnel, EndpointTable table, ILogger logger)
+    private TunnelSession With(TunnelConnection tunnel, Credential credential, EndpointTable table, ILogger logger)
     {
         (Tunnel, _registrar, Since) = (tunnel, new Registrar(tunnel, table, _time, logger), _time.GetUtcNow());
+        Credential = new TunnelCredential(tunnel, credential, Way.Server, _time, logger);
         return this;
     }
 
@@ -234,15 +234,16 @@ internal sealed class TunnelSession : ITunnelHandler
         await over.CancelAsync();
         var why = await end;
         if (why.Error.IsRejection())
-            _credential.Reject(); // a node that dismisses a tunnel knows its credential, so that needs no second opinion
+            Credential.Current.Reject(); // a node that dismisses a tunnel knows its credential, so that needs no second opinion
         return why;
     }
 
-    /// <summary>The credential was replaced, and a random while has passed, so that agents that share it do not all come back at once.</summary>
+    /// <summary>A new credential was not adopted, and a random while has passed, so that agents that share it do not all come back at once.</summary>
     private async Task<TunnelEnd> WhenOutdatedAsync(CancellationToken over)
     {
-        await _credential.Replaced.WaitAsync(over);
-        var spread = _credential.Expires is { } expires && expires - _time.GetUtcNow() < 2 * LongestSpread ? (expires - _time.GetUtcNow()) / 2 : LongestSpread;
+        await Credential.NotRenewed.WaitAsync(over);
+        var left = Credential.Current.Expires - _time.GetUtcNow();
+        var spread = left < 2 * LongestSpread ? left.Value / 2 : LongestSpread;
         if (spread > TimeSpan.Zero)
             await Task.Delay(spread * Random.Shared.NextDouble(), _time, over);
         return new TunnelEnd(TunnelError.None, "there is a new token");

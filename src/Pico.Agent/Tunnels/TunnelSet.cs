@@ -12,8 +12,7 @@ namespace Pico.Agent.Tunnels;
 internal sealed partial class TunnelSet(
     AgentOptions options, ITunnelDialer dialer, EndpointTable table, StreamForwarder forwarder, Readiness readiness, TimeProvider time, ILogger logger)
 {
-    private static readonly TimeSpan LongestPatience = TimeSpan.FromDays(1);
-
+    private readonly ITunnelDialer _renewalDialer = dialer; // its failures must not make the slots back off
     private readonly HeldNodes _nodes = new();
     private readonly Lock _lock = new();
     private readonly List<TunnelSession> _sessions = [];
@@ -139,7 +138,20 @@ internal sealed partial class TunnelSet(
         session.Start();
         Statistics.CountOpened();
         LogConnected(node, session.Tunnel.RemoteAddress);
-        _ = FollowAsync(session);
+        _ = session.Credential.RunAsync(_renewalDialer).LogFaultAsync(logger, "renewing a tunnel's token");
+        _ = FollowAsync(session).LogFaultAsync(logger, "watching a tunnel");
+    }
+
+    /// <summary>True if one of the connected tunnels would adopt <paramref name="candidate"/>.</summary>
+    public async Task<bool> WouldRenewAsync(Credential candidate, CancellationToken cancellationToken)
+    {
+        foreach (var session in Connected)
+        {
+            if (await session.Credential.WouldRenewAsync(candidate, cancellationToken))
+                return true;
+        }
+
+        return false;
     }
 
     /// <inheritdoc cref="HeldNodes.IsDuplicate"/>
@@ -182,26 +194,24 @@ internal sealed partial class TunnelSet(
         KnowsSessions = true,
     };
 
+    /// <summary>
+    /// A tunnel that was left for a new token serves its streams until its own token has expired. Any other has no deadline, since its node
+    /// decides when its credential or its drain is over. An agent that stops has its grace period.
+    /// </summary>
     private async Task FinishAsync(TunnelSession session, string reason)
     {
         _ = forwarder.FormerTunnels.CountAsync(session.Tunnel);
-        using var patience = new CancellationTokenSource(Patience(session), time);
-        await using var stopping = _over.UnsafeRegister(_ => patience.Cancel(), null);
-        if (await session.FinishAsync(reason, patience.Token) is > 0 and var cut)
-            LogCut(session.Tunnel.Remote.Id, cut);
-    }
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(_over);
+        var isLeftForToken = session is { IsOutdated: true, IsMoving: false, IsDisplaced: false, IsNodeDraining: false };
+        var finishing = session.FinishAsync(reason, patience.Token);
+        if (isLeftForToken)
+        {
+            await Task.WhenAny(finishing, session.Credential.WhenExpiredAsync(options.GracePeriod, patience.Token));
+            await patience.CancelAsync();
+        }
 
-    /// <summary>
-    /// A tunnel that was left for a new token may serve its streams for as long as the old token would have let it, so that long ones outlive rotations; any
-    /// other for as long as they last, since its node goes on.
-    /// A node that drains decides itself when its streams end, and an agent that stops has its grace period.
-    /// </summary>
-    private TimeSpan Patience(TunnelSession session)
-    {
-        if (session.IsMoving || session.IsDisplaced || session.IsNodeDraining || !session.IsOutdated)
-            return LongestPatience;
-        var left = session.Expires is { } expires ? expires - time.GetUtcNow() : LongestPatience;
-        return options.GracePeriod + TimeSpan.FromTicks(Math.Clamp(left.Ticks, 0, LongestPatience.Ticks));
+        if (await finishing is > 0 and var cut)
+            LogCut(session.Tunnel.Remote.Id, cut);
     }
 
     private async Task FollowAsync(TunnelSession session)
@@ -212,6 +222,7 @@ internal sealed partial class TunnelSet(
         var end = await session.Tunnel.Completion;
         lock (_lock)
             _sessions.Remove(session);
+        await session.Credential.Settled;
         // A newer credential may still be accepted. While another tunnel works, this node may only have outdated records.
         if (end.Error == TunnelError.Unauthorized && !session.IsOutdated && !Array.Exists(Sessions, static other => other.ProvesAccess))
             SessionTable.WithdrawWaiting();

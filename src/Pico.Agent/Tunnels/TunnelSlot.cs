@@ -8,7 +8,7 @@ namespace Pico.Agent.Tunnels;
 /// <summary>
 /// Keeps one of the agent's tunnels connected. (1) Connect, where <see cref="TunnelPlacement"/> says.
 /// (2) Once the endpoints are registered, leave the replaced tunnel (make before break).
-/// (3) Hold the tunnel until it closes, the node sends GO_AWAY, the token changes, or <see cref="TunnelSearch"/> finds a better place.
+/// (3) Hold the tunnel until it closes, the node sends GO_AWAY, it cannot adopt a new token, or <see cref="TunnelSearch"/> finds a better place.
 /// (4) If a node has opened a new tunnel in place of a resume, go on with that one.
 /// (5) After any failure, wait by <see cref="DialRule"/>, and start again.
 /// </summary>
@@ -197,7 +197,7 @@ internal sealed partial class TunnelSlot
     private ReplacedTunnel? FindReplaced()
     {
         // One that found no other node keeps serving, but not with a token that is replaced: then the same node will do.
-        var isMoving = _leaving is { IsMoving: true, IsOutdated: false };
+        var isMoving = _leaving is { IsMoving: true, Credential.NotRenewed.IsCompleted: false };
         var isDraining = _leaving is { IsNodeDraining: true, Tunnel.Completion.IsCompleted: false };
         return isMoving || isDraining ? new(_leaving!.Tunnel.Remote.Id, _leaving.Way.Server, isMoving) : null;
     }

@@ -6,7 +6,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.AspNetCore.Hosting;
 
 /// <summary>
-/// Gets credentials from <see cref="PicoOptions.TokenProvider"/>. A provider may mint a new token at each call, and each new token forces new tunnels.
+/// Gets credentials from <see cref="PicoOptions.TokenProvider"/>. A provider may mint a new token at each call, and servers must verify each one.
 /// So the provider is called only if there is no token, half of the token's remaining lifetime has passed, or a server has rejected the token.
 /// </summary>
 internal sealed class ProvidedCredentials(Func<CancellationToken, ValueTask<string>> provider, TimeProvider time, ILogger logger) : ICredentialSource

@@ -83,6 +83,10 @@ internal sealed class EndpointPatterns
     /// <summary>The IDs and prefixes as a claim has them; <c>*</c> for every endpoint.</summary>
     public IEnumerable<string> Items => _all ? ["*"] : _exact.Set.Concat(_prefixes.Select(p => p + "*"));
 
+    /// <summary>True if both have the same IDs and prefixes, in any order, and name the same IDs in full.</summary>
+    public bool IsSameAs(EndpointPatterns other) =>
+        _isListed == other._isListed && _named.Set.SetEquals(other._named.Set) && Items.ToHashSet().SetEquals(other.Items);
+
     /// <summary>For people.</summary>
     public override string ToString() => _all ? "every endpoint" : string.Join(", ", Items.DefaultIfEmpty("no endpoint"));
 

@@ -110,6 +110,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
             Fingerprint = Fingerprint(token),
             Names = names,
             Principal = principal,
+            Issuer = issuer?.Name ?? "",
         });
     }
 

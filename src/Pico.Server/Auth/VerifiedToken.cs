@@ -20,6 +20,9 @@ internal sealed record VerifiedToken
     /// <summary>Who holds it: issuer, subject, and a ServiceAccount's pod. A renewed token has the same. Nodes of all versions must agree on it.</summary>
     public string Principal { get; init; } = "";
 
+    /// <summary>The name of the entry in <c>auth.issuers</c> whose key has verified it; empty for the port's own keys, and for secrets.</summary>
+    public string Issuer { get; init; } = "";
+
     /// <summary>Its name in status and logs, which <c>revoked-file</c> takes too; empty for <see cref="Anonymous"/>.</summary>
     public string Fingerprint { get; init; } = "";
 

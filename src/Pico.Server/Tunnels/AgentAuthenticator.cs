@@ -7,7 +7,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Tunnels;
 
-/// <summary>Checks an agent's credential when its tunnel begins, and ends the tunnel when that credential is withdrawn.</summary>
+/// <summary>Checks an agent's credential when its tunnel begins or renews it, and ends the tunnel when that credential is withdrawn.</summary>
 internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmission admission, ILogger<AgentAuthenticator> logger)
 {
     /// <summary>Returns the request's verified token, or null after writing a refusal to the response.</summary>
@@ -30,19 +30,29 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
         return null;
     }
 
-    /// <summary>Ends <paramref name="tunnel"/> and its streams as soon as its credential is withdrawn, until the result is disposed of.</summary>
-    public IDisposable? Watch(TunnelRecord tunnel)
+    /// <summary>Verifies a renewed credential as for a new tunnel.</summary>
+    public async ValueTask<TokenResult> VerifyAsync(string token, CancellationToken cancellationToken)
     {
-        var watch = gates.Upstream.Watch(withdrawal =>
-        {
-            var agent = tunnel.Connection.Remote;
-            LogWithdrawn(agent.Name, agent.Id, withdrawal.Reason);
-            var error = withdrawal.Failure == TokenFailure.Expired ? TunnelError.TokenExpired : TunnelError.Unauthorized;
-            tunnel.Connection.BreaksStreamsWith = withdrawal.Failure == TokenFailure.Suspended ? StreamError.CustomerSuspended : StreamError.AccessWithdrawn;
-            tunnel.End(error, $"{char.ToUpperInvariant(withdrawal.Reason[0])}{withdrawal.Reason[1..]}.");
-        });
-        watch?.Follow(tunnel.Token);
-        return watch;
+        var authorization = $"Bearer {token}";
+        return gates.Upstream.Judges(authorization)
+            ? await gates.Upstream.VerifyAsync(authorization, cancellationToken)
+            : TokenResult.Valid(VerifiedToken.Anonymous);
+    }
+
+    /// <inheritdoc cref="TokenGate.FindWithdrawal"/>
+    public TokenResult? FindWithdrawal(VerifiedToken token) => gates.Upstream.FindWithdrawal(token);
+
+    /// <summary>Returns a watch that dismisses <paramref name="tunnel"/> when the credential that it follows is withdrawn; null if none can be.</summary>
+    public TokenWatch? Watch(TunnelRecord tunnel) => gates.Upstream.Watch(withdrawal => Dismiss(tunnel, withdrawal));
+
+    /// <summary>Ends <paramref name="tunnel"/> and its streams now.</summary>
+    public void Dismiss(TunnelRecord tunnel, TokenResult withdrawal)
+    {
+        var agent = tunnel.Connection.Remote;
+        LogWithdrawn(agent.Name, agent.Id, withdrawal.Reason);
+        var error = withdrawal.Failure == TokenFailure.Expired ? TunnelError.TokenExpired : TunnelError.Unauthorized;
+        tunnel.Connection.BreaksStreamsWith = withdrawal.Failure == TokenFailure.Suspended ? StreamError.CustomerSuspended : StreamError.AccessWithdrawn;
+        tunnel.End(error, $"{char.ToUpperInvariant(withdrawal.Reason[0])}{withdrawal.Reason[1..]}.");
     }
 
     private static string Describe(VerifiedToken holder)

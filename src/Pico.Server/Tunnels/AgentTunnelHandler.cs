@@ -22,12 +22,14 @@ internal sealed partial class AgentTunnelHandler(
     private static readonly TimeSpan LongestCheck = TimeSpan.FromMinutes(1);
 
     private TunnelRecord? _tunnel;
+    private TunnelAccess? _access;
     private volatile bool _ended;
 
     /// <summary>Says which tunnel this is, before it starts.</summary>
-    public void Attach(TunnelRecord tunnel)
+    public void Attach(TunnelRecord tunnel, TunnelAccess access)
     {
         _tunnel = tunnel;
+        _access = access;
         if (tunnel.Connection.Remote.IsDry)
             _ = EndCheckAsync(tunnel);
     }
@@ -75,6 +77,9 @@ internal sealed partial class AgentTunnelHandler(
     }
 
     /// <inheritdoc/>
+    public void OnRenew(TunnelConnection tunnel, Renewal renewal) => _ = _access!.RenewAsync(renewal, MayServe);
+
+    /// <inheritdoc/>
     public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
     {
         var cause = reason == TunnelError.None ? "no fault" : $"{reason}";
@@ -114,9 +119,7 @@ internal sealed partial class AgentTunnelHandler(
             return $"{misfit}.";
         if (admission.JudgeRegistration(_tunnel, registration.EndpointId, registration.Protocol) is { } reason)
             return reason;
-        // A node that has no records yet still learns from the gossip that the ID is a customer's.
-        var isPrivate = routes.TryGet(registration.EndpointId, out var endpoint) && endpoint.Policy.IsPrivate;
-        if (isPrivate && EndpointOwnership.JudgeAtCustomersId(_tunnel.Token, registration.EndpointId) is { } reserved)
+        if (JudgeByGossip(registration.EndpointId) is { } reserved)
             return reserved;
 
         var upstream = new LocalUpstream(tunnel, registration, time, admission.Streams, _tunnel.Share)
@@ -140,6 +143,13 @@ internal sealed partial class AgentTunnelHandler(
             refusal = JudgeAgain(_tunnel, registration.Id, upstream);
         return refusal;
     }
+
+    // A node that has no records yet still learns from the gossip that the ID is a customer's.
+    private string? JudgeByGossip(string endpointId) =>
+        routes.TryGet(endpointId, out var endpoint) && endpoint.Policy.IsPrivate ? EndpointOwnership.JudgeAtCustomersId(_tunnel!.Token, endpointId) : null;
+
+    private bool MayServe(Upstream upstream) =>
+        admission.JudgeOwner(_tunnel!, upstream.EndpointId, upstream.Protocol) is null && JudgeByGossip(upstream.EndpointId) is null;
 
     // The owner may have changed just now, when whoever ends the registrations of others could not see this one yet.
     private string? JudgeAgain(TunnelRecord tunnel, uint id, LocalUpstream upstream)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Pico.Server.Auth;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
 
@@ -19,6 +20,9 @@ internal sealed class AgentTunnels
 
     /// <summary>A tunnel is over. Called after the change.</summary>
     public event Action<TunnelRecord>? Removed;
+
+    /// <summary>A tunnel has adopted a renewed credential. Called after the change, and before its next renewal or <see cref="Removed"/>.</summary>
+    public event Action<TunnelRenewal>? Renewed;
 
     /// <summary>How many there are.</summary>
     public int Count => Volatile.Read(ref _count);
@@ -62,6 +66,9 @@ internal sealed class AgentTunnels
         Added?.Invoke(tunnel);
     }
 
+    /// <summary>Raises <see cref="Renewed"/>.</summary>
+    public void RaiseRenewed(TunnelRenewal renewal) => Renewed?.Invoke(renewal);
+
     /// <summary>Removes a tunnel that is over.</summary>
     public void Remove(TunnelRecord tunnel)
     {
@@ -82,6 +89,12 @@ internal sealed class AgentTunnels
         Removed?.Invoke(tunnel);
     }
 }
+
+/// <summary>A change of a tunnel's credential.</summary>
+/// <param name="Tunnel">The tunnel, which has the new credential.</param>
+/// <param name="Former">Its previous credential.</param>
+/// <param name="CertificateEnd">The expiry of the server certificate that the agent has seen with the new one, if it has reported any.</param>
+internal sealed record TunnelRenewal(TunnelRecord Tunnel, VerifiedToken Former, DateTimeOffset? CertificateEnd);
 
 /// <summary>What tunnels did so far: payload bytes received and sent, and how often a stream waited for the agent's side to take what was sent before.</summary>
 internal readonly record struct TunnelTotals(long Received, long Sent, long WindowWaits)

@@ -61,7 +61,7 @@ internal sealed partial class TunnelAcceptor(
         {
             var handshake = new Handshake(transport, hasBuffer ? options with { KeepsReceiveBuffer = true } : options, time);
             var handler = newHandler();
-            var hello = admission.Node.Hello() with { IsAlone = isAlone, NotResumed = notResumed };
+            var hello = admission.Node.Hello() with { IsAlone = isAlone, NotResumed = notResumed, TakesRenewals = admission.TakesRenewals(agent) };
             var tunnel = await TunnelConnection.AdmitAsync(handshake, agent, hello, handler, _logger, CancellationToken.None);
             _ = RunAsync(tunnel, token, handler, hasBuffer); // 5
             if (isAlone)
@@ -69,7 +69,7 @@ internal sealed partial class TunnelAcceptor(
         }
         catch
         {
-            Leave(token, hasBuffer);
+            Leave(agent, token, hasBuffer);
             throw;
         }
     }
@@ -88,21 +88,17 @@ internal sealed partial class TunnelAcceptor(
         {
             LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, connection.RemoteAddress);
             connection.Credential = token.Identity;
-            handler.Attach(tunnel);
+            using var access = new TunnelAccess(tunnel, authenticator, admission, tunnels, lifecycle.GracePeriod, time, _logger);
+            handler.Attach(tunnel, access);
             if (!connection.Remote.IsDry) // a check is no agent
                 tunnels.Add(tunnel);
             connection.Start();
-            using var watch = authenticator.Watch(tunnel);
+            access.Start();
             if (admission.IsDraining) // since it was admitted
                 connection.GoAway(TunnelError.Draining, admission.Draining);
-            using var ended = token.Expires is null ? null : new CancellationTokenSource();
-            var expiry = ended is null ? Task.CompletedTask : TunnelExpiry.WatchAsync(tunnel, lifecycle.GracePeriod, time, ended.Token);
             var end = await connection.Completion; // 6
             var reason = TunnelRecord.NameReason(end);
             LogEnded(connection.Remote.Name, connection.Remote.Id, connection.RemoteAddress, reason, end.Message);
-            if (ended is not null)
-                await ended.CancelAsync();
-            await expiry;
         }
         catch (Exception exception)
         {
@@ -128,14 +124,14 @@ internal sealed partial class TunnelAcceptor(
         }
 
         admission.EndWait(tunnel);
-        Leave(tunnel.Token, hasBuffer);
+        Leave(tunnel.Connection.Remote, tunnel.Token, hasBuffer);
     }
 
-    private void Leave(VerifiedToken token, bool hasBuffer)
+    private void Leave(TunnelHello agent, VerifiedToken token, bool hasBuffer)
     {
         if (hasBuffer)
             Interlocked.Decrement(ref _withBuffer);
-        admission.Leave(token);
+        admission.Leave(agent, token);
     }
 
     private bool TryTakeBuffer()

@@ -3,6 +3,7 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Limits;
 using Pico.Server.Node;
+using Pico.Server.Tls;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -20,7 +21,7 @@ internal sealed class TunnelAdmission(
     private long _toldUntil; // of that rate
     private int _untold;
     private readonly Lock _counting = new();
-    private readonly Dictionary<string, int> _byToken = new(StringComparer.Ordinal); // under _counting
+    private readonly Dictionary<string, (int All, int Dry)> _byToken = new(StringComparer.Ordinal); // under _counting
     private readonly WaitingTunnels<TunnelRecord> _waiting = new( // under _counting
         static tunnel => tunnel.Token.Identity, static tunnel => tunnel.Connection is { StreamCount: 0, IsResuming: true });
     private int _count; // under _counting
@@ -61,13 +62,45 @@ internal sealed class TunnelAdmission(
     }
 
     /// <summary>An admitted agent's tunnel is over.</summary>
-    public void Leave(VerifiedToken token)
+    public void Leave(TunnelHello agent, VerifiedToken token)
     {
         lock (_counting)
         {
             _count--;
-            if (--_byToken[token.Identity] == 0)
-                _byToken.Remove(token.Identity);
+            Count(token, agent, -1);
+        }
+    }
+
+    /// <summary>True if the tunnel of <paramref name="agent"/> takes renewed credentials. Only a new handshake checks a client certificate again.</summary>
+    public bool TakesRenewals(TunnelHello agent) => !agent.IsDry && options.Tls.EffectiveClientAuth == TlsClientAuth.Off;
+
+    /// <summary>
+    /// Gives <paramref name="tunnel"/> the token <paramref name="renewed"/>, and moves its count, in one step. Returns null, or why there is no room.
+    /// With <paramref name="isDry"/>, it changes nothing.
+    /// </summary>
+    public string? Renew(TunnelRecord tunnel, VerifiedToken renewed, bool isDry)
+    {
+        var agent = tunnel.Connection.Remote;
+        var most = options.Limits.TunnelsPerToken;
+        lock (_counting)
+        {
+            // The dry tunnel on which the agent has just tried this token may still be closing, and must not take the place.
+            var (all, dry) = _byToken.GetValueOrDefault(renewed.Identity);
+            if (most != 0 && renewed.Identity != tunnel.Token.Identity && all - dry >= most)
+            {
+                metrics.Hit(Limit.TunnelsPerToken, agent.Name);
+                return $"the new token has reached upstream.max-tunnels-per-token ({most})";
+            }
+
+            if (isDry)
+                return null;
+            var isWaiting = _waiting.Remove(tunnel);
+            Count(tunnel.Token, agent, -1);
+            tunnel.Token = renewed;
+            Count(renewed, agent, +1);
+            if (isWaiting)
+                _waiting.Add(tunnel);
+            return null;
         }
     }
 
@@ -147,7 +180,7 @@ internal sealed class TunnelAdmission(
 
         lock (_counting)
         {
-            var byToken = _byToken.GetValueOrDefault(token.Identity);
+            var byToken = _byToken.GetValueOrDefault(token.Identity).All;
             var isNodeFull = options.MaxTunnels != 0 && _count >= options.MaxTunnels;
             // Where no token is asked for, all agents have the same.
             var isTokenFull = options.Limits.TunnelsPerToken != 0 && token != VerifiedToken.Anonymous && byToken >= options.Limits.TunnelsPerToken;
@@ -158,10 +191,20 @@ internal sealed class TunnelAdmission(
                 return Full(Limit.Tunnels, agent, token, $"The node {node.Id} has {options.MaxTunnels} tunnels and takes no more.");
             if (isTokenFull && displaced is null)
                 return Full(Limit.TunnelsPerToken, agent, token, $"The node {node.Id} has {byToken} tunnels by this token and takes no more.");
-            _byToken[token.Identity] = byToken + 1;
+            Count(token, agent, +1);
             _count++;
             return null;
         }
+    }
+
+    // The caller holds _counting.
+    private void Count(VerifiedToken token, TunnelHello agent, int change)
+    {
+        var (all, dry) = _byToken.GetValueOrDefault(token.Identity);
+        if (all + change == 0)
+            _byToken.Remove(token.Identity);
+        else
+            _byToken[token.Identity] = (all + change, agent.IsDry ? dry + change : dry);
     }
 
     private TunnelEnd Full(Limit limit, TunnelHello agent, VerifiedToken token, string message)

@@ -15,14 +15,17 @@ internal static class TunnelExpiry
     /// <summary>How long the agent has for putting another tunnel in the place of this one before it gets no new requests.</summary>
     public static readonly TimeSpan TimeToReplace = TimeSpan.FromSeconds(10);
 
-    /// <summary>Returns when the tunnel was told to go and is closed, or at <paramref name="stop"/>.</summary>
-    public static async Task WatchAsync(TunnelRecord tunnel, TimeSpan grace, TimeProvider time, CancellationToken stop)
+    /// <summary>When a tunnel that gets <paramref name="token"/> at <paramref name="now"/> expires; null if it never does.</summary>
+    /// <remarks>The port accepts a token within its clock skew. Dismissed at once, its holder would come back with it again and again.</remarks>
+    public static DateTimeOffset? EndOf(VerifiedToken token, DateTimeOffset now) => token.Expires <= now ? token.Expires + token.ClockSkew : token.Expires;
+
+    /// <summary>Tells an agent that its token has expired. Returns when its tunnel is closed, or at <paramref name="stop"/>.</summary>
+    public static async Task CloseAsync(TunnelRecord tunnel, TimeSpan grace, TimeProvider time, CancellationToken stop)
     {
         var message = Message(tunnel.Token);
         try
         {
-            if (!await TellAsync(tunnel.Connection, tunnel.Token, time, stop))
-                return;
+            tunnel.Connection.GoAway(TunnelError.TokenExpired, message);
             tunnel.Moves.Leave();
             await Task.Delay(TimeToReplace, time, stop);
             using var patience = new CancellationTokenSource(grace, time);
@@ -36,29 +39,17 @@ internal static class TunnelExpiry
         }
         catch (OperationCanceledException)
         {
-            // The tunnel ended before its token did.
+            // The tunnel has ended by itself.
         }
     }
 
-    /// <summary>Sends GO_AWAY when <paramref name="token"/> has expired. False, and at once, if it never does, or if the tunnel was over before that (<paramref name="stop"/>).</summary>
-    public static async Task<bool> TellAsync(TunnelConnection tunnel, VerifiedToken token, TimeProvider time, CancellationToken stop)
+    /// <summary>Sends GO_AWAY to a forward client when <paramref name="token"/> has expired, unless <paramref name="stop"/> cancels the wait.</summary>
+    public static async Task TellAsync(TunnelConnection tunnel, VerifiedToken token, TimeProvider time, CancellationToken stop)
     {
-        if (token.Expires is not { } expires)
-            return false;
-        // The port has accepted a token within its clock skew. Dismissed at once, its holder would come back with it again and again.
-        if (expires <= time.GetUtcNow())
-            expires += token.ClockSkew;
-        try
-        {
-            await WallClock.WaitUntilAsync(expires, time, stop);
-        }
-        catch (OperationCanceledException)
-        {
-            return false;
-        }
-
+        if (EndOf(token, time.GetUtcNow()) is not { } expires)
+            return;
+        await WallClock.WaitUntilAsync(expires, time, stop);
         tunnel.GoAway(TunnelError.TokenExpired, Message(token));
-        return true;
     }
 
     private static string Message(VerifiedToken token) => $"The token expired at {token.Expires:u}.";

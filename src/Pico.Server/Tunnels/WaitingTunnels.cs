@@ -26,16 +26,17 @@ internal sealed class WaitingTunnels<T>(Func<T, string> identityOf, Predicate<T>
         _places[tunnel] = isIdle(tunnel) ? (_all.AddFirst(tunnel), own.AddFirst(tunnel)) : (_all.AddLast(tunnel), own.AddLast(tunnel));
     }
 
-    /// <summary>Removes a tunnel, if it is there.</summary>
-    public void Remove(T tunnel)
+    /// <summary>Removes a tunnel, and returns false if it was not there.</summary>
+    public bool Remove(T tunnel)
     {
         if (!_places.Remove(tunnel, out var places))
-            return;
+            return false;
         _all.Remove(places.InAll);
         var own = places.InOwn.List!;
         own.Remove(places.InOwn);
         if (own.Count == 0)
             _byIdentity.Remove(identityOf(tunnel));
+        return true;
     }
 
     /// <summary>Removes and returns an idle tunnel of <paramref name="identity"/>, or of any identity if null. Returns null if none is found.</summary>

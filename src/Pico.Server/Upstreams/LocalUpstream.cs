@@ -75,7 +75,7 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
         {
             Tunnel.WatchForSilence();
             var resume = new StreamOpen { EndpointId = EndpointId, Protocol = EndpointProtocol.Tcp, Destination = client.Destination };
-            return Tunnel.OpenAsync(resume with { Session = ticket with { FirstToken = default } }, cancellationToken);
+            return Tunnel.OpenForAsync(this, resume with { Session = ticket with { FirstToken = default } }, cancellationToken);
         }
 
         cap?.Check(Tunnel);
@@ -87,7 +87,7 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
             CarriesRequests = client.CarriesRequests,
             Session = Tunnel.Remote.KnowsSessions ? client.Session : null,
         };
-        return Tunnel.OpenAsync(open, cancellationToken);
+        return Tunnel.OpenForAsync(this, open, cancellationToken);
     }
 
     /// <inheritdoc/>

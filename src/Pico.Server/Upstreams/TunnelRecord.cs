@@ -14,8 +14,8 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     /// <summary>The tunnel.</summary>
     public TunnelConnection Connection { get; } = connection;
 
-    /// <summary>What the agent may do.</summary>
-    public VerifiedToken Token { get; } = token;
+    /// <summary>What the agent may do. A renewal replaces it with one of the same holder and rights, so read it once if you need its other parts.</summary>
+    public VerifiedToken Token { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = token;
 
     /// <summary>How much of it at once; null: no limit of the token's own.</summary>
     public TokenShare? Share { get; } = share;

@@ -10,6 +10,9 @@ internal enum FrameType : byte
     Line = 0x05,
     Reclaim = 0x06,
     Joined = 0x07,
+    Renew = 0x08,
+    Renewed = 0x09,
+    RenewRefused = 0x0A,
 
     Register = 0x10,
     Registered = 0x11,

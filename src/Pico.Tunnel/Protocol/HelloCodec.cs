@@ -16,7 +16,7 @@ internal static class HelloCodec
         public const byte KnowsPrivacy = 9, IsDry = 10, KnowsDry = 11, ReturnsCredit = 12, CanResume = 13, Resumption = 14;
         public const byte ProbeInterval = 15, KnowsReclaim = 16, AcceptsLoneNode = 17, IsAlone = 18, AcceptsNewTunnel = 19, NotResumed = 20;
         public const byte TakesDestinations = 21, CanWait = 22, WeighsReports = 23, Replaces = 24, MaxMessageSize = 25;
-        public const byte KnowsSessions = 26;
+        public const byte KnowsSessions = 26, TakesRenewals = 27;
     }
 
     private static class ResumptionField
@@ -57,6 +57,7 @@ internal static class HelloCodec
         if (hello.MaxMessageSize > 0)
             fields.UInt32(HelloField.MaxMessageSize, (uint)hello.MaxMessageSize);
         fields.Flag(HelloField.KnowsSessions, hello.KnowsSessions);
+        fields.Flag(HelloField.TakesRenewals, hello.TakesRenewals);
         Span<byte> inner = stackalloc byte[MaxNested];
         if (hello.Resumption is { } resumption)
             fields.Bytes(HelloField.Resumption, inner[..WriteResumption(inner, resumption)]);
@@ -105,6 +106,7 @@ internal static class HelloCodec
                 HelloField.Replaces => hello with { Replaces = fields.Text(MaxName) },
                 HelloField.MaxMessageSize => hello with { MaxMessageSize = (int)Math.Min(fields.UInt32(), int.MaxValue) },
                 HelloField.KnowsSessions => hello with { KnowsSessions = fields.Flag() },
+                HelloField.TakesRenewals => hello with { TakesRenewals = fields.Flag() },
                 _ => hello,
             };
         }

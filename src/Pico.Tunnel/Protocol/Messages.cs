@@ -86,6 +86,9 @@ public sealed record TunnelHello
 
     /// <summary>From a node or an agent: it heeds <see cref="StreamOpen.Session"/>. Any other peer would answer a resume with a new connection.</summary>
     public bool KnowsSessions { get; init; }
+
+    /// <summary>From a node: the agent may send a <see cref="Renewal"/> through this tunnel.</summary>
+    public bool TakesRenewals { get; init; }
 }
 
 /// <summary>One endpoint that an agent offers on a tunnel (REGISTER).</summary>

@@ -21,7 +21,7 @@ internal sealed class StandingAgents(SoakContext context, SoakCluster cluster, C
     private const string TokenName = "shop.token";
     private const int RestartsPerCrash = 30;
 
-    /// <summary>Tokens and rolls come so fast that an agent takes its short-lived tunnels for failures. It would wait longer and longer for each.</summary>
+    /// <summary>Rolls come so fast that an agent takes its short-lived tunnels for failures. It would wait longer and longer for each.</summary>
     private static readonly string[] NoBackoff = ["--reconnect.max-delay", "250ms"];
 
     private readonly SoakProgram _acme = context.Own(new SoakProgram(context, "agent-acme"));
@@ -68,7 +68,7 @@ internal sealed class StandingAgents(SoakContext context, SoakCluster cluster, C
     /// <summary>The metrics of one of <see cref="Lasting"/>.</summary>
     public Task<string> ReadMetricsAsync(SoakProgram agent) => cluster.Http.GetStringAsync($"http://{_addresses[agent]}/metrics", context.Stopping);
 
-    /// <summary>How many tunnels <c>shop</c> has opened. It replaces each at most once a second, and so not for every token.</summary>
+    /// <summary>How many tunnels <c>shop</c> has opened. Only rolls and crashes add to that, since its tunnels adopt each new token.</summary>
     public async Task<double?> CountRenewedTunnelsAsync() => MetricsPage.Sum(await ReadMetricsAsync(_shop), "pico_agent_tunnels_opened_total");
 
     /// <summary>Gives <c>shop</c> so many tokens, each once it has tried the previous one at a node and put it in use.</summary>
@@ -79,7 +79,7 @@ internal sealed class StandingAgents(SoakContext context, SoakCluster cluster, C
             var taken = _shop.WaitForLineAsync("has a new token");
             WriteToken(left == 1 ? TokenSigner.Lasting : TokenSigner.Brief);
             _shop.Reload();
-            // The pause spreads the tokens over the period, so that more of them replace tunnels.
+            // The pause spreads the tokens over the period, since a tunnel adopts at most one a second.
             await Task.WhenAll(taken, context.DelayAsync(TimeSpan.FromMilliseconds(150)));
         }
     }

@@ -50,6 +50,9 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>Whether it says that it knows dry tunnels.</summary>
     public bool KnowsDry { get; set; }
 
+    /// <summary>Whether it says that it takes renewals. Only the test answers them.</summary>
+    public bool TakesRenewals { get; init; }
+
     /// <summary>The heads of the requests, as they came.</summary>
     public Channel<string> Requests { get; } = Channel.CreateUnbounded<string>();
 
@@ -105,7 +108,7 @@ internal sealed class TestNode : IAsyncDisposable
             var handler = new TestHandler { Judge = Judge };
             var transport = new FrameworkWebSocketTransport(
                 WebSocket.CreateFromStream(stream, new WebSocketCreationOptions { IsServer = true, KeepAliveInterval = TimeSpan.Zero }));
-            var hello = new TunnelHello { Id = Id, Name = Id, KnowsDry = KnowsDry };
+            var hello = new TunnelHello { Id = Id, Name = Id, KnowsDry = KnowsDry, TakesRenewals = TakesRenewals };
             var tunnel = await TunnelConnection.AcceptAsync(
                 transport, hello, NoteAndAdmit, handler, TunnelOptions.Default, PacedClock.Shared, NullLogger.Instance, CancellationToken.None);
             tunnel.Start();

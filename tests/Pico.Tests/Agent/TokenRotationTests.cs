@@ -4,6 +4,7 @@ using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.Agent.Tunnels;
 using Pico.AgentCommands.Status;
+using Pico.Options;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Agent;
@@ -29,7 +30,7 @@ public sealed class TokenRotationTests : IDisposable
     }
 
     [Fact]
-    public async Task NewToken_ReplacesTheTunnelBeforeTheOldOneIsLeft()
+    public async Task NewToken_AtANodeWithoutRenewals_ReplacesTheTunnelBeforeTheOldOneIsLeft()
     {
         await using var node = new TestNode();
         using var service = new TestService { Serve = TestService.EchoAsync };
@@ -52,7 +53,7 @@ public sealed class TokenRotationTests : IDisposable
 
         Assert.Contains(second, await node.Requests.Reader.ReadAsync(Soon), StringComparison.Ordinal);
         // A stream that is open may go on until the old token expires, far beyond the grace period.
-        Assert.InRange(await _time.WhenTimerAsync(new(typeof(TunnelSet), "FinishAsync")), TimeSpan.FromMinutes(59), TimeSpan.FromMinutes(60));
+        Assert.InRange(await _time.WhenTimerAsync(new(typeof(WallClock), "WaitUntilAsync")), TimeSpan.FromMinutes(59), TimeSpan.FromMinutes(60));
         _time.Advance(2 * Grace);
 
         await stream.WriteAsync("still here"u8.ToArray(), Soon);
@@ -62,6 +63,44 @@ public sealed class TokenRotationTests : IDisposable
         await old.Completion.WaitAsync(Soon);
         Assert.True(replacement.IsOpen);
         Assert.DoesNotContain(_logger.Messages, m => m.Message.Contains(first, StringComparison.Ordinal) || m.Message.Contains(second, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Renewal_WithoutAnAnswer_ReplacesTheTunnel_AndALateAnswerStillCounts()
+    {
+        await using var node = new TestNode { TakesRenewals = true };
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        await using var agent = new RunningAgent(Options(node, _folder.Write("token", "first"), service), _logger, _time);
+        var (old, _) = await node.NextTunnelAsync(Soon);
+        await agent.Agent.WhenReady.WaitAsync(Soon);
+        await node.Requests.Reader.ReadAsync(Soon);
+        var session = Assert.Single(agent.Agent.Tunnels.Sessions);
+
+        await ChangeAsync(node, "second");
+
+        Assert.Equal(TunnelCredential.AnswerTimeout, await _time.ElapseAsync(typeof(TunnelCredential)));
+        await session.Credential.NotRenewed.WaitAsync(Soon);
+        old.Renewals.Answer(refusal: null);
+        await Eventually.TrueAsync(() => !session.IsOutdated);
+        await _time.RunUntilAsync(session.NeedsReplacement, speed: 6);
+        Assert.Equal("there is a new token", (await session.NeedsReplacement).Message);
+    }
+
+    [Fact]
+    public async Task Tunnel_ThatWasLeftWithAValidToken_HasNoDeadline()
+    {
+        await using var node = new TestNode();
+        using var service = new TestService { Serve = TestService.EchoAsync };
+        await using var agent = new RunningAgent(Options(node, _folder.Write("token", "first"), service), _logger, _time);
+        var (old, handler) = await node.NextTunnelAsync(Soon);
+        var registration = await handler.Registered.Reader.ReadAsync(Soon);
+        await using var stream = await old.OpenAsync(new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol }, Soon);
+
+        agent.Agent.Tunnels.Finish(Assert.Single(agent.Agent.Tunnels.Sessions), GoAwayText.Replaced);
+        await handler.GoneAway.Task.WaitAsync(Soon);
+
+        Assert.DoesNotContain(_time.Timers.SelectMany(_time.TimeLeftOf), left => left > TimeSpan.FromHours(1));
+        Assert.Empty(_time.TimeLeftOf(typeof(TunnelSet)));
     }
 
     [Fact]

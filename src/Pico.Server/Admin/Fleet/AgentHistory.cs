@@ -55,6 +55,7 @@ internal sealed class AgentHistory(
             tunnel.LongSilence.Changed += changes.Raise;
             changes.Raise();
         };
+        tunnels.Renewed += _ => changes.Raise();
         tunnels.Removed += OnEnded;
         routes.Appeared += _ => changes.Raise();
         routes.Disappeared += _ => changes.Raise();

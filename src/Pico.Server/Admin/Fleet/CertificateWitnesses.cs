@@ -78,6 +78,22 @@ internal sealed class CertificateWitnesses
         }
     }
 
+    /// <summary>Moves a tunnel's vote to its renewed credential. That inherits what the former one has seen, unless it has its own report.</summary>
+    public void MoveTunnel(VerifiedToken former, VerifiedToken renewed)
+    {
+        lock (_writing)
+        {
+            var left = _witnesses.Find(former.Fingerprint);
+            if (left is { Tunnels: > 1 })
+                _witnesses.Set(former.Fingerprint, left with { Tunnels = left.Tunnels - 1 });
+            else
+                _witnesses.Remove(former.Fingerprint); // it does not come back, and would give its agent a second vote
+            var known = _witnesses.Find(renewed.Fingerprint);
+            if ((known ?? left)?.Seen is { } seen)
+                _witnesses.Set(renewed.Fingerprint, new Witness(seen, (known?.Tunnels ?? 0) + 1, _time.GetUtcNow()));
+        }
+    }
+
     /// <summary>
     /// Returns certificates with the number of agent credentials that last saw each. Items with a count of zero only show which certificate replaced which.
     /// </summary>

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Pico.Model;
+using Pico.Server.Auth;
 using Pico.Server.Node;
 using Pico.Server.Tls;
 using Pico.Server.Tunnels;
@@ -23,6 +24,7 @@ internal sealed class OwnCertificates
     {
         _witnesses = new(time);
         tunnels.Added += tunnel => _witnesses.CountTunnel(tunnel.Token, +1);
+        tunnels.Renewed += OnRenewed;
         tunnels.Removed += tunnel => _witnesses.CountTunnel(tunnel.Token, -1);
     }
 
@@ -40,13 +42,26 @@ internal sealed class OwnCertificates
     public async Task ObserveAsync(HttpContext context, RequestDelegate next)
     {
         await next(context);
-        if (context.Features.Get<HttpPhase>()?.Offer is not { } offer)
-            return;
+        if (context.Features.Get<HttpPhase>()?.Offer is { } offer)
+            Record(offer.Token, offer.RemoteAddress, ParseEnd(context.Request.Headers[HeaderName]));
+    }
+
+    private void OnRenewed(TunnelRenewal renewal)
+    {
+        var tunnel = renewal.Tunnel;
+        _witnesses.MoveTunnel(renewal.Former, tunnel.Token);
+        // The agent has probably tried the credential at another node, so only this report shows a replaced certificate here.
+        if (renewal.CertificateEnd is { } end)
+            Record(tunnel.Token, tunnel.Connection.RemoteAddress, end);
+    }
+
+    private void Record(VerifiedToken token, string address, DateTimeOffset? reported)
+    {
         var own = _ports.GetValueOrDefault(ServerPort.Upstream.Name)?.Current.NotAfter;
         // Older agents send no header. Assume that they saw the port's own certificate, so that one customer's TLS-inspecting proxy does not form the majority.
-        var reported = ParseEnd(context.Request.Headers[HeaderName]) ?? own;
+        reported ??= own;
         var end = reported is not null && reported == own ? SeenCertificate.Own : reported;
-        _witnesses.Record(offer.Token, AgentHistory.HostOf(offer.RemoteAddress), end);
+        _witnesses.Record(token, AgentHistory.HostOf(address), end);
     }
 
     private static DateTimeOffset? ParseEnd(string? text) =>

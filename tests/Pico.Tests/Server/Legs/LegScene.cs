@@ -108,6 +108,19 @@ internal sealed class LegScene : IAsyncDisposable
     /// <summary>Replaces what the agents' file has.</summary>
     public void WriteSecret(string secret) => File.Move(_folder.Write("secret.new", secret), _folder.File("secret"), overwrite: true);
 
+    /// <summary>Gives the agent a secret that only the spare node knows yet. So its tunnel to node 0 cannot adopt that, and is to be replaced.</summary>
+    public async Task WriteUnadoptedSecretAsync(string secret)
+    {
+        var session = Assert.Single(Agent.Tunnels.Sessions);
+        Change(Add, Spare);
+        ForAgents.Target = Nodes[Spare].Server.UpstreamAddress;
+        WriteSecret(secret);
+        await Eventually.TrueAsync(() => session.Credential.NotRenewed.IsCompleted);
+        Change(Add, 0);
+
+        CustomerRecord Add(CustomerRecord record) => record with { Credentials = [.. record.Credentials, new(CustomerSecret.Hash(secret))] };
+    }
+
     /// <summary>Replaces the token in the file of the forwarder at <paramref name="port"/>.</summary>
     public void WriteToken(int port, string token)
     {

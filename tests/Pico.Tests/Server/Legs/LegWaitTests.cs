@@ -57,20 +57,29 @@ public sealed class LegWaitTests
     }
 
     [Theory(Timeout = 180_000)]
-    [InlineData(0)]
-    [InlineData(1)]
-    public async Task Session_FollowsItsAgentToANewSecret_AndThenOnlyThatCounts(int clientsNode)
+    [InlineData(0, false)]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    public async Task Session_FollowsItsAgentToANewSecret_AndThenOnlyThatCounts(int clientsNode, bool isAdopted)
     {
         await using var scene = await LegScene.StartAsync(clientsNode);
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
         var next = CustomerSecret.Create();
-        scene.Change(record => record with { Credentials = [.. record.Credentials, new(CustomerSecret.Hash(next))] });
 
-        scene.WriteSecret(next);
-        await scene.Log.WaitForAsync("goes on through", Patience);
-        scene.Change(record => record with { Credentials = [record.Credentials[1]] });
+        if (isAdopted)
+        {
+            scene.Change(record => record with { Credentials = [.. record.Credentials, new(CustomerSecret.Hash(next))] });
+            scene.WriteSecret(next);
+        }
+        else
+        {
+            await scene.WriteUnadoptedSecretAsync(next);
+        }
 
-        await scene.Nodes[0].StatusAsync(status => status.Tunnels.Count == 1);
+        await scene.Log.WaitForAsync(isAdopted ? "now uses the new token" : "goes on through", Patience);
+        scene.Change(record => record with { Credentials = [new(CustomerSecret.Hash(next))] });
+
+        await scene.Nodes[0].StatusAsync(status => status.Tunnels.Count == (isAdopted ? 1 : 0));
         await client.EchoAsync();
         scene.Change(record => record with { Credentials = [new(new string('a', 64))] });
         await Assert.ThrowsAsync<IOException>(() => client.ExpectAsync("x").WaitAsync(Patience, PacedClock.Shared, Stop));

@@ -52,9 +52,7 @@ public sealed class WaitingSessionTests
         await CutOffForwarderAsync(scene);
         var former = Assert.Single(scene.Agent.Tunnels.Sessions);
         var next = CustomerSecret.Create();
-        scene.Change(record => record with { Credentials = [.. record.Credentials, new(CustomerSecret.Hash(next))] }, 0, LegScene.Spare);
-        scene.WriteSecret(next);
-        await Eventually.TrueAsync(() => former.IsOutdated);
+        await scene.WriteUnadoptedSecretAsync(next);
         scene.ForAgents.Target = null; // the agent has tested the new secret, but gets no tunnel with it yet
 
         scene.Change(record => record with { Credentials = [new(CustomerSecret.Hash(next))] }, 0, LegScene.Spare);

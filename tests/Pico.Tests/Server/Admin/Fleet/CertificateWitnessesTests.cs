@@ -33,6 +33,25 @@ public sealed class CertificateWitnessesTests
     }
 
     [Fact]
+    public void Tunnels_ThatAdoptNewTokens_KeepOneVote_UntilTheyEnd()
+    {
+        See(endsOnDay: 90, "0", "0");
+        for (var i = 0; i < 1000; i++)
+        {
+            _witnesses.MoveTunnel(Secret($"{i}"), Secret($"{i + 1}"));
+            _witnesses.MoveTunnel(Secret($"{i}"), Secret($"{i + 1}"));
+        }
+
+        Assert.Equal(1, Assert.Single(_witnesses.CountVotes()).Witnesses);
+        Leave("1000");
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal(90, EndDay());
+        Leave("1000");
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        Assert.Null(EndDay());
+    }
+
+    [Fact]
     public void Customers_ThatHaveLeft_LoseTheirVotes_ButNotWhileTheyReconnect()
     {
         See(endsOnDay: 5, "a", "b");
