@@ -97,6 +97,9 @@ public sealed class AgentOptions
     /// <summary>Where a line is written for each connection to a service: <c>stdout</c>, or a file's path. Default: nowhere.</summary>
     public string ConnectionLog { get; set; } = "";
 
+    /// <summary>How the pod of an injected sidecar shuts down; null for any other agent.</summary>
+    internal SidecarShutdown? Sidecar { get; set; }
+
     /// <summary>The file that these options were read from; null if there is none.</summary>
     internal Local.LoadedConfig? Config { get; set; }
 

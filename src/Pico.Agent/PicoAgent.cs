@@ -44,6 +44,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
     private readonly StreamForwarder _forwarder;
     private readonly ICredentialSource _credentials;
     private readonly TunnelSet _tunnels;
+    private readonly PodTermination? _pod;
     private readonly HealthMonitor _health;
     private readonly DestinationConnector _destinations;
     private readonly ConnectionLog? _connections;
@@ -73,7 +74,11 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _table = new EndpointTable(time, _logger) { GracePeriod = options.GracePeriod };
         UpdateEndpoints();
 
-        var splicer = new SocketSplicer(new ReceiveBuffers(options.Memory.Reads), time, _traffic, maxBandwidth: options.MaxBandwidth);
+        _pod = options.Sidecar is { } shutdown ? new PodTermination(shutdown, time) : null;
+        var splicer = new SocketSplicer(new ReceiveBuffers(options.Memory.Reads), time, _traffic, maxBandwidth: options.MaxBandwidth)
+        {
+            LocalSenders = _pod?.ApplicationConnections,
+        };
         var connector = new ServerConnector(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time)
         {
             Congestion = options.CongestionControl,
@@ -89,7 +94,12 @@ public sealed partial class PicoAgent : IAsyncDisposable
         {
             Sessions = new SessionTable(agentId, new SessionKeeper(tunnelOptions, time) { Unprotected = new UnprotectedReport(time, _logger).Record }),
         };
-        _tunnels = new TunnelSet(options, dialer, _table, _forwarder, _readiness, time, _logger) { AgentId = agentId, TunnelOptions = tunnelOptions };
+        _tunnels = new TunnelSet(options, dialer, _table, _forwarder, _readiness, time, _logger)
+        {
+            AgentId = agentId,
+            TunnelOptions = tunnelOptions,
+            Pod = _pod,
+        };
         if (_credentials is CredentialSource source)
             source.Examiner = new TokenExaminer(dialer, options.Name, () => FindEndpointsAtStake(source.Current), time);
         _health = new HealthMonitor(_table, time, _logger);
@@ -126,6 +136,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         var aside = Task.WhenAll(
             _local?.RunAsync(over.Token).LogFaultAsync(_logger, "answering on the agent's port") ?? Task.CompletedTask,
             _status?.RunAsync(over.Token).LogFaultAsync(_logger, "answering pico-agent status") ?? Task.CompletedTask,
+            _pod?.RunAsync(_readiness.WhenDraining, stop, over.Token).LogFaultAsync(_logger, "following the pod's termination") ?? Task.CompletedTask,
             _options.Source?.WatchAsync(UpdateEndpoints, leave.Token).LogFaultAsync(_logger, "watching the endpoints' files") ?? Task.CompletedTask,
             _credentials.WatchAsync(leave.Token).LogFaultAsync(_logger, "watching the token"),
             new FirstContact(_table, _credentials, _time, _logger).RunAsync(leave.Token).LogFaultAsync(_logger, "trying the services"),
@@ -151,11 +162,12 @@ public sealed partial class PicoAgent : IAsyncDisposable
     public async Task DrainAsync(CancellationToken cancellationToken)
     {
         await _drain.CancelAsync();
-        while (!_drained.Task.IsCompleted)
+        var done = Task.WhenAny(_drained.Task, _pod?.Released ?? _drained.Task).Unwrap();
+        while (!done.IsCompleted)
         {
-            await Task.WhenAny(_drained.Task, Task.WhenAll(_tunnels.Sessions.Select(s => s.WhenOnlyTcpIsLeftAsync(cancellationToken))));
+            await Task.WhenAny(done, Task.WhenAll(_tunnels.Sessions.Select(s => s.WhenOnlyTcpIsLeftAsync(cancellationToken))));
             var bytes = _traffic.ToService + _traffic.FromService;
-            await _drained.Task.WaitAsync(IdleAfter, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await done.WaitAsync(IdleAfter, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
             if (bytes == _traffic.ToService + _traffic.FromService && Array.TrueForAll(_tunnels.Sessions, static s => s.HasOnlyTcpLeft))
                 return;
@@ -198,6 +210,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _destinations.Dispose();
         _readiness.Dispose();
         _forwarder.Dispose();
+        _pod?.Dispose();
         _drain.Dispose();
         return _connections?.DisposeAsync() ?? ValueTask.CompletedTask;
     }
@@ -227,6 +240,8 @@ public sealed partial class PicoAgent : IAsyncDisposable
         var aloneSeconds = Math.Min(seconds, DrainTimes.LongStreamGrace.TotalSeconds);
         if (_options.Endpoints.Any(endpoint => endpoint.InProcess is not null))
             LogApplicationDraining(seconds, aloneSeconds);
+        else if (_options.Sidecar is { } sidecar)
+            LogSidecarDraining(sidecar.StreamGrace.TotalSeconds);
         else
             LogDraining(seconds, aloneSeconds);
     }
@@ -248,4 +263,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
 
     [LoggerMessage(3005, LogLevel.Information, "Stopping at once: all connections end now")]
     private partial void LogHalting();
+
+    [LoggerMessage(3009, LogLevel.Information, "Draining: open streams have {Seconds} s to finish while the application shuts down")]
+    private partial void LogSidecarDraining(double seconds);
 }

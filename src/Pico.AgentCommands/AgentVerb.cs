@@ -4,6 +4,7 @@ using Pico.Agent.Local;
 using Pico.AgentCommands.Endpoints;
 using Pico.AgentCommands.Logs;
 using Pico.Configuration.Commands;
+using Pico.Options;
 
 namespace Pico.AgentCommands;
 
@@ -54,6 +55,7 @@ public static class AgentVerb
             return context.Fail(error, ExitCode.Usage);
         if (context.ConfigFile is { } file && settings.Agent.StatusSocket.Length > 0)
             settings.Agent.Config = new(Path.GetFullPath(file), ConfigDigest.Of(context.ConfigContent.Span));
+        settings.Agent.Sidecar = SidecarShutdown.Read(Environment.GetEnvironmentVariable);
         PicoAgent agent;
         try
         {

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Pico.Tunnel;
 using Pico.Tunnel.Ends;
@@ -35,16 +36,21 @@ internal sealed class SocketSplicer(
     private readonly Pacer? _inbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
     private readonly Pacer? _outbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
 
+    /// <summary>If set, it counts each connection to loopback until the service has sent its last byte.</summary>
+    public RunningStreams? LocalSenders { get; init; }
+
     /// <summary>
     /// Relays bytes, and closes both ends before it returns. Never throws. With <paramref name="delivered"/>, the connection carries HTTP requests,
     /// so a close by the service ends both directions.
     /// </summary>
     public async Task<SpliceOutcome> RunAsync(IByteStream stream, ServiceConnection connection, DeliveredBytes? delivered = null)
     {
+        using var sender = CountIfLocal(connection);
         var socket = new SocketEnd(connection, stream, buffers, statistics, time)
         {
             IsClients = servesClients,
             Delivered = delivered,
+            Sender = sender,
             Inbound = _inbound?.Join(),
             Outbound = _outbound?.Join(),
         };
@@ -84,6 +90,9 @@ internal sealed class SocketSplicer(
             stream.Abort(StreamError.ServiceReset);
         }
     }
+
+    private RunningStream? CountIfLocal(ServiceConnection connection) =>
+        LocalSenders is { } senders && connection.RemoteAddress is IPEndPoint remote && IPAddress.IsLoopback(remote.Address) ? new(senders, default) : null;
 
     private EndFacts CollectFacts(IByteStream stream, ServiceConnection connection, SocketEnd socket, EndPair pair)
     {

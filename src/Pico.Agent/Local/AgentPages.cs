@@ -53,8 +53,8 @@ internal sealed class AgentPages(
             return Json(Status(endpoints, _probes) with { Config = config });
         }
 
-        if (request is { Path: "/ready", Query: "for=kubelet" })
-            return await AnswerKubeletAsync(cancellationToken);
+        if (request is { Path: "/ready", Query: "for=kubelet" or "for=rollout" })
+            return await AnswerKubeletAsync(needsServer: request.Query == "for=rollout", cancellationToken);
         if (!request.Path.StartsWith(DrainPath, StringComparison.Ordinal))
             return Answer(request.Path);
         if (!MayDrain(request))
@@ -78,10 +78,13 @@ internal sealed class AgentPages(
 
     // Each failed probe is a warning on the pod.
     // So this waits for a first registration that is near, and passes in a pod that ends: Services have left that already.
-    private async Task<LocalResponse?> AnswerKubeletAsync(CancellationToken cancellationToken)
+    private async Task<LocalResponse?> AnswerKubeletAsync(bool needsServer, CancellationToken cancellationToken)
     {
         await CompletesAsync(Task.WhenAny(readiness.WhenReady, readiness.WhenDraining), ProbeWait, cancellationToken);
-        return readiness.IsDraining ? LocalServer.Text(200, "draining") : Answer("/ready");
+        if (readiness.IsDraining)
+            return LocalServer.Text(200, "draining");
+        // A tunnel is enough. An agent whose service fails its health check registers nothing, and must not block a rollout.
+        return needsServer && tunnels.Statistics.Opened == 0 ? LocalServer.Text(503, "no server has accepted the agent yet") : Answer("/ready");
     }
 
     private async Task<bool> CompletesAsync(Task task, TimeSpan timeout, CancellationToken cancellationToken)

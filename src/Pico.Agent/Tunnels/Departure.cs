@@ -21,6 +21,9 @@ internal sealed partial class Departure(TunnelSession[] sessions, TimeSpan grace
     private readonly TunnelSession[] _serving = Array.FindAll(sessions, s => s.CanServeOn);
     private readonly long _began = time.GetTimestamp();
 
+    /// <summary>True if the long streams are left to the application in step 4 (<see cref="PodTermination"/>).</summary>
+    public bool KeepsStreams { get; init; }
+
     // The last gap lies within the grace period.
     private TimeSpan LeftToServe => gracePeriod - (gracePeriod < 2 * Gap ? gracePeriod / 2 : Gap) - time.GetElapsedTime(_began);
 
@@ -48,7 +51,8 @@ internal sealed partial class Departure(TunnelSession[] sessions, TimeSpan grace
                 continue;
             if (!HasEarlierStreams(countsLong: true))
                 return false;
-            LogAlone();
+            if (!KeepsStreams)
+                LogAlone();
             return true;
         }
 

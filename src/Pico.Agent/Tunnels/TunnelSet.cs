@@ -26,6 +26,9 @@ internal sealed partial class TunnelSet(
     /// <summary>What holds for all tunnels.</summary>
     public required TunnelOptions TunnelOptions { get; init; }
 
+    /// <summary>If set, it decides when streams are cut, and the end of the grace period only releases the pod's hooks.</summary>
+    public PodTermination? Pod { get; init; }
+
     /// <summary>The connections that outlive their tunnels.</summary>
     public SessionTable SessionTable => forwarder.Sessions;
 
@@ -75,7 +78,8 @@ internal sealed partial class TunnelSet(
     public async Task RunAsync(CancellationToken stop)
     {
         using var over = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
-        _over = over.Token;
+        await using var releasing = over.Token.UnsafeRegister(_ => Pod?.Release(), null);
+        _over = Pod?.Cut ?? over.Token;
         var slots = new Task[options.Connections];
         for (var i = 0; i < slots.Length; i++)
         {
@@ -91,7 +95,7 @@ internal sealed partial class TunnelSet(
             session.Resumer?.Stop();
         foreach (var session in Sessions.Where(s => !s.CanServeOn))
             Finish(session, "the agent stops");
-        if (await new Departure(Sessions, options.GracePeriod, time, logger).RunAsync(over.Token))
+        if (await new Departure(Sessions, options.GracePeriod, time, logger) { KeepsStreams = Pod is not null }.RunAsync(over.Token))
             await over.CancelAsync();
         foreach (var session in Sessions)
             Finish(session, "the agent stops");

@@ -103,7 +103,8 @@ internal sealed class ControllerSettings
     private static OptionSet<AgentTemplate> OfAgent() => new OptionSet<AgentTemplate>()
         .Add(
             "agent.probe-command", OptionTypes.Switch, o => o.HasProbeCommand, (o, v) => o.HasProbeCommand = v,
-            "Probe sidecars in a service mesh with pico-agent probe. Disable this for an older image; they then have no probes.")
+            "Probe sidecars in a service mesh with pico-agent probe. Disable this for an older image; they then have no probes. "
+            + "Sidecars then also close their connections before the application stops, and the rollout of a serviceRef does not wait for a server.")
         .Add(
             "agent.image", OptionTypes.Matching("image", "a container image", t => t.Length > 0 && !t.Any(char.IsWhiteSpace)), o => o.Image, (o, v) => o.Image = v,
             "The agents' image.")

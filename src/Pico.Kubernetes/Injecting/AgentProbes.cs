@@ -15,6 +15,9 @@ internal static class AgentProbes
         () => new() { HttpGet = new() { Path = "/health", Port = port } },
         new() { HttpGet = new() { Path = "/ready?for=kubelet", Port = port } });
 
+    /// <summary>Keeps an agent unready until a server has first accepted it, so that a rollout does not replace working agents with broken ones.</summary>
+    public static void RequireServer(V1Container agent) => agent.ReadinessProbe.HttpGet.Path = "/ready?for=rollout";
+
     /// <summary>Lets the kubelet probe the agent by a command in its container, which does not cross the pod's network.</summary>
     /// <param name="agent">The agent's container.</param>
     /// <param name="hasCommand">

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using k8s.Models;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Options;
 using Pico.Options.Addresses;
 
 namespace Pico.Kubernetes.Injecting;
@@ -151,7 +152,7 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
         patch.Replace(["spec", "initContainers", containers.IndexOf(agent).ToString(CultureInfo.InvariantCulture)], JsonNode.Parse(KubeJson.Serialize(agent))!);
     }
 
-    private bool HasProbeCommand(V1Container agent) => template.HasProbeCommand && agent.Image == template.Image;
+    private bool HasProbeCommand(V1Container agent) => template.IsOfThisVersion(agent.Image);
 
     /// <summary>Fits a sidecar to the pod, and the pod's own budget to the sidecar.</summary>
     private SidecarSettings Fit(JsonPatch patch, SidecarSettings settings, V1Pod pod, Grant grant, int sidecars, List<string> problems)
@@ -178,8 +179,17 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
 
     private static long TerminationSeconds(V1PodSpec pod) => pod.TerminationGracePeriodSeconds ?? (long)DefaultTermination.TotalSeconds;
 
-    private static long LongestDrainSeconds(V1PodSpec pod, SidecarSettings settings) =>
-        settings.Options.ContainsKey("grace-period") ? TerminationSeconds(pod) : GraceSeconds(pod, settings);
+    private long LongestDrainSeconds(V1PodSpec pod, SidecarSettings settings) =>
+        settings.Options.ContainsKey("grace-period") ? TerminationSeconds(pod) : StreamSeconds(pod, settings) ?? GraceSeconds(pod, settings);
+
+    // How long the agent keeps its open streams for the application to end them. Null if it cuts them when its drain ends.
+    private long? StreamSeconds(V1PodSpec pod, SidecarSettings settings)
+    {
+        if (settings.Options.ContainsKey("grace-period") || !template.IsOfThisVersion(settings.Image))
+            return null;
+        var seconds = Math.Min(TerminationSeconds(pod) - (long)Reserve.TotalSeconds, TokenLifetime.LongestEndSeconds);
+        return seconds >= GraceSeconds(pod, settings) ? seconds : null;
+    }
 
     // A drain that holds back the application's SIGTERM uses up the application's time, so it gets a quarter of that at most.
     // Any other drain ends 5 s before the pod's grace period does.
@@ -230,6 +240,12 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
         if (!settings.Options.ContainsKey("grace-period"))
             options["grace-period"] = string.Create(CultureInfo.InvariantCulture, $"{GraceSeconds(pod.Spec, settings)}s");
         var agent = AgentContainer.Create(settings, options);
+        if (StreamSeconds(pod.Spec, settings) is { } seconds)
+        {
+            foreach (var (name, value) in new SidecarShutdown(TimeSpan.FromSeconds(seconds), isNative).ToVariables())
+                agent.Env.Add(new V1EnvVar { Name = name, Value = value });
+        }
+
         agent.VolumeMounts.Add(SidecarContainer.Mount(EndpointsVolume, EndpointsFolder));
         agent.VolumeMounts.Add(SidecarContainer.Mount(PodVolume, PodFolder));
         agent.VolumeMounts.Add(SidecarContainer.Mount(PodVolume, SidecarContainer.ApiTokenFolder));

@@ -12,7 +12,7 @@ internal static class TokenLifetime
     private const long RenewalDelaySeconds = 90;
 
     // The cap is needed because Kubernetes limits token lifetimes but not grace periods. Also, a leaked token should not last for years.
-    private const long LongestEndSeconds = 7 * SecondsOfADay;
+    public const long LongestEndSeconds = 7 * SecondsOfADay;
     private const long SecondsOfADay = 24 * 60 * 60;
 
     /// <summary>The lifetime for a sidecar that works for <paramref name="endSeconds"/> after its pod is deleted: <paramref name="usual"/>, or more.</summary>

@@ -144,6 +144,8 @@ internal static class Gateway
             ServerName = spec.Server is null ? template.ServerName : "",
         };
         var agent = AgentContainer.Create(AgentDefaults.Apply(settings, template), []);
+        if (template.IsOfThisVersion(agent.Image))
+            AgentProbes.RequireServer(agent);
         return new V1PodSpec
         {
             ServiceAccountName = NameFor(endpoint.Key.Name),

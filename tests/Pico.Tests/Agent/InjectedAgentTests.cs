@@ -139,6 +139,32 @@ public sealed class InjectedAgentTests : IDisposable
         Assert.Equal(exitCode, (await probe).ExitCode);
     }
 
+    [Fact(Timeout = 60_000)]
+    public async Task AgentOfAService_IsReadyOnceAServerHasAcceptedIt_EvenWithNothingRegistered_AndStaysReady()
+    {
+        await using var node = new TestNode { Answer = TestNode.Unauthorized };
+        await using var agent = Start(node);
+        agent.Agent.Withhold(true);
+        using var http = Client(agent);
+        await node.Requests.Reader.ReadAsync(TestContext.Current.CancellationToken);
+        await _clock.ElapseAsync(typeof(Readiness));
+        Assert.Equal((true, false), (await IsReadyAsync("kubelet"), await IsReadyAsync("rollout")));
+
+        node.Answer = "101 Switching Protocols";
+        await _clock.RunUntilAsync(Eventually.TrueAsync("the agent is ready", TimeSpan.FromSeconds(40), _ => IsReadyAsync("rollout")), speed: 20);
+        node.Answer = TestNode.Unauthorized;
+        await node.Tunnels.Reader.WaitToReadAsync(Cancellation);
+        while (node.Tunnels.Reader.TryRead(out var opened))
+            await opened.Tunnel.DisposeAsync();
+        await Eventually.TrueAsync(
+            "the agent has no tunnel", TimeSpan.FromSeconds(30),
+            async token => !(await http.GetStringAsync("/status", token)).Contains($"\"{node.Id}\"", StringComparison.Ordinal));
+
+        Assert.True(await IsReadyAsync("rollout"));
+
+        async Task<bool> IsReadyAsync(string caller) => (await http.GetAsync($"/ready?for={caller}", Cancellation)).IsSuccessStatusCode;
+    }
+
     private static HttpClient Client(RunningAgent agent) =>
         new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new($"http://{agent.Agent.LocalAddress}") };
 

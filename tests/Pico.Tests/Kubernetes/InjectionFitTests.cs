@@ -190,6 +190,22 @@ public sealed class InjectionFitTests : IDisposable
     }
 
     [Theory]
+    [InlineData("", 30, 25, 3600)]
+    [InlineData("", 3605, 3600, 18450)]
+    [InlineData("", 5, null, 3600)]
+    [InlineData(", pico.dev/hold-stop: 'false'", 30, 25, 3600)]
+    [InlineData(", pico.dev/grace-period: 20s", 30, null, 3600)]
+    [InlineData(", pico.dev/image: 'pico-agent:0.8.0'", 3605, null, 3600)]
+    public async Task Streams_AreKeptForMostOfThePodsGracePeriod_AndTheTokenOutlastsThem(string annotations, int termination, int? kept, int token)
+    {
+        var (pod, _) = await InjectAsync(Asks + annotations, $"terminationGracePeriodSeconds: {termination}, {App}");
+
+        var variables = Agent(pod)["env"]!.AsArray().ToDictionary(v => (string)v!["name"]!, v => (string?)v!["value"]);
+        Assert.Equal(kept, (int?)Pico.Options.SidecarShutdown.Read(variables.GetValueOrDefault)?.StreamGrace.TotalSeconds);
+        Assert.Contains($"\"expirationSeconds\":{token},", pod.ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(0, "", "", null)]
     [InlineData(1654, ", openshift.io/scc: restricted-v2", "", null)]
     [InlineData(0, "", "securityContext: {runAsUser: 0}, ", 1654)]

@@ -172,7 +172,7 @@ public sealed class InjectionTests
     {
         var pod = Inject(Simple, new(1, 34), out _);
 
-        var variables = pod["spec"]!["initContainers"]![0]!["env"]!.AsArray().Select(e => (string)e!["name"]!);
+        var variables = pod["spec"]!["initContainers"]![0]!["env"]!.AsArray().Select(e => (string)e!["name"]!).Where(name => name[0] != '_');
         Assert.Subset(ControllerVerb.AgentOptions.Names.Select(AgentOptionRules.Variable).ToHashSet(), variables.ToHashSet());
     }
 

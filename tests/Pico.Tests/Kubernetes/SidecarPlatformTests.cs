@@ -93,13 +93,13 @@ public sealed class SidecarPlatformTests
     [Theory]
     [InlineData(30, 600)]
     [InlineData(long.MaxValue, (8 * 24 * Hour) + 90)]
-    public void Token_IsNoLongerThanItsSidecarNeeds(long grace, long ofForwarder)
+    public void Token_IsNoLongerThanItsSidecarNeeds(long grace, long seconds)
     {
         _template.TokenLifetime = TimeSpan.FromMinutes(10);
 
         var pod = Inject(Both, $"terminationGracePeriodSeconds: {grace}, {App}");
 
-        Assert.Equal((ofForwarder, 600), (TokenSeconds(pod, "pico-forward-token"), TokenSeconds(pod, "pico-token")));
+        Assert.Equal((seconds, seconds), (TokenSeconds(pod, "pico-forward-token"), TokenSeconds(pod, "pico-token")));
     }
 
     [Theory]

@@ -1,0 +1,79 @@
+using Pico.ClusterTests.Fixtures;
+using Pico.ClusterTests.Remote;
+
+namespace Pico.ClusterTests.Scenarios;
+
+/// <summary>An application behind a sidecar ends its connections itself when its pod is deleted.</summary>
+public sealed class PodShutdownTests(PicoRelease pico)
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    // Nothing ends before SIGTERM. The response ends well after it, so that the agent's time for last bytes does not cover it.
+    private const string Application =
+        """
+        exec node -e '
+        const server = require("http").createServer((request, response) => {
+          if (request.url != "/long") return response.end();
+          response.write("begun");
+          process.on("SIGTERM", () => setTimeout(() => response.end("finished", () => process.exit()), 3000));
+        }).listen(8080);
+        new (require("ws").Server)({ server }).on("connection", socket => process.on("SIGTERM", () => socket.close(4001, "bye")));
+        process.on("SIGTERM", () => setTimeout(process.exit, 5000));'
+        """;
+
+    [Theory]
+    [InlineData("native")]
+    [InlineData("container")]
+    public async Task DeletedPod_FinishesItsResponse_SendsItsCloseFrame_AndEndsWithItsApplication(string mode)
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        await using var release = mode == "native" ? null : new SmallRelease(scene);
+        if (release is not null)
+        {
+            await scene.Kubectl.RunAsync("label", "namespace", scene.Name, $"pico.dev/release={release.ClusterName}");
+            (await release.UpgradeAsync([$"injector.sidecarMode={mode}"], "--wait")).Succeeded();
+        }
+
+        var proxy = $"pico-proxy.{(release is null ? PicoRelease.Namespace : scene.Name)}:8000";
+        var client = new ClientPod(scene);
+        // An endpoint's only agent treats WebSockets differently while no request is running, so each gets its own pod.
+        await Task.WhenAll(client.StartAsync(), CreatePodAsync(scene, "download"), CreatePodAsync(scene, "socket"));
+        foreach (var name in (string[])["download", "socket"])
+        {
+            var request = $"curl -f -m 10 -H 'x-pico-endpoint: {scene.Endpoint(name)}' {proxy}";
+            await Eventually.TrueAsync($"{name} answers", Patience, async _ => (await client.TryAsync(request)).ExitCode == 0);
+        }
+
+        await using var clients = client.Start(
+            $$"""
+            node -e '
+            const to = id => ({ headers: { "x-pico-endpoint": id } });
+            require("http").get("http://{{proxy}}/long", to("{{scene.Endpoint("download")}}"), response => response
+              .on("data", data => console.log(`${data}`)).on("close", () => console.log("complete", response.complete)));
+            new (require("ws"))("ws://{{proxy}}", to("{{scene.Endpoint("socket")}}"))
+              .on("open", () => console.log("open")).on("close", (code, reason) => console.log(`closed ${code} ${reason}`));'
+            """);
+        await clients.WaitForLogAsync("begun");
+        await clients.WaitForLogAsync("open");
+
+        await scene.Kubectl.RunAsync("delete", "pods", "download", "socket", "--wait=false", "--namespace", scene.Name);
+
+        await clients.WaitForExitAsync(Patience);
+        Assert.Contains("closed 4001 bye", clients.Log, StringComparison.Ordinal);
+        Assert.Contains("complete true", clients.Log, StringComparison.Ordinal);
+        await scene.Kubectl.UntilGoneAsync(scene.Name, "pods -l pico.dev/agent", Patience);
+        Assert.Empty(await scene.Kubectl.ListAsync(scene.Name, "events --field-selector reason=FailedPreStopHook"));
+    }
+
+    // The grace period is far longer than the test waits.
+    private static async Task CreatePodAsync(TestNamespace scene, string name)
+    {
+        var pod = ClientPod.Manifest($"{name}, annotations: {{pico.dev/endpoints: {scene.Endpoint(name)}/8080}}", Application)
+            .Replace("terminationGracePeriodSeconds: 1", "terminationGracePeriodSeconds: 600", StringComparison.Ordinal)
+            .Replace("cpu: 200m", "cpu: 20m", StringComparison.Ordinal);
+        await Eventually.TrueAsync("the injector answers", Patience, async _ =>
+            (await scene.Kubectl.TryApplyAsync(scene.Name, pod, "--dry-run=server", "--output=json")).Text.Contains("pico-agent", StringComparison.Ordinal));
+        await scene.ApplyAsync(pod);
+        await scene.Kubectl.UntilAsync("it is ready", scene.Name, $"pod/{name}", Patience, PicoRelease.IsReady);
+    }
+}
