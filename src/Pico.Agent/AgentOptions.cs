@@ -34,7 +34,7 @@ public sealed class AgentOptions
     public string Token { get; set; } = "";
 
     /// <summary>
-    /// A file with the credential, read again at every connect and every few seconds: a new one replaces the tunnels, make before break. Default: none.
+    /// A file with the credential, read again at every connect and every few seconds. The tunnels adopt a new one, or are replaced. Default: none.
     /// </summary>
     public string TokenFile { get; set; } = "";
 

@@ -101,7 +101,13 @@ public sealed partial class PicoAgent : IAsyncDisposable
             Pod = _pod,
         };
         if (_credentials is CredentialSource source)
-            source.Examiner = new TokenExaminer(dialer, options.Name, () => FindEndpointsAtStake(source.Current), time);
+        {
+            source.Examiner = new TokenExaminer(dialer, options.Name, () => FindEndpointsAtStake(source.Current), time)
+            {
+                WouldRenewAsync = _tunnels.WouldRenewAsync,
+            };
+        }
+
         _health = new HealthMonitor(_table, time, _logger);
         var pages = new Lazy<AgentPages>(() => new AgentPages(options, _table, _tunnels, _traffic, _readiness, time, DrainAsync)
         {
