@@ -54,7 +54,8 @@ internal sealed class StatusSettings
         .Add("watch", OptionTypes.Switch, s => s.Watch, (s, v) => s.Watch = v, "Refresh on every change until Ctrl-C. Each update is one JSON line or YAML document.")
         .Add(
             "search", OptionTypes.AnyText, s => s.Search, (s, v) => s.Search = v,
-            "Only the rows whose name contains this text. For connections, it searches the subject, the destination and the client's address.")
+            "Only the rows whose name contains this text. For agents and tunnels, it also searches CLUSTER/NAMESPACE. "
+            + "For connections, it searches the subject, the destination and the client's address.")
         .Add("zone", OptionTypes.AnyText, s => s.Zone, (s, v) => s.Zone = v, "Only servers, agents or tunnels in this availability zone.")
         .Add("protocol", Words("http", "h2c", "tcp"), s => s.Protocol, (s, v) => s.Protocol = v, "Only endpoints of this protocol.")
         .Add(

@@ -212,7 +212,8 @@ internal sealed class AdminClient : IDisposable
         HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
             new($"{Show(path)} cannot be asked: the name {Address.Host} is not known. Correct --server.", mayPass: true, inner: exception),
         HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } => new(
-            $"{Show(path)} cannot be asked: {(exception.InnerException ?? exception).Message}. Does the server run, and is this its admin port (admin.bind-addr)? In Kubernetes: kubectl port-forward service/pico-admin 8003",
+            $"{Show(path)} cannot be asked: {(exception.InnerException ?? exception).Message}. "
+            + "Does the server run, and is this its admin port (admin.bind-addr)? In Kubernetes: kubectl -n pico port-forward service/pico-admin 8003",
             mayPass: true, inner: exception),
         HttpRequestException { InnerException: AuthenticationException tls } =>
             new($"{Show(path)} cannot be asked: {TlsAdvice.HttpPort.Explain(tls, _settings.ServerTls).Message}", inner: exception),

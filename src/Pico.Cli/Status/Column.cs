@@ -13,6 +13,9 @@ internal sealed record Column<T>(string Header, Func<T, string> Cell)
     /// <summary>True if it is shown in a wide table only.</summary>
     public bool IsWide { get; init; }
 
+    /// <summary>True if the column is left out when all of its cells are empty.</summary>
+    public bool IsOptional { get; init; }
+
     /// <summary>Cells may be cut to so many characters before any column goes; 0: only when all others have gone.</summary>
     public int Least { get; init; }
 

@@ -14,7 +14,11 @@ internal static class FittedTable
     /// <summary>Writes it.</summary>
     public static void Write<T>(Screen screen, bool isWide, IReadOnlyList<Column<T>> columns, IReadOnlyCollection<T> rows)
     {
-        var fields = columns.Where(c => isWide || !c.IsWide).Select(c => new Field<T>(c, [.. rows.Select(r => Printable(c.Cell(r)))])).ToList();
+        var fields = columns
+            .Where(c => isWide || !c.IsWide)
+            .Where(c => !c.IsOptional || rows.Any(r => c.Cell(r).Length > 0))
+            .Select(c => new Field<T>(c, [.. rows.Select(r => Printable(c.Cell(r)))]))
+            .ToList();
         if (!isWide && screen.Width is { } width)
             Fit(fields, width);
         var isWhole = fields[^1].Column.IsWhole;

@@ -62,6 +62,8 @@ internal static class FleetColumns
     public static IReadOnlyList<Column<AgentStatus>> Agents { get; } =
     [
         new("AGENT", a => a.Name) { Least = 20 },
+        new("CLUSTER", a => a.Cluster ?? "") { Least = 12, IsOptional = true },
+        new("NAMESPACE", a => a.Namespace ?? "") { Least = 12, IsOptional = true },
         new("CUSTOMER", a => a.Customer ?? "") { Least = 16, Rank = 1 },
         new("STATE", a => a.State) { Colour = StatusColumns.ColourOf },
         new("ADDRESS", a => a.Address) { Rank = 2 },

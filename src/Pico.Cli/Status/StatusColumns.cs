@@ -65,6 +65,8 @@ internal static class StatusColumns
     public static IReadOnlyList<Column<TunnelStatus>> Tunnels { get; } =
     [
         new("AGENT", t => t.AgentName) { Least = 20 },
+        new("CLUSTER", t => t.Cluster ?? "") { Least = 12, IsOptional = true },
+        new("NAMESPACE", t => t.Namespace ?? "") { Least = 12, IsOptional = true },
         new("ADDRESS", t => t.Address) { Rank = 3 },
         new("ZONE", t => t.Zone) { Rank = 5 },
         new("STATE", t => t.State) { Colour = ColourOf },

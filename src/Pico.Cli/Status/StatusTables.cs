@@ -122,6 +122,9 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             screen.Out.WriteLine($"… and {count} more: {command}");
     }
 
+    private static string DescribeCluster(ServingCluster cluster) =>
+        $"{cluster.Name} with {ConsoleText.Number(cluster.Agents)} {(cluster.Agents == 1 ? "agent" : "agents")}";
+
     private void Endpoint(EndpointStatus endpoint)
     {
         Facts(
@@ -129,6 +132,7 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             ("protocol", endpoint.Protocol),
             ("state", EndpointStates.NameOf(endpoint.State)),
             ("customer", endpoint.Customer ?? ""),
+            ("clusters", string.Join(", ", (endpoint.Clusters ?? []).Select(DescribeCluster))),
             ("reason", endpoint.Reason ?? ""),
             ("meaning", MeaningOf(endpoint.Reason)),
             ("service", endpoint.ServiceError is { } error && endpoint.Reason?.EndsWith(error, StringComparison.Ordinal) != true ? error : ""),

@@ -67,6 +67,7 @@ internal static class AdminServices
             .AddSingleton<EndpointList>()
             .AddSingleton<TunnelList>()
             .AddSingleton<FleetLists>()
+            .AddSingleton<EndpointResource>()
             .AddSingleton<FleetResources>()
             .AddSingleton<AdminResources>()
             .AddSingleton<AdminApi>()

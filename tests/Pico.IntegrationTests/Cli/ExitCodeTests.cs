@@ -85,6 +85,7 @@ public sealed class ExitCodeTests
 
         Assert.Equal((1, ""), (result.ExitCode, result.Text));
         Assert.Contains("cannot be asked", result.Error, StringComparison.Ordinal);
+        Assert.Contains("kubectl -n pico port-forward service/pico-admin 8003", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]

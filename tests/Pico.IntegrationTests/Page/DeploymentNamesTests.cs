@@ -53,7 +53,8 @@ public sealed class DeploymentNamesTests(Browser browser)
         await page.Page.ClickAsync("#endpoints .link");
         await page.ShowsAsync("#details .agents td", Patience);
 
-        Assert.Equal([Pod, "eu/shop/web", "127.0.0.1", "…-t9nqg"], await page.Page.Locator("#details .agents td").AllTextContentsAsync());
+        var cells = await page.Page.Locator("#details .agents td").AllInnerTextsAsync();
+        Assert.Equal([Pod, "cluster eu\nnamespace shop", "eu/shop/web", "127.0.0.1", "…-t9nqg"], cells);
         await page.AssertIsAccessibleAsync("agents");
         Assert.Empty(await page.Page.EvaluateAsync<string[]>(CutNames));
         for (var nodes = 2; nodes <= 9; nodes++)

@@ -16,11 +16,11 @@ public sealed class PicturesTests(Browser browser)
     /// <summary>The time in which the small charts fill.</summary>
     private static readonly TimeSpan History = TimeSpan.FromSeconds(60);
 
+    private static readonly string? Kept = Environment.GetEnvironmentVariable("PICO_TEST_PICTURES");
+
     [Fact]
     public async Task Pictures_OfAClusterUnderLoad_ShowTheCustomerThatIsOffline()
     {
-        var kept = Environment.GetEnvironmentVariable("PICO_TEST_PICTURES");
-        using var scratch = new TempFolder();
         await using var fleet = await Fleet.StartAsync(nodes: 3, records: Customers, agents: Customers, hasPublicAddresses: true);
         var (admin, lost) = (fleet.Nodes[0].Admin, Fleet.NameOf(Customers - 1));
         using var http = new HttpClient();
@@ -30,22 +30,55 @@ public sealed class PicturesTests(Browser browser)
         await fleet.StopAsync(lost);
         await page.ShowsAsync($"#problem-list li:only-child:has-text('{lost}')", Patience);
         await page.ShowsAsync($"#customers tr[data-state=offline]:has-text('{lost}')", Patience);
-        if (kept is not null)
+        if (Kept is not null)
             await Task.Delay(History, TimeProvider.System, TestContext.Current.CancellationToken);
 
-        await TakeAsync("status-light.png");
+        await TakeAsync(page, "status-light.png");
         await page.Page.SetViewportSizeAsync(390, Height);
-        await TakeAsync("status-narrow.png");
+        await TakeAsync(page, "status-narrow.png");
         await page.Page.SetViewportSizeAsync(Width, Height);
         await page.Page.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Dark });
         await page.Page.ClickAsync($"#problem-list a:text-is('{lost}')");
         await page.ShowsAsync($"#details .figures:has-text('gateway.{lost}.internal')", Patience);
-        await TakeAsync("status-dark.png");
+        await TakeAsync(page, "status-dark.png");
+        page.AssertIsClean();
+    }
+
+    [Fact]
+    public async Task Picture_OfPodsInTwoClusters_ShowsWhereEachRuns()
+    {
+        using var folder = new TempFolder();
+        using var berlin = new TokenIssuer("berlin");
+        using var lisbon = new TokenIssuer("lisbon");
+        await using var nginx = await NginxService.StartAsync("location / { return 200 ok; }");
+        await using var server = await ServerProcess.StartAsync(
+            "--node-id", "pico-0", "--upstream.auth.issuers", $"[{Issuer("berlin", berlin)},{Issuer("lisbon", lisbon)}]");
+        await using var first = await StartPodAsync("orders-dbfcb5578-chh24", berlin, "shop");
+        await using var second = await StartPodAsync("orders-dbfcb5578-x7k2p", berlin, "shop");
+        await using var third = await StartPodAsync("orders-6c9f7d4b8-m4wzq", lisbon, "shop");
+        await using var fourth = await StartPodAsync("stock-7b5d86c9f-t9nqg", lisbon, "warehouse");
+        await using var page = await browser.OpenAsync(server.Admin, ColorScheme.Light, Width, Height);
+
+        await page.Page.ClickAsync("#endpoints .link:text-is('orders')");
+        await page.ShowsAsync("#details dd:text-is('berlin with 2 agents, lisbon with 1 agent')", Patience);
+        await page.ShowsAsync("#details .agents td:has-text('cluster lisbon')", Patience);
+        await TakeAsync(page, "status-clusters.png");
+        await page.Page.ClickAsync("#details-close");
+        await page.Page.ClickAsync("#tab-agents");
+        await page.ShowsAsync("#agents td:has-text('lisbon') .sub:text-is('warehouse')", Patience);
+        await page.Page.FillAsync("#search", "lisbon/shop");
+        await page.ShowsAsync("#agents tbody tr:only-child:has-text('m4wzq')", Patience);
         page.AssertIsClean();
 
-        async Task TakeAsync(string name) =>
-            await page.Page.ScreenshotAsync(new() { Path = Path.Combine(kept ?? scratch.Path, name), Animations = ScreenshotAnimations.Disabled });
+        string Issuer(string name, TokenIssuer keys) =>
+            $$$"""{"name":"{{{name}}}","jwks-file":"{{{folder.Write(name, TokenIssuer.Jwks(keys))}}}","namespaces":{"*":["orders","stock"]}}""";
+
+        Task<AgentProcess> StartPodAsync(string pod, TokenIssuer cluster, string @namespace) => AgentProcess.StartAsync(
+            server.Upstream, $"{pod.Split('-')[0]}/{nginx.Port}", "--name", pod, "--token", cluster.MintForAccount(@namespace, "default"));
     }
+
+    private static Task<byte[]> TakeAsync(StatusPage page, string name) =>
+        page.Page.ScreenshotAsync(new() { Path = Kept is null ? null : Path.Combine(Kept, name), Animations = ScreenshotAnimations.Disabled });
 
     /// <summary>Asks the customers that stay connected in turn, through each node in turn.</summary>
     private static async Task AskAsync(HttpClient http, Fleet fleet, int number)

@@ -50,6 +50,7 @@ internal sealed class TunnelList(AgentTunnels tunnels, TunnelReporter reporter)
         var agent = tunnel.Connection.Remote;
         return agent.Name.Contains(search, StringComparison.OrdinalIgnoreCase)
             || agent.Id.Contains(search, StringComparison.OrdinalIgnoreCase)
+            || AgentOrigin.Of(tunnel.Token)?.Matches(search) == true
             || tunnel.Connection.RemoteAddress.Contains(search, StringComparison.OrdinalIgnoreCase);
     }
 }

@@ -22,6 +22,13 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
         return () => AdminAnswer.Of(List(query, endpointId, others));
     }
 
+    /// <summary>Queries the other nodes, and returns a function that lists the Kubernetes clusters that serve an endpoint.</summary>
+    public async Task<Func<IReadOnlyList<ServingCluster>>> PrepareClustersAsync(string endpointId, CancellationToken cancellationToken)
+    {
+        var others = await peers.TunnelsAsync(endpointId, cancellationToken);
+        return () => ServingCluster.Of(AllTunnels(endpointId, others));
+    }
+
     private static AgentStatus Describe(IEnumerable<TunnelStatus> tunnels)
     {
         var (newest, fullest) = (tunnels.MinBy(static tunnel => tunnel.AgeSeconds)!, tunnels.MaxBy(static tunnel => tunnel.EndpointCount)!);
@@ -30,6 +37,8 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
             Id = newest.AgentId,
             Name = newest.AgentName,
             Customer = newest.Customer,
+            Cluster = newest.Cluster,
+            Namespace = newest.Namespace,
             State = tunnels.Select(static tunnel => tunnel.State).MinBy(static state => state switch { "open" => 0, "resuming" => 1, _ => 2 })!,
             Software = newest.Software,
             Outdated = AgentVersions.Explain(AgentVersions.Of(newest.Software)),
@@ -45,9 +54,15 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
         };
     }
 
-    private static bool Has(AgentStatus agent, string search) => agent.Endpoints
+    private static bool IsFrom(AgentStatus agent, string search) =>
+        agent is { Cluster: { } cluster, Namespace: { } @namespace } && new AgentOrigin(cluster, @namespace).Matches(search);
+
+    private static bool Has(AgentStatus agent, string search) => IsFrom(agent, search) || agent.Endpoints
         .Concat([agent.Name, agent.Id, agent.Address, agent.Software, agent.TokenSubject])
         .Any(text => text.Contains(search, StringComparison.OrdinalIgnoreCase));
+
+    private IEnumerable<TunnelStatus> AllTunnels(string? endpointId, Survey<List<TunnelStatus>> others) =>
+        tunnels.All.Where(tunnel => TunnelList.Serves(tunnel, endpointId)).Select(reporter.Describe).Concat(others.Answers.SelectMany(static all => all));
 
     private StatusPage<AgentStatus> List(AdminQuery query, string? endpointId, Survey<List<TunnelStatus>> others)
     {
@@ -55,10 +70,9 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
         if (query.TryContinue(out var after) && after.Sort != Sort)
             throw new QueryException("continue does not belong to a page of agents.");
 
-        var own = tunnels.All.Where(tunnel => TunnelList.Serves(tunnel, endpointId)).Select(reporter.Describe);
         var (selection, total) = (new PageSelection<AgentStatus>(query.Limit(), after), 0);
         // Agents choose their own IDs, so two customers' agents can share one. Group by customer too.
-        foreach (var agent in own.Concat(others.Answers.SelectMany(static all => all)).GroupBy(static t => (t.AgentId, t.Customer)).Select(Describe))
+        foreach (var agent in AllTunnels(endpointId, others).GroupBy(static t => (t.AgentId, t.Customer)).Select(Describe))
         {
             total++;
             var isWanted = (customer is null || customer.Equals(agent.Customer, StringComparison.OrdinalIgnoreCase)) && (zone is null || agent.Zone == zone);

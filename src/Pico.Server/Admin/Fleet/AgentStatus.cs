@@ -14,6 +14,12 @@ public sealed record AgentStatus
     /// <summary>The customer whose secret it has; null if it has none.</summary>
     public string? Customer { get; init; }
 
+    /// <inheritdoc cref="TunnelStatus.Cluster"/>
+    public string? Cluster { get; init; }
+
+    /// <inheritdoc cref="TunnelStatus.Namespace"/>
+    public string? Namespace { get; init; }
+
     /// <summary>The best state of its tunnels: <c>open</c>, else <c>resuming</c>, else <c>leaving</c>.</summary>
     public required string State { get; init; }
 

@@ -10,7 +10,15 @@ function nodesOf({ tunnels }) {
   return [...shortNames(tunnels.map((tunnel) => tunnel.node), 14).values()].join(" ");
 }
 
+function originOf({ cluster, namespace }) {
+  const line = (label, text) => make("div", {}, make("span", { class: "muted", text: `${label} ` }), make("span", { text }));
+  return cluster ? [line("cluster", cluster), line("namespace", namespace)] : "–";
+}
+
 function ownerOf(agent) {
+  // This column is too narrow for labels.
+  if (agent.cluster)
+    return [make("div", { title: "Cluster", text: agent.cluster }), make("div", { class: "sub", title: "Namespace", text: agent.namespace })];
   const owner = agent.customer ? linkTo("customers", agent.customer) : agent.tokenSubject || "–";
   return agent.tokenExpiresAt ? [owner, make("div", { class: "sub", text: expiry(agent.tokenExpiresAt) })] : owner;
 }
@@ -45,7 +53,8 @@ export const customerAgents = () => new Table("Agents", [name, ...facts], keyOf,
 /** The agents of one endpoint. */
 export const endpointAgents = () => new Table("Agents", [
   { name: "Agent", kind: "mono wrap", cell: (agent) => agent.name || agent.id },
-  { name: "Namespace/account or subject", kind: "mono wrap", cell: (agent) => agent.tokenSubject || "–" },
+  { name: "Runs in", kind: "wrap", cell: originOf },
+  { name: "Token subject", kind: "mono wrap", cell: (agent) => agent.tokenSubject || "–" },
   { name: "Address", kind: "mono wrap", cell: (agent) => agent.address },
   { name: "Tunnels to", kind: "mono wrap", cell: nodesOf },
 ], keyOf, "agents");

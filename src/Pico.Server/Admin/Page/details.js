@@ -166,6 +166,8 @@ function customerFigures(customer) {
   ];
 }
 
+const servingCluster = ({ name, agents }) => `${name} with ${number(agents)} ${agents === 1 ? "agent" : "agents"}`;
+
 function endpointFigures(endpoint) {
   const reason = reasonOf(endpoint);
   return [
@@ -173,6 +175,7 @@ function endpointFigures(endpoint) {
     ["Errors", share(endpoint.errorsPerSecond, endpoint.requestsPerSecond)], ["Median", milliseconds(endpoint.medianMilliseconds)],
     ["p99", milliseconds(endpoint.p99Milliseconds)], ["In flight", number(endpoint.inFlight)],
     ["Customer", endpoint.customer && linkTo("customers", endpoint.customer), true],
+    ["Clusters", endpoint.clusters?.map(servingCluster).join(", "), true],
     ["Why", reason && explained(reason), true], ["Last agent", departure(endpoint.outage?.lastSeen), true],
     ["Service", !endpoint.reason?.endsWith(endpoint.serviceError) && endpoint.serviceError, true],
     ...(endpoint.warnings ?? []).map((warning) => ["Warning", warning.reason, true]),

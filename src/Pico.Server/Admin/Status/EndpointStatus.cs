@@ -69,6 +69,9 @@ public sealed record EndpointStatus
     /// <summary>Its figures at this node, and at the others that have any. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
     public IReadOnlyList<EndpointAtNode>? Nodes { get; init; }
 
+    /// <summary>The Kubernetes clusters whose pods serve it. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
+    public IReadOnlyList<ServingCluster>? Clusters { get; init; }
+
     /// <summary>Its TCP connections that were lately refused or cut. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
     public IReadOnlyList<CustomerWarning>? Warnings { get; init; }
 

@@ -16,6 +16,8 @@ internal sealed class TunnelReporter(NodeIdentity node, CustomerBook customers, 
         var (connection, agent) = (tunnel.Connection, tunnel.Connection.Remote);
         var (received, sent) = connection.Bytes;
         var line = connection.Line;
+        var token = tunnel.Token;
+        var origin = AgentOrigin.Of(token);
         string[] endpoints = [.. tunnel.Upstreams.Values.Select(u => u.EndpointId).Order(StringComparer.Ordinal)];
         return new TunnelStatus
         {
@@ -35,10 +37,12 @@ internal sealed class TunnelReporter(NodeIdentity node, CustomerBook customers, 
             Streams = connection.StreamCount,
             BytesReceived = received,
             BytesSent = sent,
-            TokenSubject = tunnel.Token.Subject,
-            TokenExpiresAt = customers.ExpiryOf(tunnel.Token),
-            TokenFingerprint = tunnel.Token.Fingerprint is { Length: > 0 } fingerprint ? fingerprint : null,
-            Customer = tunnel.Token.Customer is { Length: > 0 } customer ? customer : null,
+            TokenSubject = token.Subject,
+            TokenExpiresAt = customers.ExpiryOf(token),
+            TokenFingerprint = token.Fingerprint is { Length: > 0 } fingerprint ? fingerprint : null,
+            Customer = token.Customer is { Length: > 0 } customer ? customer : null,
+            Cluster = origin?.Cluster,
+            Namespace = origin?.Namespace,
             EndpointCount = endpoints.Length,
             Endpoints = endpoints.Length > EndpointsInList ? endpoints[..EndpointsInList] : endpoints,
         };

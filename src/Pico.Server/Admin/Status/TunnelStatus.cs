@@ -63,6 +63,15 @@ public sealed record TunnelStatus
     /// <summary>The customer whose secret it came with; null if it came with none.</summary>
     public string? Customer { get; init; }
 
+    /// <summary>
+    /// The Kubernetes cluster of its ServiceAccount: the issuer's name, or <c>(local)</c> for the servers' own cluster.
+    /// Null for other credentials, and at a server before 0.9.0.
+    /// </summary>
+    public string? Cluster { get; init; }
+
+    /// <summary>The namespace of its ServiceAccount; null if <see cref="Cluster"/> is.</summary>
+    public string? Namespace { get; init; }
+
     /// <summary>How many endpoints it registered.</summary>
     public required int EndpointCount { get; init; }
 

@@ -1,0 +1,59 @@
+using System.Text.RegularExpressions;
+using Pico.Server.Auth.Issuers;
+using Pico.Tests.Server;
+using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Server.Cluster;
+
+namespace Pico.Tests.Cli.Status;
+
+/// <summary><c>pico status</c> with pods of three Kubernetes clusters at two servers.</summary>
+public sealed class AgentOriginTests
+{
+    [Fact]
+    public async Task Status_ShowsAndFindsAgentsByClusterAndNamespace_AndListsTheClustersOfAnEndpoint()
+    {
+        using var folder = new TempFolder();
+        var (home, edge, far) = (new Accounts("home"), new Accounts("edge"), new Accounts("far"));
+        // Together, these are longer than the subject that the status shows.
+        var (longCluster, longNamespace) = (new string('c', 63), new string('n', 63));
+        IssuerOptions[] issuers = [Issuer("cluster", home), Issuer("edge", edge), Issuer(longCluster, far)];
+        await using var servers = await TestCluster.StartAsync(2, options => options.Upstream.Issuers = issuers);
+        await using var local = await ConnectAsync(0, "pod-a", home, "shop", "orders");
+        await using var firstTunnel = await ConnectAsync(0, "pod-b", edge, "shop", "orders");
+        await using var secondTunnel = await ConnectAsync(1, "pod-b", edge, "shop", "orders");
+        await using var elsewhere = await ConnectAsync(1, "pod-c", edge, "canary", "orders");
+        await using var unrelated = await ConnectAsync(1, "pod-d", far, longNamespace, "billing");
+
+        await ShowsAsync("agents --search shop", @"\AAGENT +CLUSTER +NAMESPACE .*\npod-a +\(local\) +shop .*\npod-b +edge +shop .*\n\z");
+        await ShowsAsync("agents --search EDGE", @"\AAGENT.*\npod-b .*\npod-c +edge +canary .*\n\z");
+        await ShowsAsync("agents --search (local)/shop", @"\AAGENT.*\npod-a .*\n\z");
+        await ShowsAsync($"agents --search {longNamespace} --output wide", $@"\AAGENT.*\npod-d +{longCluster} +{longNamespace} .*\n\z");
+        await ShowsAsync("tunnels --search edge/shop", @"\AAGENT +CLUSTER +NAMESPACE .*\npod-b +edge +shop .*\n\z");
+        await ShowsAsync("endpoint orders", @"state: +healthy\nclusters: +\(local\) with 1 agent, edge with 2 agents\nrequests:");
+
+        IssuerOptions Issuer(string name, Accounts accounts) => new()
+        {
+            Name = name,
+            IsLocal = accounts == home,
+            Namespaces = accounts == home ? [] : new Dictionary<string, IReadOnlyList<string>> { ["*"] = ["orders", "billing"] },
+            Tokens = { JwksFile = folder.Write($"{name}.jwks", accounts.Jwks) },
+        };
+
+        async Task<TestAgent> ConnectAsync(int server, string pod, Accounts accounts, string @namespace, string endpoint)
+        {
+            var token = accounts.Token(PacedClock.Shared.GetUtcNow(), @namespace);
+            var agent = await TestAgent.ConnectAsync(servers[server].Server.UpstreamAddress, new() { Id = pod, Name = pod, Software = "test/1" }, token: token);
+            Assert.Null(await agent.RegisterAsync(endpoint));
+            return agent;
+        }
+
+        // On a busy machine, the other server can be late with its part.
+        async Task ShowsAsync(string arguments, string pattern)
+        {
+            string[] words = ["status", .. arguments.Split(' '), "--server", $"http://{servers[0].Server.AdminAddress}"];
+            var output = "";
+            await Record.ExceptionAsync(() => Eventually.TrueAsync(async () => Regex.IsMatch(output = (await CommandLine.RunAsync(words)).Out, pattern)));
+            Assert.Matches(pattern, output);
+        }
+    }
+}
