@@ -15,8 +15,11 @@ internal static class IdleMemory
     /// <summary>At rest it is looked at as often as the tunnels are probed, so that one wake-up serves both.</summary>
     private static readonly TimeSpan RestInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Less than this between two looks is what an idle agent allocates.</summary>
-    private const long IdleBytes = 32 * 1024;
+    /// <summary>How long a check at rest waits for a tunnel's probe. One that is out of step drifts by this much each time, until the two meet.</summary>
+    private static readonly TimeSpan RestSlack = TimeSpan.FromSeconds(2);
+
+    /// <summary>An idle agent allocates less than this, even as a sidecar that polls files and answers probes.</summary>
+    private const long IdleBytesPerSecond = 16 * 1024;
 
     /// <summary>Less garbage than this is worth no collection.</summary>
     private const long MinGarbageBytes = 512 * 1024;
@@ -29,6 +32,7 @@ internal static class IdleMemory
     {
         var collected = Collect();
         var last = collected;
+        var lastAt = time.GetTimestamp();
         ITimer? timer = null;
         timer = TimerThread.For(time).CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         timer.Change(Interval, Timeout.InfiniteTimeSpan);
@@ -38,11 +42,15 @@ internal static class IdleMemory
         {
             BlockPool.TrimAll();
             var allocated = GC.GetTotalAllocatedBytes();
-            var isAtRest = allocated - last < IdleBytes;
+            var isAtRest = allocated - last < IdleBytesPerSecond * time.GetElapsedTime(lastAt).TotalSeconds;
             if (isAtRest && allocated - collected >= MinGarbageBytes)
                 collected = Collect();
             last = allocated;
-            timer!.Change(isAtRest ? RestInterval : Interval, Timeout.InfiniteTimeSpan);
+            lastAt = time.GetTimestamp();
+            if (isAtRest)
+                TimerThread.ChangeWithSlack(timer!, RestInterval, RestSlack);
+            else
+                timer!.Change(Interval, Timeout.InfiniteTimeSpan);
         }
     }
 

@@ -29,6 +29,19 @@ public sealed class TimerThread(string name) : TimeProvider
     /// <summary>Returns the provider for timers that read files. They get a separate thread, so that a slow mount cannot delay the tunnels' timers.</summary>
     public static TimeProvider ForFiles(TimeProvider time) => time == System ? _forFiles ?? time : time;
 
+    /// <summary>
+    /// Sets a timer to fire once after <paramref name="dueTime"/>. On a timer thread, it waits up to <paramref name="slack"/> longer for another timer,
+    /// so that both share one wake-up.
+    /// </summary>
+    public static void ChangeWithSlack(ITimer timer, TimeSpan dueTime, TimeSpan slack)
+    {
+        ArgumentNullException.ThrowIfNull(timer);
+        if (timer is Entry entry)
+            entry.ChangeWithSlack(dueTime, slack);
+        else
+            timer.Change(dueTime, Timeout.InfiniteTimeSpan);
+    }
+
     /// <summary>Makes a timer. Disposing of it does not wait for a callback that is running.</summary>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
@@ -37,7 +50,7 @@ public sealed class TimerThread(string name) : TimeProvider
         return timer;
     }
 
-    private bool Change(Entry timer, TimeSpan dueTime, TimeSpan period, bool isLast)
+    private bool Change(Entry timer, TimeSpan dueTime, TimeSpan period, bool isLast, TimeSpan slack = default)
     {
         lock (_gate)
         {
@@ -46,16 +59,17 @@ public sealed class TimerThread(string name) : TimeProvider
             (timer.Period, timer.IsDisposed) = (period, isLast);
             _armed.Remove(timer);
             if (dueTime != Timeout.InfiniteTimeSpan)
-                Arm(timer, dueTime);
+                Arm(timer, dueTime, slack);
             return true;
         }
     }
 
     /// <summary>The caller holds <c>_gate</c>.</summary>
-    private void Arm(Entry timer, TimeSpan delay)
+    private void Arm(Entry timer, TimeSpan delay, TimeSpan slack = default)
     {
-        timer.Latest = Now + delay;
-        timer.Earliest = timer.Latest - (delay / 10);
+        var due = Now + delay;
+        timer.Earliest = due - (delay / 10);
+        timer.Latest = due + slack;
         _armed.Add(timer);
         if (timer.Latest < _wakesAt)
             Monitor.Pulse(_gate);
@@ -114,6 +128,8 @@ public sealed class TimerThread(string name) : TimeProvider
         public void Fire() => callback(state);
 
         public bool Change(TimeSpan dueTime, TimeSpan period) => thread.Change(this, dueTime, period, isLast: false);
+
+        public void ChangeWithSlack(TimeSpan dueTime, TimeSpan slack) => thread.Change(this, dueTime, Timeout.InfiniteTimeSpan, isLast: false, slack);
 
         public void Dispose() => thread.Change(this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, isLast: true);
 

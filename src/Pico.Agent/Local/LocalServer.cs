@@ -24,6 +24,7 @@ internal readonly record struct LocalResponse(int Status, string ContentType, st
 /// </summary>
 internal sealed partial class LocalServer : IDisposable
 {
+    private const int UsualRequestHead = 1024;
     private const int MaxRequestHead = 8 * 1024;
     private const int MaxDiscarded = 1024 * 1024;
     private const int UsualConnections = 32;
@@ -166,7 +167,8 @@ internal sealed partial class LocalServer : IDisposable
 
     private async Task<T> InTimeAsync<T>(Func<CancellationToken, Task<T>> exchange, CancellationToken stop)
     {
-        using var timeout = new CancellationTokenSource(RequestTimeout, _time);
+        // A runtime timer wakes four threads even if it was cancelled, and would do so after each of the kubelet's probes.
+        using var timeout = new CancellationTokenSource(RequestTimeout, TimerThread.For(_time));
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stop);
         return await exchange(either.Token);
     }
@@ -185,9 +187,11 @@ internal sealed partial class LocalServer : IDisposable
 
     private static async Task<string?> ReadHeadAsync(Func<Memory<byte>, ValueTask<int>> receive)
     {
-        var head = new byte[MaxRequestHead];
-        for (var length = 0; length < head.Length;)
+        var head = new byte[UsualRequestHead];
+        for (var length = 0; length < MaxRequestHead;)
         {
+            if (length == head.Length)
+                Array.Resize(ref head, MaxRequestHead);
             var received = await receive(head.AsMemory(length));
             if (received == 0)
                 return null;

@@ -58,7 +58,17 @@ public sealed class LocalServerTests
     [InlineData("GET /nothing HTTP/1.1\r\n\r\n", "HTTP/1.1 404 ")]
     [InlineData("POST /health HTTP/1.1\r\n\r\n", "HTTP/1.1 405 ")]
     [InlineData("nonsense\r\n\r\n", "HTTP/1.1 400 ")]
-    public async Task OtherRequests_AreRefused(string request, string expected)
+    public Task OtherRequests_AreRefused(string request, string expected) => AssertAnswerAsync(request, expected);
+
+    [Theory]
+    [InlineData(1024, "HTTP/1.1 200 ")]
+    [InlineData(1026, "HTTP/1.1 200 ")]
+    [InlineData(8192, "HTTP/1.1 200 ")]
+    [InlineData(8193, "HTTP/1.1 400 ")]
+    public Task RequestHead_MayHave8KiB(int length, string expected) =>
+        AssertAnswerAsync("GET /health HTTP/1.1\r\nCookie: ".PadRight(length - 4, 'x') + "\r\n\r\n", expected);
+
+    private static async Task AssertAnswerAsync(string request, string expected)
     {
         await using var node = new TestNode();
         using var service = new TestService();

@@ -42,6 +42,20 @@ public sealed class TimerThreadTests
             Assert.Equal("periodic", await NextAsync());
     }
 
+    [Fact(Timeout = 180_000)]
+    public async Task Timer_WithSlack_SharesAnotherTimersWakeUp_OrFiresWhenTheSlackEnds()
+    {
+        await using var patient = Create("patient", Never);
+        TimerThread.ChangeWithSlack(patient, TimeSpan.FromMilliseconds(10), slack: TimeSpan.FromDays(1));
+        await using var other = Create("other", TimeSpan.FromMilliseconds(50));
+
+        Assert.Equal("patient", await NextAsync());
+        Assert.Equal("other", await NextAsync());
+
+        TimerThread.ChangeWithSlack(patient, TimeSpan.FromMilliseconds(10), slack: TimeSpan.FromMilliseconds(10));
+        Assert.Equal("patient", await NextAsync());
+    }
+
     [Fact]
     public void SimulatedClock_KeepsItsOwnTimers()
     {
