@@ -3,13 +3,16 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Pico.TestService;
 using Pico.TestService.Load;
 
 // The service behind the endpoints of the cluster tests: tells which pod and port answered. /wait/MILLISECONDS answers after that time. It listens on every
 // port of PORTS, and on SIGTERM finishes what runs. With the arguments "load NAMESPACE/SERVICE" it is a client instead, see LoadPages.
 // It answers 503 for the first WARM_UP seconds, and after /fail until /recover. The argument "is-warm" makes it a probe by command.
+// It echoes WebSockets, and gRPC calls at GRPC_PORT.
 const string WarmFile = "/tmp/warm";
 if (args is ["is-warm"])
     return File.Exists(WarmFile) ? 0 : 1;
@@ -22,6 +25,9 @@ builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
 {
     foreach (var port in ports)
         kestrel.Listen(IPAddress.Any, port);
+    if (int.TryParse(Environment.GetEnvironmentVariable("GRPC_PORT"), CultureInfo.InvariantCulture, out var grpcPort))
+        kestrel.Listen(IPAddress.Any, grpcPort, listener => listener.Protocols = HttpProtocols.Http2);
+    kestrel.Limits.MinRequestBodyDataRate = null;
 });
 builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMinutes(1));
 
@@ -30,7 +36,7 @@ await using var load = args is ["load", var service] ? new LoadPages(service) : 
 if (load is not null)
     app.Run(load.AnswerAsync);
 else
-    app.Run(AnswerAsync);
+    app.UseWebSockets().Use(Echoes.AnswerAsync).Run(AnswerAsync);
 app.Lifetime.ApplicationStopping.Register(static () => Console.WriteLine($"SIGTERM {TimeProvider.System.GetUtcNow():O}"));
 await app.StartAsync();
 if (warmUp > TimeSpan.Zero)

@@ -33,11 +33,10 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         await using var load = SteadyLoad.Start(RequestsPerSecond, _ => AskAsync(http, pico.Proxy, Volatile.Read(ref clientToken)), maxOpen: RequestsPerSecond);
 
         // The key set learns of the second key; then the agent's token is one of the second; then the first key goes.
-        var tunnels = await CountTunnelsAsync(pico);
         folder.Write("jwks.json", TokenIssuer.Jwks(first, second));
         await pico.Server.Process.WaitUntilAsync("the server has both keys", () => pico.Server.Process.Log.Contains("2 keys are in use", StringComparison.Ordinal));
         folder.Write("agent.token", second.Mint(Hour, "web"));
-        await pico.Agent.Process.WaitUntilAsync("the agent has replaced both tunnels", async _ => await CountTunnelsAsync(pico) >= tunnels + 2, Hour / 30);
+        await pico.Agent.Process.WaitUntilAsync("both tunnels have the new token", _ => Task.FromResult(CountRenewals() == 2), Hour / 30);
         folder.Write("jwks.json", TokenIssuer.Jwks(second));
 
         // The same for clients: keys, tokens, keys.
@@ -54,8 +53,11 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
 
         output.WriteLine($"{load.Count} requests in {load.Duration.TotalSeconds:F1} s, {load.Failures.Count} failed; {await CountTunnelsAsync(pico)} tunnels opened.");
         Assert.True(load.Failures.IsEmpty, $"{load.Failures.Count} failed, first {load.Failures.FirstOrDefault()}\n{pico.Server.Process.Log}\n{pico.Agent.Process.Log}");
+        Assert.Equal(2, await CountTunnelsAsync(pico));
         foreach (var secret in clientTokens.Append(await File.ReadAllTextAsync(agentToken, TestContext.Current.CancellationToken)))
             Assert.DoesNotContain(secret[^60..], pico.Server.Process.Log + pico.Agent.Process.Log, StringComparison.Ordinal);
+
+        int CountRenewals() => pico.Agent.Process.Log.AsSpan().Count("now uses the new token");
     }
 
     private static HttpRequestMessage Request(Uri proxy, string token) => new(HttpMethod.Get, proxy)

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
+using Pico.IntegrationTests.AspNetCore;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Page;
@@ -33,10 +34,59 @@ public sealed class IngressCertificateTests
         async Task ServeUntilAsync(X509Certificate2 certificate, string problems)
         {
             using var stop = new CancellationTokenSource();
-            var serving = ServeAsync(ingress, certificate, server.Upstream.Port, stop.Token);
+            var serving = ServeAsync(ingress, () => (certificate, server.Upstream.Port), stop.Token);
             await Eventually.TrueAsync($"the problems are '{problems}'", Patience, async _ => await ProblemsAsync(server) == problems);
             await stop.CancelAsync();
             await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    [Theory]
+    [Slow(OnlyWaits = true)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Renewals_InAnOpenTunnel_KeepTheCertificateReported_AndShowItsSuccessor(bool hasProvider)
+    {
+        using var folder = new TempFolder();
+        using var issuer = new TokenIssuer("key");
+        using X509Certificate2 ending = Make(days: 5), renewed = Make(days: 90);
+        string[] options = ["--upstream.auth.jwks-file", folder.Write("jwks.json", TokenIssuer.Jwks(issuer)), "--upstream.auth.clock-skew", "5m"];
+        await using var server = await ServerProcess.StartAsync(options);
+        await using var other = await ServerProcess.StartAsync(options);
+        using var ingress = new TcpListener(IPAddress.Loopback, 0);
+        using var stop = new CancellationTokenSource();
+        ingress.Start();
+        var route = (ending, server.Upstream.Port);
+        _ = ServeAsync(ingress, () => route, stop.Token);
+        var token = "";
+        WriteToken();
+        await using var app = new TunneledApp(new($"wss://{ingress.LocalEndpoint}"), pico =>
+        {
+            pico.Connections = 1;
+            pico.CaFile = folder.Write("ca.pem", $"{ending.ExportCertificatePem()}\n{renewed.ExportCertificatePem()}");
+            pico.TokenFile = hasProvider ? null : folder.File("token");
+            pico.TokenProvider = hasProvider ? _ => new(token) : null;
+        });
+        await app.StartAsync(_ => { });
+        await server.Process.WaitForLogAsync($"registered {app.Id}");
+
+        route = (ending, other.Upstream.Port); // only the open tunnel still leads to the first server
+        WriteToken();
+        await server.Process.WaitForLogAsync("renewed its tunnel's credential");
+        Assert.Equal("certificate ingress warning", await ProblemsAsync(server));
+        route = (renewed, other.Upstream.Port);
+        WriteToken();
+
+        await Eventually.TrueAsync("the warning is gone", Patience, async _ => await ProblemsAsync(server) == "");
+        Assert.Matches("""port="ingress"\} 77\d{5}\s""", await Readiness.GetAsync(new(server.Admin, "/metrics")));
+        Assert.DoesNotContain($"registered {app.Id}", other.Process.Log, StringComparison.Ordinal);
+        await stop.CancelAsync();
+
+        // A provider is asked every few seconds while its token is valid only by the clock skew.
+        void WriteToken()
+        {
+            token = issuer.Mint(hasProvider ? TimeSpan.Zero : TimeSpan.FromHours(1), "*");
+            File.Move(folder.Write("token.new", token), folder.File("token"), overwrite: true);
         }
     }
 
@@ -55,10 +105,14 @@ public sealed class IngressCertificateTests
         return request.CreateSelfSigned(TimeProvider.System.GetUtcNow().AddDays(-1), TimeProvider.System.GetUtcNow().AddDays(days));
     }
 
-    private static async Task ServeAsync(TcpListener ingress, X509Certificate2 certificate, int port, CancellationToken cancellationToken)
+    private static async Task ServeAsync(TcpListener ingress, Func<(X509Certificate2, int)> route, CancellationToken cancellationToken)
     {
         while (true)
-            _ = RelayAsync(await ingress.AcceptTcpClientAsync(cancellationToken), certificate, port, cancellationToken);
+        {
+            var agent = await ingress.AcceptTcpClientAsync(cancellationToken);
+            var (certificate, port) = route();
+            _ = RelayAsync(agent, certificate, port, cancellationToken);
+        }
     }
 
     private static async Task RelayAsync(TcpClient agent, X509Certificate2 certificate, int port, CancellationToken cancellationToken)

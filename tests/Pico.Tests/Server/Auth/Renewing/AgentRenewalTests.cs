@@ -48,7 +48,7 @@ public sealed class AgentRenewalTests : IAsyncDisposable
         Assert.Equal(2, _scene.Node.Get<AgentTunnels>().Opened);
         await Eventually.TrueAsync(() => CountsOf(_scene.Node.Get<TunnelAdmission>()).Count == 1);
         GC.Collect();
-        Assert.InRange(former.Count(reference => reference.IsAlive), 1, 10);
+        Assert.InRange(former.Count(reference => reference.IsAlive), 3, 15);
     }
 
     [Theory(Timeout = Patience)]
@@ -153,6 +153,7 @@ public sealed class AgentRenewalTests : IAsyncDisposable
     {
         credentials.Add(new(Sessions[0].Credential.Current));
         credentials.Add(new(Sessions[0].Credential.Current.Replaced));
+        credentials.Add(new(_scene.Tunnels[0].Token));
     }
 
     private async Task ConnectAsync(Action<ServerOptions>? server = null, Action<AgentOptions>? agent = null)
