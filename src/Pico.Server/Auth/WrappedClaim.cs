@@ -45,7 +45,10 @@ internal sealed record WrappedClaim(string Path, string? Meant, JsonElement Valu
         var path = parent + name;
         var suffix = SuffixAfterPico(path);
         var value = Unbox(member.Value);
-        if (suffix is not null && FindMeant(suffix, value) is { } meant)
+        var meant = suffix is null ? null : FindMeant(suffix, value);
+        // An issuer's client, role or feature flag can have the same name as the list of endpoints.
+        var isNamesake = meant == TokenClaims.Endpoints && member.Value.ValueKind is JsonValueKind.Object or JsonValueKind.True or JsonValueKind.False;
+        if (meant is not null && !isNamesake)
         {
             found.Add(new(path, meant, value));
             return;
@@ -53,7 +56,8 @@ internal sealed record WrappedClaim(string Path, string? Meant, JsonElement Valu
 
         var countBefore = found.Count;
         VisitChildren(path + ".", value, depth + 1, found);
-        if (found.Count == countBefore && suffix is not null && ResemblesEndpoints(suffix, value))
+        var isSimilar = isNamesake || (suffix is not null && ResemblesEndpoints(suffix, value));
+        if (isSimilar && found.Count == countBefore)
             found.Add(new(path, null, value));
     }
 

@@ -25,6 +25,12 @@ public sealed class WrappedClaimTests
     [InlineData("{'custom:pico.endpoints': '[shop'}", "no endpoint")]
     [InlineData("{'custom:pico.endpoints': 'shop;bank'}", "no endpoint")]
     [InlineData("{'custom:pico.endpoints': [null]}", "no endpoint")]
+    [InlineData("{'custom:pico.endpoints': [{'id': 'shop'}]}", "no endpoint")]
+    [InlineData("{'custom:pico.endpoints': [true]}", "no endpoint")]
+    [InlineData("{'custom:pico.endpoints': '{}'}", "no endpoint")]
+    [InlineData("{'pico-endpoints': true}", "no endpoint")]
+    [InlineData("{'pico_endpoints': {'roles': ['user']}}", "no endpoint")]
+    [InlineData("{'resource_access': {'pico-endpoints': {'pico': {'endpoints': ['shop']}}}}", "shop")]
     public void Claim_WithAPrefixOrWrapper_Restricts_AndOpensNoPrivateEndpoint(string claims, string permits)
     {
         var reading = Read(claims);
@@ -67,6 +73,10 @@ public sealed class WrappedClaimTests
     [InlineData("{'ext': {'pico': {'endponts': ['shop']}}}")]
     [InlineData("{'https://pico.example.com/endpoints': ['shop']}")]
     [InlineData("{'app_metadata': {'pico_endpoint': 'wss://agents.example.com'}}")]
+    [InlineData("{'resource_access': {'pico-endpoints': {'roles': ['user']}}}")]
+    [InlineData("{'urn:example:roles': {'pico_endpoints': {'1234': 'example.com'}}}")]
+    [InlineData("{'features': {'picoendpoints': true}}")]
+    [InlineData("{'custom:pico.endpoints': false}")]
     public void Claim_ThatOnlyResemblesTheEndpoints_CausesAWarning(string claims)
     {
         var reading = Read(claims);
@@ -90,7 +100,7 @@ public sealed class WrappedClaimTests
             var others = Pick(random, exact, $"\"pico_endpoints\": {own}", "\"pico\": {}", "\"sub\": \"ann\"");
             var meant = AnyList(random);
             var isValid = random.Next(5) > 0;
-            var value = isValid ? Encode(meant, random) : JsonNode.Parse(Pick(random, "7", "true", "{}", "[\"*\", 7]", "\"**\"", "\"[*\""))!;
+            var value = isValid ? Encode(meant, random) : JsonNode.Parse(Pick(random, "7", "[true]", "[{}]", "[\"*\", 7]", "\"**\"", "\"[*\""))!;
             var wrapped = Wrap(value, random).ToJsonString()[1..^1];
             var claims = "{" + Pick(random, $"{others}, {wrapped}", $"{wrapped}, {others}") + "}";
 
