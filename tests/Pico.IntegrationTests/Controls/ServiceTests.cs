@@ -110,6 +110,8 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     public async Task Install_ThatChangesNothing_KeepsAConnection_ButAnyChangeRestarts(int systemd)
     {
         const string Unit = "/etc/systemd/system/pico-agent@acme.service";
+        const string Shared = "/etc/systemd/system/pico-agent@.service.d";
+        const string Runtime = "/run/systemd/system/service.d";
         const string Restart = "systemctl restart pico-agent@acme";
         const string Reload = "systemctl daemon-reload";
         await PretendSystemdAsync(systemd);
@@ -135,6 +137,11 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
             $"touch /etc/variables; printf '[Service]\\nEnvironmentFile=/etc/variables\\n' >{Unit}.d/own.conf; {Reload}",
             "echo A=1 >/etc/variables",
             $"rm {Unit}.d/own.conf; {Reload}",
+            $"echo [Service] >{Shared}/all.conf; {Reload}",
+            $"rm {Shared}/all.conf; {Reload}",
+            $"echo [Service] >{Shared}/all.conf; {Reload}; {Restart}; {UntilWell}; rm -r {Shared}; {Reload}",
+            $"mkdir {Runtime}; echo [Service] >{Runtime}/all.conf; {Reload}",
+            $"rm {Runtime}/all.conf; {Reload}",
             "systemctl stop pico-agent@acme",
         ];
         foreach (var change in changes)

@@ -23,11 +23,12 @@ internal sealed class RunningService(SystemdAgent agent, TimeProvider time)
             var program = await File.ReadAllBytesAsync(Environment.ProcessPath!);
             var isInstalled = HasContent(agent.Program, program) && HasContent(agent.Unit, unit) && HasContent(agent.Config, config);
             var started = ReadChangeTime(agent.ConfigInForce); // each start makes this copy
+            string[] uncopied = [.. ListUncopied(settings, properties), .. await ListDropInFoldersAsync()];
             return isInstalled
                 && started <= time.GetUtcNow() // or else the clock was set back
                 && HasContent($"/proc/{process}/exe", program)
                 && HasCurrentCopies(settings)
-                && Array.TrueForAll(ListUncopied(settings, properties), path => ReadChangeTime(path) < started);
+                && Array.TrueForAll(uncopied, path => ReadChangeTime(path) < started);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or EntryPointNotFoundException)
         {
@@ -44,13 +45,22 @@ internal sealed class RunningService(SystemdAgent agent, TimeProvider time)
             && Array.TrueForAll(credentials, file => HasContent($"{folder}/{file.Name}", File.ReadAllBytes(file.Path)));
     }
 
-    // Only a drop-in's folder shows that it was removed. The agent reads CA files at each connect, but its open connections rely on the earlier ones.
+    // Only a drop-in's folder shows that it was removed. The two that install creates must exist, because systemctl revert removes the folder too.
+    private async Task<string[]> ListDropInFoldersAsync()
+    {
+        var manager = await Machine.AskSystemctlAsync("show --property UnitPath");
+        string[] names = [$"{agent.Service}.service.d", "pico-agent@.service.d", "pico-.service.d", "service.d"];
+        var searched = ListWords(manager.Split('\n'), "UnitPath=").SelectMany(_ => names, (root, name) => $"{root}/{name}");
+        return [agent.DropIns, SystemdAgent.SharedDropIns, .. searched.Where(Directory.Exists)];
+    }
+
+    // The agent reads CA files at each connect, but its open connections rely on the earlier ones.
     private string[] ListUncopied(AgentSettings settings, string[] properties)
     {
         var dropIns = ListWords(properties, "DropInPaths=");
         var environment = ListWords(properties, "EnvironmentFiles=").Where(word => word.StartsWith('/'));
         var read = NamedFile.ListAll(settings).Where(file => file.Use == FileUse.Read).Select(file => file.Path);
-        return [agent.Program, agent.Unit, agent.DropIns, .. dropIns, .. dropIns.Select(path => Path.GetDirectoryName(path) ?? path), .. environment, .. read];
+        return [agent.Program, agent.Unit, .. dropIns, .. dropIns.Select(path => Path.GetDirectoryName(path) ?? path), .. environment, .. read];
     }
 
     private static string[] ListWords(string[] properties, string prefix) =>

@@ -12,6 +12,9 @@ internal sealed class SystemdAgent(string name) : InstalledAgent(name)
     /// <summary>The command that users type. It is a symbolic link to one agent's executable, unless a user has put another file there.</summary>
     public const string Command = "/usr/local/bin/pico-agent";
 
+    /// <summary>The drop-ins of all agents. Like <see cref="DropIns"/>, it exists while an agent is installed.</summary>
+    public const string SharedDropIns = $"{Units}/pico-agent@.service.d";
+
     private const string Units = "/etc/systemd/system";
 
     /// <summary>The unit file's path.</summary>

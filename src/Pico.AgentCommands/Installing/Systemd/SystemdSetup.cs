@@ -74,6 +74,7 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
             WriteConfig(changes, config, previous);
             changes.Write(agent.Unit, Encoding.UTF8.GetBytes(unit), FileChanges.Public);
             FileChanges.CreateFolder(agent.DropIns);
+            FileChanges.CreateFolder(SystemdAgent.SharedDropIns);
             await EnableAsync(changes, settings);
             isRestarted = true;
             await Machine.SystemctlAsync($"restart {agent.Service}", LongestStop);
@@ -176,7 +177,8 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
     private Task TidyAsync()
     {
         string[] own = agent.IsInstalled ? [] : [agent.DropIns];
-        foreach (var folder in (string[])[.. own, SystemdAgent.PreviousFolder, SystemdAgent.Folder])
+        string[] shared = SystemdAgent.FindNames().Length > 0 ? [] : [SystemdAgent.SharedDropIns];
+        foreach (var folder in (string[])[.. own, .. shared, SystemdAgent.PreviousFolder, SystemdAgent.Folder])
         {
             if (Directory.Exists(folder) && Directory.GetFileSystemEntries(folder).Length == 0)
                 Directory.Delete(folder);
