@@ -1,10 +1,11 @@
+using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Trouble;
 
-/// <summary>The windows of many HTTP/2 connections are together larger than a server's memory.</summary>
+/// <summary>HTTP/2 uploads that wait for their service compete for their connection's window and for the server's memory.</summary>
 [Collection(nameof(Alone))]
 public sealed class StalledUploadsTests
 {
@@ -26,6 +27,48 @@ public sealed class StalledUploadsTests
 
         Assert.Equal(0, await clients.WaitForExitAsync(TimeSpan.FromMinutes(3)));
         Assert.Contains($"status codes: {Clients} 2xx", clients.Log, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 240_000)]
+    public async Task Uploads_ThatWaitBehindHAProxy_FinishAndBlockNoOtherEndpoint()
+    {
+        const int Uploads = 6;
+        using var arrivals = new SemaphoreSlim(0);
+        var mayRead = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var service = await WebService.StartAsync(app =>
+        {
+            app.MapPost("/hooks", (HttpContext context) => context.Request.Body.CopyToAsync(Stream.Null));
+            app.MapPost("/busy", async (HttpContext context) =>
+            {
+                arrivals.Release();
+                await mayRead.Task;
+                await context.Request.Body.CopyToAsync(Stream.Null);
+            });
+        });
+        await using var server = await ServerProcess.StartAsync();
+        await using var agent = await AgentProcess.StartAsync(server.Upstream, $"busy/{service.Port},hooks/{service.Port}");
+        var idle = TimeSpan.FromMinutes(3);
+        await using var gateway = await HAProxyService.StartAsync(server, idle, idle, "proto h2", lines: ["http-reuse always", "option forwardfor"]);
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = gateway.Proxy };
+        var body = new byte[20_000_000]; // more than the connection's window
+        var uploads = new List<Task>();
+
+        while (uploads.Count < Uploads)
+        {
+            uploads.Add(PostAsync("busy"));
+            await arrivals.WaitAsync(TestContext.Current.CancellationToken);
+            await PostAsync("hooks");
+        }
+
+        mayRead.SetResult();
+        await Task.WhenAll(uploads);
+
+        async Task PostAsync(string endpoint)
+        {
+            using var content = new ByteArrayContent(body) { Headers = { { "x-pico-endpoint", endpoint } } };
+            using var response = await client.PostAsync(endpoint, content);
+            Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+        }
     }
 
     [Fact(Timeout = 240_000)]

@@ -14,9 +14,6 @@ internal sealed class HandedOverConnection(ConnectionContext inner) : LentConnec
     /// <summary>Completes when the second listener is done with the connection.</summary>
     public Task Over => _over.Task;
 
-    /// <summary>The first listener's connection. A drain asks it to close, but a GOAWAY for waiting uploads does not.</summary>
-    public ConnectionContext Original => Inner;
-
     /// <summary>
     /// Runs the second listener's protocol. Who asks the first listener's connection to end in order asks this one too: HTTP/2 says GOAWAY then.
     /// </summary>

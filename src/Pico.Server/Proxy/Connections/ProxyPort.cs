@@ -71,7 +71,7 @@ internal static class ProxyPort
         });
     }
 
-    // Kestrel counts a connection as idle from its last write on, although the client may still be reading. After a GOAWAY, it closes at that write.
+    // Kestrel counts a connection as idle from its last write on, although the client may still be reading.
     private static void WaitForSlowClients(this ListenOptions listening)
     {
         var options = listening.ApplicationServices.GetRequiredService<ProxyOptions>();
@@ -81,8 +81,8 @@ internal static class ProxyPort
         listening.Use(next => async connection =>
         {
             await next(connection);
-            if (Http2FaultLog.HasEndedIdle(connection) || connection.Features.Get<ConnectionUploads>() is { IsRetired: true })
-                await new ClientTail(((HandedOverConnection)connection).Original, patience, time).ClosedByClientAsync();
+            if (Http2FaultLog.HasEndedIdle(connection))
+                await new ClientTail(connection, patience, time).ClosedByClientAsync();
         });
     }
 }

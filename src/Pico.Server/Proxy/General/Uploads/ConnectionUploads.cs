@@ -1,13 +1,11 @@
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Pico.Server.Proxy.Access;
-using Pico.Server.Proxy.Ports;
+using Pico.Tunnel.Buffers;
 
 namespace Pico.Server.Proxy.General.Uploads;
 
 /// <summary>A connection feature with the open uploads that share one HTTP/2 connection window. Thread-safe.</summary>
-internal sealed class ConnectionUploads(UploadWatcher watcher, IConnectionLifetimeNotificationFeature lifetime)
+internal sealed class ConnectionUploads(UploadWatcher watcher)
 {
     private const string ForWindow =
         "An upload was reset: the service did not read it, and it held up another endpoint's request on the same HTTP/2 connection.";
@@ -20,17 +18,11 @@ internal sealed class ConnectionUploads(UploadWatcher watcher, IConnectionLifeti
     private bool _isQueued;
     private bool _hasArrival;
     private long _window = InitialWindow; // what the client may still send
-    private string? _firstEndpoint;
-    private volatile bool _isShared; // its next request may be for another endpoint
-    private volatile bool _isRetired;
 
     // Only UploadWatcher's polls use these, one at a time.
     private TimeSpan _arrivalAt;
     private TimeSpan _resetAt;
     private string? _resetEndpoint;
-
-    /// <summary>True once <see cref="TryRetire"/> has asked the client to use another connection.</summary>
-    public bool IsRetired => _isRetired;
 
     /// <summary>Begins to watch what the client of <paramref name="context"/> sends. Null if it sends nothing, or not by HTTP/2.</summary>
     public static Upload? Begin(HttpContext context, string endpointId)
@@ -39,14 +31,11 @@ internal sealed class ConnectionUploads(UploadWatcher watcher, IConnectionLifeti
         if (features.Get<ConnectionUploads>() is not { } connection)
             return null;
 
-        connection.RecordEndpoint(endpointId);
         var connect = features.Get<IHttpExtendedConnectFeature>() is { IsExtendedConnect: true } extended ? extended : null;
         var sends = connect is not null || features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true;
         if (!sends)
             return null;
 
-        if (!connection._isShared && IsFromGateway(context))
-            connection._isShared = true;
         var upload = new Upload(connection, context, endpointId, connect is null ? context.Request.BodyReader : null);
         if (connect is null)
             features.Set<IRequestBodyPipeFeature>(new UploadReader(context.Request.BodyReader, upload));
@@ -86,19 +75,6 @@ internal sealed class ConnectionUploads(UploadWatcher watcher, IConnectionLifeti
             Interlocked.Add(ref _window, increment);
     }
 
-    /// <summary>
-    /// Sends GOAWAY, so that the client's next requests get a new connection with a window of its own. Open requests continue, without a deadline.
-    /// A direct client of one endpoint keeps its connection, because it delays only itself, and might not reconnect.
-    /// </summary>
-    public bool TryRetire()
-    {
-        if (!_isShared || _isRetired)
-            return false;
-        _isRetired = true;
-        lifetime.RequestClose();
-        return true;
-    }
-
     /// <summary>Puts the connection into the watcher's next poll. Further calls before that poll cost one comparison.</summary>
     public void RequestPoll()
     {
@@ -129,7 +105,7 @@ internal sealed class ConnectionUploads(UploadWatcher watcher, IConnectionLifeti
         }
 
         var lastReset = now - _resetAt < StallRules.RepeatPeriod ? _resetEndpoint : null;
-        foreach (var index in StallRules.ChooseForWindow([.. samples], window, now - _arrivalAt, lastReset))
+        foreach (var index in StallRules.ChooseForWindow([.. samples], MemoryReserve.Limit, window, now - _arrivalAt, lastReset))
         {
             uploads[index].Reset(ForWindow);
             (_resetAt, _resetEndpoint) = (now, samples[index].EndpointId);
@@ -137,25 +113,5 @@ internal sealed class ConnectionUploads(UploadWatcher watcher, IConnectionLifeti
         }
 
         return ([.. uploads], [.. samples]);
-    }
-
-    // These headers need no trust, because a client that forges them affects only its own connection.
-    private static bool IsFromGateway(HttpContext context)
-    {
-        foreach (var name in ExchangeRules.SignsOfAProxy)
-        {
-            // An endpoint's own port and the door lead to only one endpoint.
-            if (context.Request.Headers.ContainsKey(name))
-                return context.Features.Get<PortOptions>() is null && context.Features.Get<DoorPass>() is null;
-        }
-
-        return false;
-    }
-
-    private void RecordEndpoint(string endpointId)
-    {
-        var first = _firstEndpoint ?? Interlocked.CompareExchange(ref _firstEndpoint, endpointId, null);
-        if (first is not null && first != endpointId)
-            _isShared = true;
     }
 }

@@ -6,22 +6,11 @@ namespace Pico.Server.Proxy.General.Uploads;
 ///   a connection's window   it is used up, stalled uploads hold half of it, and a request of another endpoint waits for its bytes
 ///   the node's memory       stalled uploads hold more than their budget, or the node would have to refuse new clients
 /// </code>
-/// Before a window is used up, <see cref="ShouldRetire"/> moves the client's next requests to a new connection.
 /// </summary>
 internal static class StallRules
 {
     /// <summary>What one request may have in flight towards a slow service before its client must wait.</summary>
     public const int StreamWindow = 1024 * 1024;
-
-    /// <summary>The window that all requests of a connection share. Any client can make the node buffer this much, so it is small.</summary>
-    public const int ConnectionWindow = 4 * StreamWindow;
-
-    /// <summary>
-    /// How many bytes stalled uploads may hold on one connection.
-    /// Kestrel reopens a window only after more than half was read, so this stays below half.
-    /// The margin covers frames that arrive before an upload is tracked.
-    /// </summary>
-    private const int ConnectionBudget = (ConnectionWindow / 2) - (StreamWindow / 4);
 
     /// <summary>A request with at most this many unread bytes is never reset. Even 256 such requests cannot exhaust a connection's window.</summary>
     private const int FewBytes = 4 * 1024;
@@ -39,44 +28,39 @@ internal static class StallRules
     private static readonly TimeSpan LongPatience = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The stall time-out just after a reset. The endpoint's next four uploads refill the window, and must not block other endpoints for another full time-out.
+    /// The stall time-out just after a reset. The endpoint's next uploads refill the window, and must not block other endpoints for another full time-out.
     /// </summary>
     private static readonly TimeSpan ShortPatience = TimeSpan.FromMilliseconds(150);
 
     /// <summary>How long a request must wait for its client's bytes to count as blocked. A shorter wait may be network latency.</summary>
     private static readonly TimeSpan LeastWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long an upload must wait for its service to count towards a GOAWAY. It is short, because new requests arrive meanwhile.</summary>
-    private static readonly TimeSpan RetireAfter = TimeSpan.FromMilliseconds(150);
-
-    /// <summary>True if a connection should take no new requests, because one more waiting upload could use up its window.</summary>
-    /// <param name="uploads">All uploads of that connection.</param>
-    /// <param name="retired">How many retired connections still have active uploads.</param>
-    /// <param name="limit">The heap's limit.</param>
-    public static bool ShouldRetire(UploadSample[] uploads, int retired, long limit)
-    {
-        // Each new connection brings another window. Retired ones get half of the budget, so that they do not cause resets for memory.
-        var hasMemory = retired < StalledBudget(limit) / 2 / ConnectionWindow;
-        return hasMemory && uploads.Where(upload => upload.Still >= RetireAfter).Sum(upload => upload.Unread) > StreamWindow;
-    }
+    /// <summary>
+    /// The window that all requests of a connection share. A gateway needs room for several waiting uploads, but any client can make the node
+    /// buffer this much. So it depends on the heap's <paramref name="limit"/>.
+    /// </summary>
+    public static int ConnectionWindow(long limit) => (int)Math.Clamp(limit / 48, 4 * StreamWindow, 16 * StreamWindow);
 
     /// <summary>How many bytes all connections may receive between two polls, for a heap with that <paramref name="limit"/>.</summary>
     public static long BytesPerPoll(long limit) => limit / 32;
 
     /// <summary>The indexes of the <paramref name="uploads"/> that keep their connection's window closed.</summary>
     /// <param name="uploads">All uploads of one connection.</param>
+    /// <param name="limit">The heap's limit.</param>
     /// <param name="window">How many bytes the client may still send on the connection.</param>
     /// <param name="silence">The time since any upload received data.</param>
     /// <param name="lastReset">The endpoint whose uploads were last reset for this window, if that was within <see cref="RepeatPeriod"/>.</param>
-    public static List<int> ChooseForWindow(UploadSample[] uploads, long window, TimeSpan silence, string? lastReset = null)
+    public static List<int> ChooseForWindow(UploadSample[] uploads, long limit, long window, TimeSpan silence, string? lastReset = null)
     {
         if (window > UsedUpWindow)
             return [];
 
-        var chosen = ChooseAfter(Patience, uploads, silence);
+        var budget = ConnectionBudget(limit);
+        var chosen = ChooseAfter(Patience, uploads, budget, silence);
         if (chosen.Count > 0 || lastReset is null)
             return chosen;
-        return ChooseAfter(ShortPatience, Array.ConvertAll(uploads, upload => upload.EndpointId == lastReset ? upload : upload with { Unread = 0 }), silence);
+        var ofLastReset = Array.ConvertAll(uploads, upload => upload.EndpointId == lastReset ? upload : upload with { Unread = 0 });
+        return ChooseAfter(ShortPatience, ofLastReset, budget, silence);
     }
 
     /// <summary>Chooses uploads to reset for memory. Those that move are chosen only if the node would otherwise refuse new clients.</summary>
@@ -95,6 +79,13 @@ internal static class StallRules
         return ChooseOverBudget(connections, limit, isMemoryLow);
     }
 
+    /// <summary>
+    /// How many bytes stalled uploads may hold on one connection.
+    /// Kestrel reopens a window only after more than half was read, so this stays below half.
+    /// The margin covers frames that arrive before an upload is tracked.
+    /// </summary>
+    private static int ConnectionBudget(long limit) => (ConnectionWindow(limit) / 2) - (StreamWindow / 4);
+
     /// <summary>How much of the heap's <paramref name="limit"/> stalled uploads may hold.</summary>
     private static long StalledBudget(long limit) => limit / 4;
 
@@ -106,7 +97,7 @@ internal static class StallRules
     /// A window cannot be taken back, and a burst fills the rest of the heap faster than resets free it.
     /// </summary>
     private static bool IsOvercommitted(UploadSample[][] connections, long limit) =>
-        connections.Sum(uploads => Math.Min(ConnectionWindow, uploads.Sum(CountCommitted))) > limit / 5 * 3;
+        connections.Sum(uploads => Math.Min(ConnectionWindow(limit), uploads.Sum(CountCommitted))) > limit / 5 * 3;
 
     private static long CountCommitted(UploadSample upload) => upload switch
     {
@@ -144,10 +135,10 @@ internal static class StallRules
         return chosen;
     }
 
-    private static List<int> ChooseAfter(TimeSpan patience, UploadSample[] uploads, TimeSpan silence)
+    private static List<int> ChooseAfter(TimeSpan patience, UploadSample[] uploads, int budget, TimeSpan silence)
     {
         var leastWait = patience < LeastWait ? patience : LeastWait;
-        if (silence < leastWait || uploads.Sum(upload => upload.Unread) < ConnectionBudget)
+        if (silence < leastWait || uploads.Sum(upload => upload.Unread) < budget)
             return [];
 
         var reading = uploads.Where(upload => upload.Unread > FewBytes && !IsStalled(upload, patience)).Select(upload => upload.EndpointId).ToHashSet();
@@ -155,7 +146,7 @@ internal static class StallRules
         {
             var isHeldUp = waiting.Any(upload => !upload.MayBeIdle && upload.Still >= patience / 2);
             var stalled = LongestFirst(uploads).Where(i => uploads[i].Still >= LongPatience || (isHeldUp && !reading.Contains(uploads[i].EndpointId)));
-            if (FreeWindow(uploads, [.. stalled], waiting.Key) is { Count: > 0 } chosen)
+            if (FreeWindow(uploads, budget, [.. stalled], waiting.Key) is { Count: > 0 } chosen)
                 return chosen;
         }
 
@@ -165,7 +156,7 @@ internal static class StallRules
     /// <summary>
     /// Returns the uploads to reset to unblock <paramref name="waitingEndpoint"/>, from the other endpoints that hold most. Empty if resets would not help.
     /// </summary>
-    private static List<int> FreeWindow(UploadSample[] uploads, int[] stalled, string waitingEndpoint)
+    private static List<int> FreeWindow(UploadSample[] uploads, int budget, int[] stalled, string waitingEndpoint)
     {
         var held = stalled.Sum(i => uploads[i].Unread);
         var others = stalled.GroupBy(i => uploads[i].EndpointId).Where(endpoint => endpoint.Key != waitingEndpoint)
@@ -173,15 +164,15 @@ internal static class StallRules
         var chosen = new List<int>();
         foreach (var endpoint in others)
         {
-            if (held < ConnectionBudget)
+            if (held < budget)
                 break;
             var large = endpoint.Where(i => uploads[i].Unread > FewBytes).ToArray();
             held -= large.Sum(i => uploads[i].Unread);
             // Spare this endpoint's last upload from the reset if the budget has space for the whole stream window that it will fill.
-            chosen.AddRange(large.SkipLast(held + StreamWindow < ConnectionBudget ? 1 : 0));
+            chosen.AddRange(large.SkipLast(held + StreamWindow < budget ? 1 : 0));
         }
 
-        return held < ConnectionBudget ? chosen : [];
+        return held < budget ? chosen : [];
     }
 
     // A service that has resumed reading after a pause will probably do so again, so allow four times its longest pause.

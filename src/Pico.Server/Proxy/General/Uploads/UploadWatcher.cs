@@ -1,6 +1,4 @@
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Connections.Features;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
 using Pico.Tunnel;
@@ -35,7 +33,7 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
     /// <summary>Connection middleware in front of Kestrel's HTTP/2.</summary>
     public Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        var uploads = new ConnectionUploads(this, connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>());
+        var uploads = new ConnectionUploads(this);
         connection.Features.Set(uploads);
         connection.Transport = new DuplexPipe(
             new DataCounter(connection.Transport.Input, uploads.RecordData, PaceAsync),
@@ -106,7 +104,7 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
         {
             lock (_lock)
                 (connections, _queued) = (_queued, []);
-            ApplyRules([.. connections]);
+            ApplyRules(connections);
         }
         catch (OutOfMemoryException)
         {
@@ -119,7 +117,7 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
         }
     }
 
-    private void ApplyRules(ConnectionUploads[] connections)
+    private void ApplyRules(HashSet<ConnectionUploads> connections)
     {
         var polled = connections.Select(connection => connection.Poll(_now)).ToList();
         UploadSample[][] samples = [.. polled.Select(connection => connection.Samples)];
@@ -127,13 +125,6 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
         {
             polled[connection].Uploads[index].Reset(ForMemory);
             memory.RecordFreed(samples[connection][index].Unread);
-        }
-
-        var retired = connections.Count(connection => connection.IsRetired);
-        for (var i = 0; i < connections.Length; i++)
-        {
-            if (StallRules.ShouldRetire(samples[i], retired, MemoryReserve.Limit) && connections[i].TryRetire())
-                retired++;
         }
     }
 

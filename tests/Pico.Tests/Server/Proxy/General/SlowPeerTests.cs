@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.WebSockets;
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pico.Tests.Agent;
@@ -32,45 +31,33 @@ public sealed class SlowPeerTests : IDisposable
     [Theory(Timeout = 180_000)]
     [InlineData(EndpointProtocol.Http, 32, false)]
     [InlineData(EndpointProtocol.H2C, 32, false)]
-    [InlineData(EndpointProtocol.Http, 6, true)]
-    [InlineData(EndpointProtocol.H2C, 6, true)]
+    [InlineData(EndpointProtocol.Http, 20, true)]
+    [InlineData(EndpointProtocol.H2C, 20, true)]
     public async Task Posts_BesideStalledUploadsOfAnotherEndpoint_Pass(EndpointProtocol protocol, int count, bool areWebSockets)
     {
         await using var deaf = await TestService.StartAsync(protocol == EndpointProtocol.H2C ? HttpProtocols.Http2 : HttpProtocols.Http1, NeverReadAsync);
         await using var reading = await TestService.StartAsync(HttpProtocols.Http1, context =>
         {
             context.Features.Get<IHttpMinRequestBodyDataRateFeature>()!.MinDataRate = null;
-            context.Features.Get<IHttpMaxRequestBodySizeFeature>()!.MaxRequestBodySize = null;
             return context.Request.Body.CopyToAsync(Stream.Null, context.RequestAborted);
         });
         await using var server = await TestServer.StartAsync(o => o.Proxy.ConnectTimeout = TimeSpan.FromMinutes(3), _log);
         await using var busy = await AddAgentAsync(server, "busy", protocol, ProxyTestServer.To(deaf.Port));
         await using var hooks = await AddAgentAsync(server, "hooks", EndpointProtocol.Http, ProxyTestServer.To(reading.Port));
 
-        // This request begins first, because a later one would get a new connection.
-        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var post = PostAsync(server, "hooks", HttpVersion.Version20, new StreamedContent(SendUntilAfterAResetAsync));
-        await begun.Task;
         var uploads = Enumerable.Range(0, count)
             .Select(_ => areWebSockets ? SendByWebSocketAsync(server) : PostAsync(server, "busy", Large.Length, HttpVersion.Version20)).ToArray();
 
-        Assert.Equal(HttpStatusCode.OK, await post);
+        // These pass at once until the uploads have closed the window. The next one passes only if some uploads are reset.
+        while (!_log.ToString().Contains("Endpoint busy: UpstreamTimeout. An upload was reset", StringComparison.Ordinal))
+        {
+            Assert.Equal(HttpStatusCode.OK, await PostAsync(server, "hooks", 100_000, HttpVersion.Version20));
+            await Task.Delay(TimeSpan.FromMilliseconds(100), PacedClock.Shared, Cancel);
+        }
+
+        Assert.Equal(HttpStatusCode.OK, await PostAsync(server, "hooks", Large.Length, HttpVersion.Version20));
         Assert.DoesNotContain(uploads, upload => upload.IsCompletedSuccessfully);
         _gateway.CancelPendingRequests();
-
-        async Task SendUntilAfterAResetAsync(Stream body)
-        {
-            // These pieces pass at once until the uploads have closed the window. The next one passes only if some uploads are reset.
-            while (!_log.ToString().Contains("Endpoint busy: UpstreamTimeout. An upload was reset", StringComparison.Ordinal))
-            {
-                await body.WriteAsync(Large.AsMemory(0, 100_000), Cancel);
-                await body.FlushAsync(Cancel);
-                begun.TrySetResult();
-                await Task.Delay(TimeSpan.FromMilliseconds(100), PacedClock.Shared, Cancel);
-            }
-
-            await body.WriteAsync(Large, Cancel);
-        }
     }
 
     [Fact(Timeout = 180_000)]

@@ -6,6 +6,9 @@ public sealed class StallRulesTests
 {
     private const int MiB = 1024 * 1024;
 
+    /// <summary>A heap with the smallest window, half of which two uploads fill.</summary>
+    private const int SmallHeap = 192 * MiB;
+
     [Fact]
     public void Window_HeldAgainstAnotherEndpoint_IsFreedOfTheLongestStalled() =>
         Assert.Equal([1, 3, 2], Choose(Unread("busy", 8), Unread("busy", 19), Unread("busy", 9), Unread("busy", 12), Waiting("hooks", 5)));
@@ -22,7 +25,7 @@ public sealed class StallRulesTests
         Assert.Empty(Choose(stalled));
         Assert.Empty(Choose([.. stalled, Unread("modest", 999), Waiting("busy", 999)]));
         Assert.Empty(Choose(stalled[0], Waiting("hooks", 999)));
-        Assert.Empty(StallRules.ChooseForWindow([.. stalled, Waiting("hooks", 999)], window: 0, silence: TimeSpan.Zero));
+        Assert.Empty(StallRules.ChooseForWindow([.. stalled, Waiting("hooks", 999)], SmallHeap, window: 0, silence: TimeSpan.Zero));
     }
 
     [Theory]
@@ -34,17 +37,25 @@ public sealed class StallRulesTests
     {
         UploadSample[] uploads = [Unread("busy", 999), Unread("busy", 999), Waiting("hooks", 999)];
 
-        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, window, TimeSpan.FromMinutes(9), lastReset: "busy").Count);
+        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, SmallHeap, window, TimeSpan.FromMinutes(9), lastReset: "busy").Count);
     }
 
     [Theory]
-    [InlineData(2, 1, 2, true)]
-    [InlineData(1, 999, 1, false)]
-    [InlineData(4, 0, 4, false)]
-    [InlineData(4, 1, 23, true)]
-    [InlineData(4, 1, 24, false)]
-    public void Connection_IsRetired_IfSeveralUploadsWait_AndMemoryAllowsAnother(int count, int waited, int retired, bool isRetired) =>
-        Assert.Equal(isRetired, StallRules.ShouldRetire([.. Enumerable.Repeat(Unread("busy", waited), count)], retired, 768 * MiB));
+    [InlineData(96, 4)]
+    [InlineData(384, 8)]
+    [InlineData(768, 16)]
+    [InlineData(1_000_000, 16)]
+    public void Window_GrowsWithTheHeap_WithinBounds(long heapMiB, int windowMiB) => Assert.Equal(windowMiB * MiB, StallRules.ConnectionWindow(heapMiB * MiB));
+
+    [Theory]
+    [InlineData(7, 0)]
+    [InlineData(8, 7)]
+    public void Uploads_WithTheChartsMemory_AreResetOnlyIfTheyFillHalfOfTheWindow(int count, int resets)
+    {
+        UploadSample[] uploads = [.. Enumerable.Repeat(Unread("busy", 999), count), Waiting("hooks", 999)];
+
+        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, 768 * MiB, window: 0, TimeSpan.FromMinutes(9)).Count);
+    }
 
     [Theory]
     [InlineData(7, 99, false, 0)]
@@ -63,7 +74,7 @@ public sealed class StallRulesTests
     {
         UploadSample[] uploads = [Unread("busy", 1), Unread("busy", 1), Waiting("hooks", 1)];
 
-        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, window: 0, TimeSpan.FromSeconds(1), lastReset).Count);
+        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, SmallHeap, window: 0, TimeSpan.FromSeconds(1), lastReset).Count);
     }
 
     [Theory]
@@ -127,7 +138,8 @@ public sealed class StallRulesTests
     public void Request_ThatHoldsAFewBytes_IsNotResetWithTheOthers() =>
         Assert.Equal([1], Choose(Unread("busy", 99) with { Unread = 20 }, Unread("busy", 9), Unread("busy", 8), Waiting("hooks", 5)));
 
-    private static List<int> Choose(params UploadSample[] uploads) => StallRules.ChooseForWindow(uploads, window: 0, silence: TimeSpan.FromMinutes(1));
+    private static List<int> Choose(params UploadSample[] uploads) =>
+        StallRules.ChooseForWindow(uploads, SmallHeap, window: 0, silence: TimeSpan.FromMinutes(1));
 
     private static Func<long, bool> WithHeap(int usedMiB) => extra => (usedMiB * MiB) + extra >= 512 * MiB;
 

@@ -1,62 +1,35 @@
 using System.Text;
+using Pico.Server.Proxy.General.Uploads;
 using Pico.Tests.Server.Proxy.Http2;
 using Pico.Tunnel;
+using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Proxy.General;
 
-/// <summary>Three uploads wait for a busy service. They hold more than half of their HTTP/2 connection's window, but do not use it up.</summary>
+/// <summary>Uploads wait for a busy service. They hold more than half of their HTTP/2 connection's window, but do not use it up.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class WaitingUploadsTests
 {
     private const int Length = 1_000_000;
     private const int FrameLength = 10_000;
 
-    private static readonly int[] Streams = [1, 3, 5];
+    private static readonly int Count = StallRules.ConnectionWindow(MemoryReserve.Limit) / StallRules.StreamWindow - 1;
+    private static readonly int[] Streams = [.. Enumerable.Range(0, Count).Select(index => (2 * index) + 1)];
 
     private readonly TaskCompletionSource _mayRead = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact(Timeout = 180_000)]
-    public async Task Uploads_BesideAnotherEndpointsClientThatPauses_Finish()
+    public async Task Uploads_BesideAnotherEndpointsClientThatPauses_FinishWithoutAGoAway()
     {
         await using var server = await TestServer.StartAsync();
         await using var agent = await AddAgentAsync(server);
         using var client = await UploadAsync(server);
 
-        await client.SendHeadAsync(7, Head("chat"), endStream: false);
-        Assert.Equal("goaway 0", await client.OutcomeAsync(1));
+        await client.SendHeadAsync(Streams[^1] + 2, Head("chat"), endStream: false);
         await Task.Delay(TimeSpan.FromSeconds(12), PacedClock.Shared, Cancel); // longer than an upload may block another endpoint
-
-        await FinishAsync(client);
-    }
-
-    [Fact(Timeout = 180_000)]
-    public async Task Gateway_GetsAGoAway_AndTimeToReadItsLastResponses()
-    {
-        var idleTimeout = TimeSpan.FromSeconds(10);
-        await using var server = await TestServer.StartAsync(o => o.Proxy.IdleTimeout = idleTimeout);
-        await using var agent = await AddAgentAsync(server);
-        using var gateway = await UploadAsync(server, ("x-forwarded-for", "192.0.2.7"));
-
-        Assert.Equal("goaway 0", await gateway.OutcomeAsync(1));
-        var retiredAt = PacedClock.Shared.GetTimestamp();
-        await FinishAsync(gateway);
-
-        Assert.Equal("goaway 0", await gateway.OutcomeAsync(1));
-        Assert.Equal("closed", await gateway.OutcomeAsync(1));
-        Assert.InRange(PacedClock.Shared.GetElapsedTime(retiredAt), idleTimeout, TimeSpan.MaxValue);
-    }
-
-    [Fact(Timeout = 180_000)]
-    public async Task DirectClient_OfOneEndpoint_GetsNoGoAway()
-    {
-        await using var server = await TestServer.StartAsync();
-        await using var agent = await AddAgentAsync(server);
-        using var client = await UploadAsync(server);
-
-        await Task.Delay(TimeSpan.FromSeconds(3), PacedClock.Shared, Cancel); // many polls
 
         await FinishAsync(client);
     }
@@ -65,12 +38,12 @@ public sealed class WaitingUploadsTests
         [(":method", "POST"), (":scheme", "http"), (":authority", $"{endpoint}.test"), (":path", "/"), ("content-length", $"{Length + 1}")];
 
     /// <summary>Sends all but the last byte of each upload.</summary>
-    private static async Task<Http2Client> UploadAsync(TestServer server, params (string, string)[] fields)
+    private static async Task<Http2Client> UploadAsync(TestServer server)
     {
         var client = await Http2Client.ConnectAsync(server.Server.ProxyAddress);
         foreach (var stream in Streams)
         {
-            await client.SendHeadAsync(stream, [.. Head("files"), .. fields], endStream: false);
+            await client.SendHeadAsync(stream, Head("files"), endStream: false);
             for (var sent = 0; sent < Length; sent += FrameLength)
                 await client.SendAsync(Http2Type.Data, 0, stream, new byte[FrameLength]);
         }
