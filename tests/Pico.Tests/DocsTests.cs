@@ -72,6 +72,16 @@ public sealed partial class DocsTests
     }
 
     [Fact]
+    public void Example_OfTheManifests_IsLinkedFromAPage()
+    {
+        var manifests = Path.Combine(Repository.Root, "manifests");
+        var manual = string.Concat(Pages.Select(page => File.ReadAllText(Path.Combine(Repository.Root, page.Data))));
+        var examples = Directory.EnumerateFiles(Path.Combine(manifests, "examples"), "*", SearchOption.AllDirectories);
+
+        Assert.All(examples, example => Assert.Contains($"{Path.GetRelativePath(manifests, example)})", manual, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Address_ThatTheProgramsOrTheChartName_LeadsToAPageAndAHeadingOfIt()
     {
         var files = Sources.Value.Where(file => file.StartsWith("src", StringComparison.Ordinal)).Select(file => Path.Combine(Repository.Root, file))
