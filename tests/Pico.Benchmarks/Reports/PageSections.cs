@@ -7,12 +7,12 @@ using Pico.Benchmarks.Verbs;
 namespace Pico.Benchmarks.Reports;
 
 /// <summary>
-/// The figures in <c>docs/benchmarks.md</c> and in the benchmarks' README. Each benchmark's stand between <c>&lt;!-- NAME --&gt;</c> and
-/// <c>&lt;!-- /NAME --&gt;</c>, on one of the two pages. People write the rest.
+/// The figures in the manual and in the benchmarks' README. Each benchmark's stand between <c>&lt;!-- NAME --&gt;</c> and
+/// <c>&lt;!-- /NAME --&gt;</c>, on one of these pages. People write the rest.
 /// </summary>
 internal static class PageSections
 {
-    private static readonly string[] Pages = ["docs/benchmarks.md", "tests/Pico.Benchmarks/README.md"];
+    private static readonly string[] Pages = ["docs/benchmarks.md", "docs/sizing.md", "tests/Pico.Benchmarks/README.md"];
 
     /// <summary>Replaces a section with <paramref name="content"/>, and notes the command, the version, the day and the machine below it.</summary>
     public static void Write(Workspace workspace, string name, string content, ParseResult parsed, TimeProvider time)

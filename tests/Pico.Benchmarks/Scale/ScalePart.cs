@@ -3,6 +3,7 @@ using Pico.Benchmarks.Scale.Parts;
 using Pico.Benchmarks.Scale.Quiet;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Scale.Roll;
+using Pico.Benchmarks.Scale.Sidecars;
 
 namespace Pico.Benchmarks.Scale;
 
@@ -16,6 +17,7 @@ internal sealed record ScalePart(string Name, Func<ScaleContext, CancellationTok
     [
         new("idle", IdlePart.RunAsync),
         new("quiet", QuietPart.RunAsync),
+        new("sidecar", SidecarPart.RunAsync),
         new("storm", StormPart.RunAsync),
         new("websockets", WebSocketPart.RunAsync),
         new("endpoints", EndpointPart.RunAsync),

@@ -18,7 +18,8 @@ internal static class CommonOptions
 
     public static Option<FileInfo[]> Baseline { get; } = new Option<FileInfo[]>("--baseline")
     {
-        Description = "`pico` and `pico-agent` of another build, to measure beside this one. Of the scale benchmarks, `quiet`, `return` and `fleet` use it.",
+        Description = "`pico` and `pico-agent` of another build, to measure beside this one. "
+            + "Of the scale benchmarks, `quiet`, `sidecar`, `return` and `fleet` use it.",
         Arity = new(2, 2),
         AllowMultipleArgumentsPerToken = true,
     }.AcceptExistingOnly();
