@@ -33,6 +33,21 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         Assert.Equal(["pico-webhook-certificate"], await NamesAsync(PicoRelease.Namespace, "secrets -l owner!=helm"));
         Assert.Equal(["kube-root-ca.crt"], await NamesAsync(Shop, "secrets,configmaps -l app.kubernetes.io/managed-by!=pico-controller"));
         Assert.Contains("\"issuer\"", await scene.FollowAsync("### Fetch the keys by URL"), StringComparison.Ordinal);
+        Assert.Matches($"web-.* edge +{Shop} ", scene.Agents);
+    }
+
+    [Fact]
+    public async Task Features_ThatNeedLocalServers_SayThatThereAreNone()
+    {
+        await scene.StartAsync();
+
+        var pod = await scene.Workload.TryAdmitAsync(Shop, "annotations: {pico.dev/forward: 5432=acme-db}");
+        await scene.Workload.ApplyAsync(PicoRelease.Namespace, Manifests.RemoteEndpoint("partner", "tcp", 5432));
+
+        await scene.Workload.UntilAsync("the endpoint is refused", PicoRelease.Namespace, "pep/partner", Patience, (JsonNode endpoint) =>
+            Conditions.IsFalse(endpoint, "Accepted", "NoServers"));
+        await scene.Workload.RunAsync("delete", "pep/partner", "--namespace", PicoRelease.Namespace);
+        Assert.Matches("pico.dev/forward.*server", pod.Succeeded().Error);
     }
 
     [Theory]
@@ -108,7 +123,7 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         await UntilServedAsync(other);
         Assert.Equal(before, await ReadinessAsync("pods"));
         var log = await scene.RunAsync($"kubectl --context $WORKLOAD -n {Shop} logs deployment/web -c pico-agent");
-        Assert.Contains("resumed at", log, StringComparison.Ordinal);
+        Assert.Contains(await scene.Pico.ServersAsync(), server => log.Contains($"{server.Target["pod/".Length..]} resumed at", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -43,6 +43,9 @@ public sealed class WorkloadScene : IAsyncDisposable
     /// <summary>The address of a node of the server cluster.</summary>
     internal string ServerAddress { get; private set; } = "";
 
+    /// <summary>What the guide's <c>pico status agents</c> has printed.</summary>
+    internal string Agents { get; private set; } = "";
+
     /// <summary>The commands under a heading of the guide, including its subsections.</summary>
     internal static DocumentedCommand[] CommandsOf(string heading)
     {
@@ -129,7 +132,7 @@ public sealed class WorkloadScene : IAsyncDisposable
         await _terminal.SaveFilesAsync(Guide);
         await FollowAsync("## Connect the cluster");
         await FollowAsync("## Test the connection");
-        Assert.Matches($"edge.*{Shop}", await FollowAsync("## Expose a service"));
+        Agents = await FollowAsync("## Expose a service");
     }
 
     private async Task PublishServersAsync()
