@@ -160,7 +160,7 @@ internal static class ClaimReader
         var isTime = meant is "exp" or "nbf";
         if (claim.Value.ValueKind == JsonValueKind.Null || (isExact && !isTime))
             return reading;
-        var narrowed = !isTime ? (TextOf(claim.Value) is { } name ? reading with { OtherNames = [.. reading.OtherNames, name] } : null)
+        var narrowed = !isTime ? (TextOf(claim.Value) is { } name ? AddName(reading, meant, name) : null)
             : NumberOf(claim.Value) is not (>= 0 and <= MaxTime and var seconds) ? null
             : seconds == 0 && !isExact ? reading
             : NarrowByTime(reading, meant, DateTimeOffset.FromUnixTimeSeconds((long)seconds));
@@ -168,6 +168,12 @@ internal static class ClaimReader
             : narrowed is not null ? Warn(narrowed, $"{Quote(claim.Name)} is another spelling: write '{meant}', once")
             : Warn(reading, $"{Quote(claim.Name)} cannot be read, and has no effect: write '{meant}' with {(isTime ? "seconds since 1970" : "a text")}");
     }
+
+    private static ClaimReading AddName(ClaimReading reading, string meant, string name) => reading with
+    {
+        OtherNames = [.. reading.OtherNames, name],
+        OtherSubjects = meant == "sub" ? $"{reading.OtherSubjects}{name.Length} {name}" : reading.OtherSubjects,
+    };
 
     private static ClaimReading NarrowByTime(ClaimReading reading, string claim, DateTimeOffset time) => claim == "exp"
         ? reading with { Expires = reading.Expires < time ? reading.Expires : time }

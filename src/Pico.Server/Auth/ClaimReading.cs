@@ -27,6 +27,9 @@ internal sealed record ClaimReading
     /// <summary>The values of variant spellings of <c>sub</c> and <c>jti</c>, such as <c>Sub</c>. A revocation list matches these too.</summary>
     public IReadOnlyList<string> OtherNames { get; init; } = [];
 
+    /// <summary>Those of <see cref="OtherNames"/> that are subjects, each after its length. Only for comparing holders.</summary>
+    public string OtherSubjects { get; init; } = "";
+
     /// <summary>What the token's author should change, each with the right spelling.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 }

@@ -15,7 +15,7 @@ internal static class RenewalRule
     }
 
     // Any issuer can write any iss, so the issuer whose key has signed counts too.
-    private static (string, string, string) HolderOf(VerifiedToken token) => (token.Issuer, token.Principal, token.Customer);
+    private static (string, string, string, string) HolderOf(VerifiedToken token) => (token.Issuer, token.Principal, token.OtherSubjects, token.Customer);
 
     // Blanks what may differ. So a property that VerifiedToken gains later must be equal, unless it is added here.
     private static VerifiedToken OtherRightsOf(VerifiedToken token) => token with

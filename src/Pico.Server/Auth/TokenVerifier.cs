@@ -184,6 +184,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
             Subject = Cut(token.Subject ?? ""),
             Identity = Identity(token),
             Names = [.. claims.OtherNames],
+            OtherSubjects = claims.OtherSubjects,
             Expires = claims.Expires,
             CutOffAt = claims.CutsOff ? claims.Expires : null,
             Endpoints = claims.Endpoints,

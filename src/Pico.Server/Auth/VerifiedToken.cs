@@ -23,6 +23,9 @@ internal sealed record VerifiedToken
     /// <summary>The name of the entry in <c>auth.issuers</c> whose key has verified it; empty for the port's own keys, and for secrets.</summary>
     public string Issuer { get; init; } = "";
 
+    /// <summary>Its subjects in variant spellings, such as <c>Sub</c>, which <see cref="Principal"/> leaves out.</summary>
+    public string OtherSubjects { get; init; } = "";
+
     /// <summary>Its name in status and logs, which <c>revoked-file</c> takes too; empty for <see cref="Anonymous"/>.</summary>
     public string Fingerprint { get; init; } = "";
 

@@ -20,23 +20,21 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
         if (result.IsValid)
             return result.Token;
 
-        var (address, holder) = (context.Connection.RemoteIpAddress, result.Holder);
-        var subject = holder is { Subject.Length: > 0 } ? holder.Subject : null;
-        var reason = holder is { Customer.Length: 0 } ? $"{result.Reason}; it has {Describe(holder)}" : result.Reason;
-        var why = $"An agent's token was refused{(subject is null ? "" : $" at {address}")}: {reason}";
-        if (admission.TellRefused(subject ?? $"{address}", why, holder?.Endpoints.Items, holder, $"{address}") is { } untold)
-            LogUnauthorized(address, result.Failure, reason, untold);
+        Report(result, context.Connection.RemoteIpAddress);
         await AuthProblems.WriteAsync(context, result);
         return null;
     }
 
-    /// <summary>Verifies a renewed credential as for a new tunnel.</summary>
-    public async ValueTask<TokenResult> VerifyAsync(string token, CancellationToken cancellationToken)
+    /// <summary>Verifies a renewed credential, and reports a refusal, as for a new tunnel.</summary>
+    public async ValueTask<TokenResult> VerifyAsync(TunnelRecord tunnel, string token, CancellationToken cancellationToken)
     {
         var authorization = $"Bearer {token}";
-        return gates.Upstream.Judges(authorization)
-            ? await gates.Upstream.VerifyAsync(authorization, cancellationToken)
-            : TokenResult.Valid(VerifiedToken.Anonymous);
+        if (!gates.Upstream.Judges(authorization))
+            return TokenResult.Valid(VerifiedToken.Anonymous);
+        var result = await gates.Upstream.VerifyAsync(authorization, cancellationToken);
+        if (!result.IsValid)
+            Report(result, IPEndPoint.TryParse(tunnel.Connection.RemoteAddress, out var peer) ? peer.Address : null);
+        return result;
     }
 
     /// <inheritdoc cref="TokenGate.FindWithdrawal"/>
@@ -53,6 +51,16 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
         var error = withdrawal.Failure == TokenFailure.Expired ? TunnelError.TokenExpired : TunnelError.Unauthorized;
         tunnel.Connection.BreaksStreamsWith = withdrawal.Failure == TokenFailure.Suspended ? StreamError.CustomerSuspended : StreamError.AccessWithdrawn;
         tunnel.End(error, $"{char.ToUpperInvariant(withdrawal.Reason[0])}{withdrawal.Reason[1..]}.");
+    }
+
+    private void Report(TokenResult result, IPAddress? address)
+    {
+        var holder = result.Holder;
+        var subject = holder is { Subject.Length: > 0 } ? holder.Subject : null;
+        var reason = holder is { Customer.Length: 0 } ? $"{result.Reason}; it has {Describe(holder)}" : result.Reason;
+        var why = $"An agent's token was refused{(subject is null ? "" : $" at {address}")}: {reason}";
+        if (admission.TellRefused(subject ?? $"{address}", why, holder?.Endpoints.Items, holder, $"{address}") is { } untold)
+            LogUnauthorized(address, result.Failure, reason, untold);
     }
 
     private static string Describe(VerifiedToken holder)

@@ -18,13 +18,18 @@ internal sealed partial class TunnelAccess(
     TunnelRecord tunnel, AgentAuthenticator authenticator, TunnelAdmission admission, AgentTunnels tunnels, TimeSpan grace, TimeProvider time, ILogger logger)
     : IDisposable
 {
+    private const int MaxDoublings = 6;
+    private const string Over = "the tunnel has expired or is closing";
+
     /// <summary>The least time between two verifications for one tunnel. An earlier renewal waits, since a refusal would cost its streams.</summary>
     public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>A verification can wait for an issuer's keys, or for the customers file.</summary>
     private static readonly TimeSpan VerifyTimeout = TimeSpan.FromSeconds(30);
 
-    private long? _verifiedAt; // the tunnel passes on one renewal at a time
+    // The tunnel passes on one renewal at a time.
+    private long? _verifiedAt;
+    private int _doublings; // of the interval: one for each invalid credential in a row
 
     // Guarded by _lock.
     private readonly Lock _lock = new();
@@ -52,7 +57,7 @@ internal sealed partial class TunnelAccess(
         var agent = tunnel.Connection.Remote;
         try
         {
-            if (_verifiedAt is { } last && RenewalInterval - time.GetElapsedTime(last) is { Ticks: > 0 } pause)
+            if (_verifiedAt is { } last && (RenewalInterval * (1 << _doublings)) - time.GetElapsedTime(last) is { Ticks: > 0 } pause)
                 await Task.Delay(TimerWait.For(pause), time); // 1
             _verifiedAt = time.GetTimestamp();
             var refusal = admission.TakesRenewals(agent) ? await JudgeAsync(renewal, mayServe) : "this tunnel does not accept renewals";
@@ -81,17 +86,20 @@ internal sealed partial class TunnelAccess(
 
     private async Task<string?> JudgeAsync(Renewal renewal, Func<Upstream, bool> mayServe)
     {
+        if (Volatile.Read(ref _isOver))
+            return Over;
         using var deadline = new CancellationTokenSource(VerifyTimeout, time);
         TokenResult result;
         try
         {
-            result = await authenticator.VerifyAsync(renewal.Token, deadline.Token); // 2
+            result = await authenticator.VerifyAsync(tunnel, renewal.Token, deadline.Token); // 2
         }
         catch (OperationCanceledException)
         {
             return $"the new token could not be verified within {VerifyTimeout.TotalSeconds} s";
         }
 
+        _doublings = result.IsValid ? 0 : Math.Min(_doublings + 1, MaxDoublings);
         if (!result.IsValid)
             return result.Reason;
         lock (_lock)
@@ -101,7 +109,7 @@ internal sealed partial class TunnelAccess(
     private string? FindObjection(VerifiedToken renewed) // 3
     {
         if (_isOver || _expires <= time.GetUtcNow() || tunnel.Connection.End is not null)
-            return "the tunnel has expired or is closing";
+            return Over;
         return authenticator.FindWithdrawal(tunnel.Token)?.Reason ?? RenewalRule.FindDifference(tunnel.Token, renewed);
     }
 
@@ -117,6 +125,8 @@ internal sealed partial class TunnelAccess(
     private string? Adopt(VerifiedToken renewed, Renewal renewal)
     {
         var former = tunnel.Token;
+        if (former.Fingerprint.Length > 0 && renewed.Fingerprint == former.Fingerprint)
+            return null;
         var refusal = admission.Renew(tunnel, renewed, renewal.IsDry); // 4
         if (refusal is not null || renewal.IsDry)
             return refusal;
@@ -165,7 +175,7 @@ internal sealed partial class TunnelAccess(
     [LoggerMessage(2315, LogLevel.Information, "Agent {Agent} ({AgentId}) renewed its tunnel's credential from {Former} to {Fingerprint}.")]
     private static partial void LogRenewed(ILogger logger, string agent, string agentId, string former, string fingerprint);
 
-    [LoggerMessage(2316, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) keeps its previous credential: {Reason}")]
+    [LoggerMessage(2316, LogLevel.Debug, "The tunnel of agent {Agent} ({AgentId}) keeps its previous credential: {Reason}")]
     private static partial void LogRefused(ILogger logger, string agent, string agentId, string reason);
 
     [LoggerMessage(2317, LogLevel.Error, "Internal error while renewing the credential of agent {Agent} ({AgentId}). Closing its tunnel.")]

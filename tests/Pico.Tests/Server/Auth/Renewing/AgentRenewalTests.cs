@@ -158,7 +158,7 @@ public sealed class AgentRenewalTests : IAsyncDisposable
 
     private async Task ConnectAsync(Action<ServerOptions>? server = null, Action<AgentOptions>? agent = null)
     {
-        _scene = await StartAsync(server);
+        _scene = await StartAsync(server + (options => options.GracePeriod = TimeSpan.FromSeconds(1)));
         _balancer = new(_scene.Node.Server.UpstreamAddress);
         var options = new AgentOptions
         {

@@ -15,7 +15,7 @@ public sealed class RenewalAccessTests
     private const string Holder = "different issuer, subject, pod or customer";
 
     [Theory(Timeout = Patience)]
-    [InlineData(Shop, "first", Shop + ",'jti':'new'", "second")]
+    [InlineData(Shop, "first", Shop + ",'jti':'new','JTI':'newer'", "second")]
     [InlineData("'pico':{'endpoints':['db','a-*'],'maxStreams':5}", "first", "'pico':{'maxStreams':5,'endpoints':['a-*','DB']}", "first")]
     [InlineData("'pico':{'cutOff':true}", "first", "'pico':{'cutOff':true}", "first")]
     [InlineData(Pod, "cluster", Pod, "cluster")]
@@ -69,6 +69,7 @@ public sealed class RenewalAccessTests
             (jwt, Changed("'sub':'shop',", ""), Holder),
             (jwt, Changed("'iss':'a'", "'iss':'b'"), Holder),
             (jwt, scene.Mint(Claims, hours: 9, "pipeline"), Holder),
+            (jwt, Changed("'sub':'shop'", "'sub':'shop','Sub':'bob'"), Holder),
             (jwt, scene.AddSecret(), Holder),
             (jwt, Changed("'db',", "'db','web',"), "different endpoints"),
             (jwt, Changed(",'a-*'", ""), "different endpoints"),
@@ -147,6 +148,7 @@ public sealed class RenewalAccessTests
 
         scene.Revoke($"old\n{FingerprintOf(first)}");
         Assert.Contains("was revoked", await RenewAsync(agent, first), StringComparison.Ordinal);
+        Assert.Contains("was refused (Revoked)", $"{scene.Log}", StringComparison.Ordinal);
         await client.EchoAsync();
         scene.Revoke(line ?? FingerprintOf(renewed));
 
@@ -261,7 +263,7 @@ public sealed class RenewalAccessTests
     }
 
     [Fact(Timeout = Patience)]
-    public async Task Renewals_OfOneTunnel_AreVerifiedOnceASecond_AndCannotQueueUp()
+    public async Task Renewals_OfOneTunnel_AreVerifiedOnceASecond_LessOftenIfInvalid_AndCannotQueueUp()
     {
         var clock = new TestClock();
         var pause = new TimerOwner(typeof(TunnelAccess), "RenewAsync");
@@ -270,9 +272,12 @@ public sealed class RenewalAccessTests
         await using var agent = await server.ServeTcpAsync("db", token);
         Assert.NotNull(await RenewAsync(agent, "wrong"));
 
-        var early = RenewAsync(agent, token);
-        Assert.Equal(TunnelAccess.RenewalInterval, await clock.ElapseAsync(pause));
-        Assert.Null(await early);
+        foreach (var intervals in (int[])[2, 1])
+        {
+            var early = RenewAsync(agent, token);
+            Assert.Equal(intervals * TunnelAccess.RenewalInterval, await clock.ElapseAsync(pause));
+            Assert.Null(await early);
+        }
 
         var unanswered = RenewAsync(agent, token);
         lock (agent.Tunnel.Sender.Gate)
