@@ -43,7 +43,7 @@ public sealed class LongConnectionTests(PicoRelease pico, ITestOutputHelper outp
         using var call = channel.CreateCallInvoker().AsyncDuplexStreamingCall(Chat, host: null, new([new("x-pico-endpoint", "rpc")]));
         using var pace = new PeriodicTimer(TimeSpan.FromSeconds(2), TimeProvider.System);
         var rounds = 0;
-        while (await pace.WaitForNextTickAsync(Cancel) && TimeProvider.System.GetUtcNow() < firstExpiry + BeyondExpiry)
+        while (await pace.WaitForNextTickAsync(TestContext.Current.CancellationToken) && TimeProvider.System.GetUtcNow() < firstExpiry + BeyondExpiry)
         {
             using var deadline = Deadline.After(Soon);
             await EchoAsync(webSocket, (byte)++rounds, deadline.Token);

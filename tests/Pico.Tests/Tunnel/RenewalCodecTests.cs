@@ -35,6 +35,7 @@ public sealed class RenewalCodecTests
         var largest = new string('a', RenewalCodec.MaxToken);
 
         Assert.Contains("longer than", await agent.Tunnel.Renewals.AskAsync(new(largest + "a")), StringComparison.Ordinal);
-        Assert.Null(await agent.Tunnel.Renewals.AskAsync(new(largest) { IsDry = true, CertificateEnd = DateTimeOffset.UnixEpoch }));
+        var answer = agent.Tunnel.Renewals.AskAsync(new(largest) { IsDry = true, CertificateEnd = DateTimeOffset.UnixEpoch });
+        Assert.Null(await answer.WaitAsync(TestContext.Current.CancellationToken));
     }
 }

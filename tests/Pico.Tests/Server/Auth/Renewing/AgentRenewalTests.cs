@@ -198,7 +198,7 @@ public sealed class AgentRenewalTests : IAsyncDisposable
 
         _scene.Date.Advance(TimeSpan.FromHours(1));
 
-        await old.Connection.Completion;
+        await old.Connection.Completion.WaitAsync(Stop);
         await using var later = await _scene.OpenAsync();
     }
 

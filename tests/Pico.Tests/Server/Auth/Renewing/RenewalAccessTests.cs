@@ -129,7 +129,7 @@ public sealed class RenewalAccessTests
         scene.Date.Advance(TimeSpan.FromHours(1));
 
         Assert.Contains("has expired", await RenewAsync(agent, scene.Mint()), StringComparison.Ordinal);
-        await agent.Handler.GoneAway.Task;
+        await agent.Handler.GoneAway.Task.WaitAsync(Stop);
         scene.Date.Advance(TimeSpan.FromHours(-1));
         Assert.Contains("has expired", await RenewAsync(agent, scene.Mint()), StringComparison.Ordinal);
     }
@@ -213,7 +213,7 @@ public sealed class RenewalAccessTests
 
         scene.Claims.Claim("db", "other");
 
-        await idle.Handler.RegistrationEnded.Task;
+        await idle.Handler.RegistrationEnded.Task.WaitAsync(Stop);
         Assert.Null(await RenewAsync(idle, scene.Mint(Pod, hours: 9, "cluster")));
         Assert.Contains("may no longer serve", await RenewAsync(busy, scene.Mint(Pod, hours: 9, "cluster")), StringComparison.Ordinal);
         await client.EchoAsync();
@@ -259,7 +259,7 @@ public sealed class RenewalAccessTests
         Assert.Null(await RenewAsync(agent, scene.Mint(hours: null)));
 
         await stopping;
-        await agent.Tunnel.Completion;
+        await agent.Tunnel.Completion.WaitAsync(Stop);
     }
 
     [Fact(Timeout = Patience)]
@@ -307,11 +307,11 @@ public sealed class RenewalAccessTests
 
     private static void WithShortGrace(ServerOptions options) => options.GracePeriod = TimeSpan.FromSeconds(1);
 
-    private static Task<string?> RenewAsync(TestAgent agent, string token) => agent.Tunnel.Renewals.AskAsync(new(token));
+    private static Task<string?> RenewAsync(TestAgent agent, string token) => agent.Tunnel.Renewals.AskAsync(new(token)).WaitAsync(Stop);
 
     private static async Task AssertEndsAsync(TestAgent agent, TunnelError reason)
     {
-        await agent.Tunnel.Completion;
+        await agent.Tunnel.Completion.WaitAsync(Stop);
         Assert.Equal(reason, (await agent.Handler.GoneAway.Task).Reason);
     }
 }
