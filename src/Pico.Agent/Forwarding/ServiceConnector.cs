@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
+using Pico.Options;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
@@ -35,7 +36,26 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
     /// <summary>Throws if the service's port takes no connection. The service does not notice the try (<see cref="SilentProbe"/>).</summary>
     public async Task ProbeAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
+        if (await TryProbeLastLoopbackAsync(cancellationToken))
+            return;
         using var socket = await ConnectAsync(timeout, SilentProbe.Prepare, cancellationToken);
+    }
+
+    /// <summary>An idle sidecar probes localhost regularly. Resolving that name and racing its addresses would wake the thread pool each time.</summary>
+    private async Task<bool> TryProbeLastLoopbackAsync(CancellationToken cancellationToken)
+    {
+        if (spec.Host != "localhost" || _lastGood is not { } address)
+            return false;
+        try
+        {
+            using var socket = await TcpConnector.ConnectAsync(
+                [address], spec.Port, TcpConnector.AttemptDelay, TimerThread.For(time), cancellationToken, SilentProbe.Prepare);
+            return true;
+        }
+        catch (Exception e) when (e is SocketException or TimeoutException)
+        {
+            return false; // the service may have moved to the other loopback address
+        }
     }
 
     private async ValueTask<Socket> ConnectAsync(TimeSpan timeout, Action<Socket>? prepare, CancellationToken cancellationToken)

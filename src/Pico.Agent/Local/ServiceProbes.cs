@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Health;
+using Pico.Options;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Local;
@@ -36,7 +37,7 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
         Task all;
         lock (_lock)
             all = Task.WhenAll(endpoints.Where(e => e.Spec.HasAddress).Select(e => Start(e, (state, traffic.Refused), caller, stop)));
-        await all.WaitAsync(Second, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await all.WaitAsync(Second, TimerThread.For(time), stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Why the last finished try failed; null if it did not.</summary>
@@ -57,7 +58,7 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
 
     private async Task<string?> ProbeAsync(Endpoint endpoint, CheckCaller caller, bool hasFailedBefore, CancellationToken stop)
     {
-        var failure = await HealthCheck.RunAsync(endpoint, new() { Timeout = connectTimeout }, time, stop);
+        var failure = await HealthCheck.RunAsync(endpoint, new() { Timeout = connectTimeout }, TimerThread.For(time), stop);
         // One failure proves little: a crashed container's pod stays Ready for a moment.
         var isOverdue = caller == CheckCaller.ControllerOfStartedPod && hasFailedBefore;
         if (caller != CheckCaller.Other)

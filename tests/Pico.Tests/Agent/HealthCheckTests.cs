@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Agent;
@@ -138,6 +139,27 @@ public sealed class HealthCheckTests
         table.Update([spec with { Port = 2 }]);
 
         Assert.True(table.Endpoints["a"].IsHealthy);
+    }
+
+    [Fact]
+    public async Task ServiceOnLocalhost_IsMissedWhenItStops_AndFoundAtTheOtherLoopbackAddress()
+    {
+        Assert.SkipUnless(Socket.OSSupportsIPv6, "This machine has no IPv6.");
+        var port = Ports.Free();
+        var endpoint = new Endpoint(new EndpointSpec { Id = "a", Host = "localhost", Port = port }, wasHealthy: false, PacedClock.Shared);
+
+        foreach (var address in (IPAddress[])[IPAddress.Loopback, IPAddress.IPv6Loopback])
+        {
+            using var service = new TcpListener(address, port);
+            service.Start();
+            Assert.Null(await ProbeAsync());
+            Assert.Null(await ProbeAsync());
+            service.Stop();
+            // A child process that another test is starting can hold the listener for a moment.
+            await Eventually.TrueAsync(async () => await ProbeAsync() is not null);
+        }
+
+        Task<string?> ProbeAsync() => HealthCheck.RunAsync(endpoint, new() { Timeout = Patience }, PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 
     private static Task<string?> CheckAsync(int port, HealthCheckSettings settings) =>
