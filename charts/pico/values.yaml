@@ -45,6 +45,7 @@ images:
     repository: pico-agent
     # -- Default: the chart's appVersion.
     tag: ""
+    # -- Takes precedence over the tag. If this image has a different version than the controller, also set tag, so that the controller can tell.
     digest: ""
     pullPolicy: IfNotPresent
 
@@ -290,7 +291,7 @@ controller:
   # -- Base the Ready condition on whether the agents report, at their own port, that they can serve requests.
   checkAgents: true
   # -- For an API server that cannot reach pod addresses, as on EKS with an overlay CNI. The ports below must be free on the nodes, and the namespace must allow
-  # privileged pods.
+  # privileged pods. An upgrade then stops one old controller before a new one is ready, so keep at least two replicas.
   hostNetwork: false
   ports:
     # -- The port of the injection webhook. The API server must be able to reach it.

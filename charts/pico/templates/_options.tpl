@@ -10,7 +10,7 @@
 {{- else if kindIs "slice" $value -}}
 {{- $_ := set $variables $name (join "," $value) -}}
 {{- else if not (kindIs "invalid" $value) -}}
-{{- $_ := set $variables $name (ternary $value (toJson $value) (kindIs "string" $value)) -}}
+{{- $_ := set $variables $name (ternary $value (toJson $value) (kindIs "string" $value) | trim) -}}
 {{- end -}}
 {{- end -}}
 {{- toJson $variables -}}

@@ -69,6 +69,19 @@ public sealed class WorkloadChartTests
     }
 
     [Theory]
+    [InlineData("wss://pico-upstream.example.com", "http://proxy:3128", "pico")]
+    [InlineData("ws://pico-upstream.pico.svc:8001", "none", null)]
+    public async Task HelmTest_GetsOnlyTheOptionsThatApplyToItsServer(string server, string proxy, string? serverName)
+    {
+        const string Values = "injector: {agent: {config: {http-proxy: 'http://proxy:3128 ', server-tls: {server-name: pico}}}}";
+
+        var rendering = await Helm.RenderWithAsync(Values, [.. WithoutServers, "--set", $"injector.agent.server={server}"]);
+
+        Assert.Equal(proxy, rendering.Variable(Test, "PICO_HTTP_PROXY"));
+        Assert.Equal(serverName, rendering.Variable(Test, "PICO_SERVER_TLS_SERVER_NAME"));
+    }
+
+    [Theory]
     [InlineData("injector.agent.config.http-proxy=http://ann:hunter2@proxy:3128", "can see the password")]
     [InlineData("injector.agent.server=ws://agents.example.com", "unencrypted")]
     [InlineData("auth.agents.revoked={edge/shop/web}", "no effect without servers: auth.agents.")]

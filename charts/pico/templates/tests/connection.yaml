@@ -9,6 +9,12 @@
 {{- $tolerations := concat (default list $agent.tolerations) (default list $controller.tolerations) }}
 {{- $placement := dict "nodeSelector" $agent.nodeSelector "tolerations" $tolerations }}
 {{- $pullSecrets := concat (default list .Values.images.pullSecrets) (default list .Values.images.agentPullSecrets) | uniq }}
+{{- /* As in the controller's AgentDefaults: no proxy for a release's Services, and no TLS options without TLS. */}}
+{{- $variables := include "pico.variables" $agent.config | fromJson }}
+{{- if regexMatch `^( *\w+://[^.,]+-upstream\.[^.,]+\.svc([.:/][^,]*)?(,|$))+$` $agent.server }}{{ $_ := set $variables "PICO_HTTP_PROXY" "none" }}{{ end }}
+{{- if not (regexMatch "(^|,) *(wss|https)://" $agent.server) }}
+{{- range keys $variables }}{{ if hasPrefix "PICO_SERVER_TLS_" . }}{{ $_ := unset $variables . }}{{ end }}{{ end }}
+{{- end }}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -34,7 +40,7 @@ spec:
         {{- if $ca }}
         - --server-tls.ca-file=/etc/pico/ca/ca.crt
         {{- end }}
-      {{- with include "pico.variables" $agent.config | fromJson }}
+      {{- with $variables }}
       env:
         {{- range $variable, $text := . }}
         - {name: {{ quote $variable }}, value: {{ replace "$" "$$" $text | quote }}}
