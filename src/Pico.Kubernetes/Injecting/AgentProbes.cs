@@ -15,6 +15,16 @@ internal static class AgentProbes
         () => new() { HttpGet = new() { Path = "/health", Port = port } },
         new() { HttpGet = new() { Path = "/ready?for=kubelet", Port = port } });
 
+    /// <summary>
+    /// Removes a native sidecar's startup probe, which delays the application's start by about a second. The application does not need the agent,
+    /// and the pod is not ready without it. The liveness probe still gives a slow agent a minute to start.
+    /// </summary>
+    public static void SkipStartup(V1Container agent)
+    {
+        agent.StartupProbe = null;
+        agent.LivenessProbe.InitialDelaySeconds = 40;
+    }
+
     /// <summary>Keeps an agent unready until a server has first accepted it, so that a rollout does not replace working agents with broken ones.</summary>
     public static void RequireServer(V1Container agent) => agent.ReadinessProbe.HttpGet.Path = "/ready?for=rollout";
 

@@ -146,7 +146,8 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
         var containers = pod.Spec.InitContainers ?? [];
         var agent = containers.FirstOrDefault(c => c.Name == PicoNames.AgentContainer);
         var isInjected = pod.GetLabel(PicoNames.Agent) == PicoNames.Sidecar;
-        if (!isInjected || agent is not { StartupProbe.HttpGet: not null, Ports: [var port, ..] } || !ServiceMesh.Intercepts(pod, port.ContainerPort))
+        var usesHttp = agent is { StartupProbe.HttpGet: not null } or { LivenessProbe.HttpGet: not null, Lifecycle.PreStop.HttpGet: not null };
+        if (!isInjected || !usesHttp || agent is not { Ports: [var port, ..] } || !ServiceMesh.Intercepts(pod, port.ContainerPort))
             return;
         AgentProbes.ByCommand(agent, HasProbeCommand(agent));
         patch.Replace(["spec", "initContainers", containers.IndexOf(agent).ToString(CultureInfo.InvariantCulture)], JsonNode.Parse(KubeJson.Serialize(agent))!);
@@ -249,10 +250,13 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
         agent.VolumeMounts.Add(SidecarContainer.Mount(EndpointsVolume, EndpointsFolder));
         agent.VolumeMounts.Add(SidecarContainer.Mount(PodVolume, PodFolder));
         agent.VolumeMounts.Add(SidecarContainer.Mount(PodVolume, SidecarContainer.ApiTokenFolder));
-        if (ServiceMesh.Intercepts(pod, settings.Port))
+        var isMeshed = ServiceMesh.Intercepts(pod, settings.Port);
+        if (isMeshed)
             AgentProbes.ByCommand(agent, HasProbeCommand(agent));
         else
             agent.Lifecycle.PreStop = AgentProbes.AgentHook(settings.Port, key);
+        if (isNative && !isMeshed && template.IsOfThisVersion(agent.Image))
+            AgentProbes.SkipStartup(agent);
         if (isNative)
             agent.RestartPolicy = "Always";
         patch.AddItem(isNative ? ["spec", "initContainers"] : ["spec", "containers"], agent);

@@ -90,7 +90,8 @@ public sealed class InjectionFitTests : IDisposable
     {
         var (pod, _) = await InjectAsync(Asks + annotations, spec);
 
-        Assert.All((string[])["startupProbe", "livenessProbe", "readinessProbe"], name => Assert.Equal(probe, HandlerOf(Agent(pod)[name])));
+        Assert.All((string[])["livenessProbe", "readinessProbe"], name => Assert.Equal(probe, HandlerOf(Agent(pod)[name])));
+        Assert.Equal(probe == "exec" ? probe : null, HandlerOf(Agent(pod)["startupProbe"]));
         Assert.Equal(hook, HandlerOf(pod["spec"]!["containers"]![0]!["lifecycle"]!["preStop"]));
     }
 
