@@ -247,7 +247,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         if (_options.Endpoints.Any(endpoint => endpoint.InProcess is not null))
             LogApplicationDraining(seconds, aloneSeconds);
         else if (_options.Sidecar is { } sidecar)
-            LogSidecarDraining(sidecar.StreamGrace.TotalSeconds);
+            LogDraining(sidecar.StreamGrace.TotalSeconds, sidecar.StreamGrace.TotalSeconds);
         else
             LogDraining(seconds, aloneSeconds);
     }
@@ -269,7 +269,4 @@ public sealed partial class PicoAgent : IAsyncDisposable
 
     [LoggerMessage(3005, LogLevel.Information, "Stopping at once: all connections end now")]
     private partial void LogHalting();
-
-    [LoggerMessage(3009, LogLevel.Information, "Draining: open streams have {Seconds} s to finish while the application shuts down")]
-    private partial void LogSidecarDraining(double seconds);
 }

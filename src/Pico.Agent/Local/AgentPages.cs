@@ -28,6 +28,7 @@ internal sealed class AgentPages(
 
     private readonly ServiceProbes _probes = new(traffic, options.ServiceConnectTimeout, time);
     private readonly AgentMetrics _metrics = new(options, table, tunnels, traffic, () => IsReady(options, table, tunnels, readiness), time);
+    private volatile bool _wasAccepted;
 
     /// <summary>The connection log; null if the agent has none.</summary>
     public ConnectionLog? Log { get; init; }
@@ -83,9 +84,13 @@ internal sealed class AgentPages(
         await CompletesAsync(Task.WhenAny(readiness.WhenReady, readiness.WhenDraining), ProbeWait, cancellationToken);
         if (readiness.IsDraining)
             return LocalServer.Text(200, "draining");
-        // A tunnel is enough. An agent whose service fails its health check registers nothing, and must not block a rollout.
-        return needsServer && tunnels.Statistics.Opened == 0 ? LocalServer.Text(503, "no server has accepted the agent yet") : Answer("/ready");
+        if (needsServer && !_wasAccepted && readiness.IsReady && Array.Exists(tunnels.Sessions, IsAccepted))
+            _wasAccepted = true;
+        return needsServer && !_wasAccepted ? LocalServer.Text(503, "no server has accepted the agent yet") : Answer("/ready");
     }
+
+    // It needs no registration, because an agent whose service fails its health check has none, and must not block a rollout.
+    private static bool IsAccepted(TunnelSession session) => session.Registrar is { FirstPass.IsCompleted: true, Refusals.Count: 0 };
 
     private async Task<bool> CompletesAsync(Task task, TimeSpan timeout, CancellationToken cancellationToken)
     {

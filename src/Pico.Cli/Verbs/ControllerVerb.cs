@@ -34,6 +34,7 @@ internal static class ControllerVerb
         new(AgentSettings.Definitions.Definitions.Select(d => d.Name).ToHashSet(StringComparer.Ordinal), AgentSettings.Definitions.Check)
         {
             FindDoubts = AgentSettings.FindDoubts,
+            FindConflicts = AgentSettings.Definitions.FindConflicts,
         };
 
     private static async Task<int> RunAsync(ControllerSettings settings, VerbContext context)

@@ -1,3 +1,5 @@
+using Pico.Options;
+
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>Decides which options of <see cref="AgentTemplate.Config"/> apply to an agent.</summary>
@@ -12,16 +14,20 @@ internal static class AgentDefaults
         return settings with { Options = options };
     }
 
+    /// <summary>The default grace period; null if there is none. <see cref="Apply"/> leaves it out, because it must fit the agent's pod.</summary>
+    public static long? GraceSeconds(AgentTemplate template) =>
+        Duration.TryParse(template.Config.GetValueOrDefault("grace-period"), out var grace) ? (long)grace.TotalSeconds : null;
+
     private static bool Applies(string name, SidecarSettings settings, AgentTemplate template)
     {
         var servers = settings.Options["server"];
         if (name == "http-proxy")
             return !SidecarContainer.AreServicesOfARelease(servers);
         if (!name.StartsWith("server-tls.", StringComparison.Ordinal))
-            return true;
-        // The agent would trust both CAs, but pico.dev/server-ca is meant to replace the default.
+            return name != "grace-period";
+        // A pod with pico.dev/server-ca trusts only that CA.
         var hasOwnCa = settings.ServerCa.Length > 0 && settings.ServerCa != template.ServerCa;
-        if (name == "server-tls.ca" && hasOwnCa)
+        if (name is "server-tls.ca" or "server-tls.insecure" && hasOwnCa)
             return false;
         return ServerAuthorities.AreFor(servers) && TokenAudience.FindOtherServer(servers, template) is null;
     }

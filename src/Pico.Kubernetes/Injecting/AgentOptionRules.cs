@@ -11,6 +11,9 @@ public sealed record AgentOptionRules(IReadOnlySet<string> Names, Func<string, s
     /// <summary>Gives what is probably a mistake in a value that is allowed, from the option's name and that value.</summary>
     public Func<string, string, IEnumerable<string>> FindDoubts { get; init; } = static (_, _) => [];
 
+    /// <summary>Returns the rules that options break together, although each is valid by itself.</summary>
+    public Func<IReadOnlyDictionary<string, string>, IEnumerable<(string Name, string Problem)>> FindConflicts { get; init; } = static _ => [];
+
     /// <summary>True for an option that depends on how the pod is put together, or on files, which are not in it, or that is a secret.</summary>
     public static bool IsReserved(string name) => OfThePod.Contains(name) || name.EndsWith("-file", StringComparison.Ordinal);
 

@@ -47,7 +47,22 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
                 problems.AddRange(rules.FindDoubts(name, accepted).Select(doubt => $"{key}: {doubt}"));
         }
 
+        DropConflictingDelays(options, problems);
         return AgentDefaults.Apply(Consistent(settings, problems), template);
+    }
+
+    // An annotated delay can contradict the default of the other one, and the agent would then refuse to start.
+    private void DropConflictingDelays(Dictionary<string, string> options, List<string> problems)
+    {
+        var delays = options.Concat(template.Config).Where(o => IsDelay(o.Key)).DistinctBy(o => o.Key).ToDictionary();
+        foreach (var (name, problem) in rules.FindConflicts(delays).Where(conflict => IsDelay(conflict.Name)))
+        {
+            problems.Add($"{PicoNames.Prefix}{name}: {problem}");
+            foreach (var delay in delays.Keys)
+                options.Remove(delay);
+        }
+
+        static bool IsDelay(string option) => option.StartsWith("reconnect.", StringComparison.Ordinal);
     }
 
     private static string Advice(string key, string value, IDictionary<string, string> annotations) => key switch

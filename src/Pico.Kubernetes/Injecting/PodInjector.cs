@@ -193,12 +193,13 @@ internal sealed class PodInjector(AgentTemplate template, InjectionPolicy policy
     }
 
     // A drain that holds back the application's SIGTERM uses up the application's time, so it gets a quarter of that at most.
-    // Any other drain ends 5 s before the pod's grace period does.
-    private static long GraceSeconds(V1PodSpec pod, SidecarSettings settings)
+    // Any other drain ends 5 s before the pod's grace period does. The default for all agents can only shorten either.
+    private long GraceSeconds(V1PodSpec pod, SidecarSettings settings)
     {
         double termination = TerminationSeconds(pod);
         var holds = settings.HoldsStop && pod.Containers.Any(c => c.Lifecycle?.PreStop is null);
-        return (long)Math.Max(1, holds ? Math.Min(termination / 4, MaxHold.TotalSeconds) : termination - Reserve.TotalSeconds);
+        var longest = (long)Math.Max(1, holds ? Math.Min(termination / 4, MaxHold.TotalSeconds) : termination - Reserve.TotalSeconds);
+        return Math.Min(longest, AgentDefaults.GraceSeconds(template) ?? longest);
     }
 
     private void AddPullSecrets(JsonPatch patch, V1Pod pod)

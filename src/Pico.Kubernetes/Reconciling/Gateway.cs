@@ -2,7 +2,6 @@ using k8s.Models;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
-using Pico.Options;
 
 namespace Pico.Kubernetes.Reconciling;
 
@@ -108,7 +107,8 @@ internal static class Gateway
         var spec = endpoint.Spec;
         var metadata = new V1ObjectMeta { Labels = PodLabels(endpoint) };
         var files = AgentConfigWriter.Write(spec, address);
-        if (files.WithSettings.Length == 0 || (spec.Server is not null && PicoEndpointPolicy.Of(spec).Access.Restricts))
+        var isExternal = spec.Server is not null || !SidecarContainer.AreServicesOfARelease(template.Server);
+        if (files.WithSettings.Length == 0 || (isExternal && PicoEndpointPolicy.Of(spec).Access.Restricts))
             return new() { Metadata = metadata, Spec = Pod(endpoint, ("endpoints", EndpointSettings.CommandLine(spec, address)), template, selector, facts) };
 
         metadata.Annotations = files.ByName().ToDictionary(file => PicoNames.Prefix + file.Key, file => file.Value, StringComparer.Ordinal);
@@ -131,7 +131,9 @@ internal static class Gateway
             [served.Option] = served.Value,
             ["server"] = spec.Server ?? template.Server,
         };
-        var terminationSeconds = GraceSeconds(template) + ReserveSeconds;
+        if (template.Config.TryGetValue("grace-period", out var grace))
+            options["grace-period"] = grace;
+        var terminationSeconds = (AgentDefaults.GraceSeconds(template) ?? DefaultGraceSeconds) + ReserveSeconds;
         var settings = AgentResources.Fit(SidecarSettings.Of(template), null, facts) with
         {
             Options = options,
@@ -170,9 +172,6 @@ internal static class Gateway
             ],
         };
     }
-
-    private static long GraceSeconds(AgentTemplate template) =>
-        template.Config.TryGetValue("grace-period", out var text) && Duration.TryParse(text, out var grace) ? (long)grace.TotalSeconds : DefaultGraceSeconds;
 
     private static V1ObjectMeta Metadata(PicoEndpoint endpoint) => new()
     {

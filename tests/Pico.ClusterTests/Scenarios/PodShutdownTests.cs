@@ -11,7 +11,7 @@ public sealed class PodShutdownTests(PicoRelease pico)
     // Nothing ends before SIGTERM. The response ends well after it, so that the agent's time for last bytes does not cover it.
     private const string Application =
         """
-        exec node -e '
+        cd /peers && exec node -e '
         const server = require("http").createServer((request, response) => {
           if (request.url != "/long") return response.end();
           response.write("begun");
@@ -46,7 +46,7 @@ public sealed class PodShutdownTests(PicoRelease pico)
 
         await using var clients = client.Start(
             $$"""
-            node -e '
+            cd /peers && node -e '
             const to = id => ({ headers: { "x-pico-endpoint": id } });
             require("http").get("http://{{proxy}}/long", to("{{scene.Endpoint("download")}}"), response => response
               .on("data", data => console.log(`${data}`)).on("close", () => console.log("complete", response.complete)));

@@ -165,6 +165,19 @@ public sealed class InjectedAgentTests : IDisposable
         async Task<bool> IsReadyAsync(string caller) => (await http.GetAsync($"/ready?for={caller}", Cancellation)).IsSuccessStatusCode;
     }
 
+    [Fact(Timeout = 60_000)]
+    public async Task AgentOfAService_WhoseEndpointIsRefused_StaysUnready()
+    {
+        await using var node = new TestNode { Judge = _ => "not permitted" };
+        await using var agent = Start(node);
+        using var http = Client(agent);
+        await _clock.WhenTimerAsync(typeof(Registrar));
+
+        await _clock.RunUntilAsync(agent.Agent.WhenReady, speed: 20);
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.GetAsync("/ready?for=rollout", TestContext.Current.CancellationToken)).StatusCode);
+    }
+
     private static HttpClient Client(RunningAgent agent) =>
         new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new($"http://{agent.Agent.LocalAddress}") };
 

@@ -49,6 +49,26 @@ public sealed class AgentDefaultsTests
         Assert.Equal([null, "none", "3"], Options(agent, "server-tls.ca", "http-proxy", "connections"));
     }
 
+    [Theory]
+    [InlineData("grace-period", "5m", "", "grace-period", "7s")]
+    [InlineData("grace-period", "2s", "", "grace-period", "2s")]
+    [InlineData("server-tls.insecure", "true", "pico.dev/server-ca: secret/mine", "server-tls.insecure", null)]
+    [InlineData("reconnect.min-delay", "10s", "pico.dev/reconnect.max-delay: 5s", "reconnect.max-delay", null)]
+    [InlineData("reconnect.max-delay", "2h", "pico.dev/reconnect.min-delay: 1h", "reconnect.min-delay", "1h")]
+    public void Default_IsFittedToThePod(string name, string value, string annotations, string option, string? expected)
+    {
+        _options.Agent.Config = new Dictionary<string, string> { [name] = value };
+
+        var agent = Inject(annotations, out _).InitContainers[0];
+
+        Assert.Equal([expected], Options(agent, option));
+        Assert.Contains(agent.Env, variable => variable is { Name: "_PICO_STREAM_GRACE", Value: "25s" });
+    }
+
+    [Fact]
+    public void Access_WithServersElsewhere_IsPassedWhereNoAgentCanIgnoreIt() => Assert.Contains(
+        "access=token", Options(Deploy(_options.Agent, "access: {token: true}").Containers[0], "endpoints")[0], StringComparison.Ordinal);
+
     [Fact]
     public void ForwardSidecar_GetsOnlyTheLogOptions()
     {
@@ -81,7 +101,7 @@ public sealed class AgentDefaultsTests
         var pod = Deploy(OptionsFile.Read(ControllerSettings.Definitions, "controller.yaml", out var problems, file.ToArray()).Controller.Agent);
 
         Assert.Empty(problems);
-        Assert.Equal(["debug"], Options(pod.Containers[0], "log.level"));
+        Assert.Equal(["debug", "20m"], Options(pod.Containers[0], "log.level", "grace-period"));
         Assert.Equal(1210, pod.TerminationGracePeriodSeconds);
         Assert.Equal(new Dictionary<string, string> { ["kubernetes.io/os"] = "linux", ["example.com/pool"] = "edge" }, pod.NodeSelector);
         Assert.Equal(
