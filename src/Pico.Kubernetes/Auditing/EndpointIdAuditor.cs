@@ -42,10 +42,15 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
 
         if (displaced.Count == 0)
             return null;
+        // Younger pods may be newcomers, or the displaced team's replacements. So they count, but are no reason to delete the claim.
+        var werePodsFirst = !owner!.IsRemote && displaced.Exists(p => p.Created < owner.ClaimedSince);
+        var remedy = werePodsFirst
+            ? "The pods had the ID first. If it is theirs, delete that PicoEndpoint. An admission policy can restrict claims (docs/kubernetes.md)."
+            : "Check which namespace should have the ID. If the claim is legitimate, change the pods' annotation.";
         return new(
             ProblemKind.EndpointTaken,
-            $"The PicoEndpoint {owner!.Key} has claimed the endpoint ID {id}, so the pods that are annotated with it in {NamespacesOf(displaced)} "
-            + "get no requests. Delete that PicoEndpoint, or change the pods' ID. An admission policy can restrict claims (docs/kubernetes.md).");
+            $"The PicoEndpoint {owner.Key} has claimed the endpoint ID {id}, so annotated pods in other namespaces ({NamespacesOf(displaced)}) "
+            + $"get no requests. {remedy}");
     }
 
     private Problem? AuditSharing(string id, string server, List<AgentPod> annotated)
@@ -74,7 +79,8 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
         view.Pods.In(endpoint.Key.Namespace),
         p => p.Serves(endpoint) && (endpoint.Spec.Server ?? p.Server) == server && IsServing(p, endpoint.Spec.EndpointId!));
 
-    private bool IsServing(AgentPod pod, string id) => pod is { IsLive: true, IsReady: true } && RefusalOf(pod, id) is null;
+    private bool IsServing(AgentPod pod, string id) =>
+        pod is { IsLive: true, IsReady: true } && RefusalOf(pod, id) is null && view.ReportOf(pod)?.FaultOf(id)?.Reason != Fault.NotConnected;
 
     // Without an answer from the agent, the refusal is inferred from the claims.
     private string? RefusalOf(AgentPod pod, string id)

@@ -95,6 +95,9 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
         };
         if (before is null || (silences is 0 or >= SilencesToBelieve && !before.SaysTheSameAs(report)))
             view.Reports.Set(key, report);
+        // This lasts only for ResumeTime, so it need not slow down with the number of agents.
+        if (endpoint is not null && report is { Failure: not null, IsCutOff: false })
+            return Often;
         var isDialing = report.Failure is null && pod.EndpointIds.Any(id => report.FaultOf(id)?.Reason == Fault.NotConnected);
         var isInDoubt = isDialing
             || report is { Failure: not null, HasFailedBefore: false } or { ServiceFailsSince: not null, IsServiceFailureConfirmed: false };

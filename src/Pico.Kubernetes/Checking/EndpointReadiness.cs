@@ -16,7 +16,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     /// <summary>The reason while an agent waits for another container of its pod.</summary>
     public const string PodNotReady = "PodNotReady";
 
-    /// <summary>A warning if old agents serve, and a new one keeps failing to connect; otherwise null.</summary>
+    /// <summary>A warning if old agents serve, and a new one is refused or keeps failing to connect; otherwise null.</summary>
     public string? BlockedRollout { get; private init; }
 
     /// <summary>Not ready, for the reason of the condition Programmed.</summary>
@@ -43,12 +43,12 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
 
         var awaited = agents.Find(a => serving.Exists(old => IsWaitingToReplace(a.Pod, old.Pod)));
         if (awaited is not null)
-            why = $" The rollout is waiting for pod {awaited.Pod.Key.Name}: {awaited.Fault!.Text}.";
+            why = $" The rollout is waiting for pod {awaited.Pod.Key.Name}: {awaited.Fault!.Text}. Old agents keep their previous settings.";
         var message = $"{serving.Count} of {agents.Count} {(agents.Count == 1 ? "agent is" : "agents are")} ready.{why}";
         EndpointReadiness ready = serving.Exists(a => a.Doubt.Length == 0)
             ? new("AgentsReady", message, serving.Count, agents.Count)
             : new("NotVerified", $"{message} Pod {serving[0].Pod.Key.Name}: {serving[0].Doubt}.", serving.Count, agents.Count);
-        var isBlocked = awaited is not null && view.ReportOf(awaited.Pod) is { HasFailedBefore: true };
+        var isBlocked = awaited is not null && (awaited.Fault!.Reason == Fault.Refused || view.ReportOf(awaited.Pod) is { HasFailedBefore: true });
         return isBlocked ? ready with { BlockedRollout = why.TrimStart() } : ready;
     }
 

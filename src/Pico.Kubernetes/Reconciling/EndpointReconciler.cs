@@ -20,7 +20,8 @@ internal sealed class EndpointReconciler(
     public async Task<TimeSpan?> ReconcileAsync(ObjectKey key, CancellationToken stop)
     {
         var endpoint = view.Endpoints.Get(key);
-        if (endpoint is { IsRemote: false })
+        // A remote resource gets its record from the RemoteReconciler of its release, if it has one.
+        if (endpoint is { IsRemote: false } || (endpoint is { Status: null or { Release: null } } && !view.IsOurs(endpoint)))
             await RecordClaimAsync(endpoint, stop);
         if (endpoint is null || endpoint.Metadata.DeletionTimestamp is not null || !view.IsOurs(endpoint))
             return null;
@@ -62,7 +63,7 @@ internal sealed class EndpointReconciler(
             return;
         try
         {
-            await client.MergeAsync(ResourceTypes.PicoEndpoints, endpoint.Key, "status", StatusWriter.Patch(claim, endpoint.Metadata.ResourceVersion), stop);
+            await client.MergeAsync(ResourceTypes.PicoEndpoints, endpoint.Key, "status", StatusWriter.Patch(claim, endpoint), stop);
         }
         catch (KubeApiException e) when (e.IsConflict)
         {

@@ -69,12 +69,15 @@ internal static class StatusWriter
         return new JsonObject { ["status"] = json };
     }
 
-    /// <summary>The merge patch that writes only <paramref name="claim"/>. It fails on another version, so a stale cache overwrites no record.</summary>
-    public static JsonObject Patch(ClaimRecord claim, string resourceVersion) => new()
+    /// <summary>The merge patch that writes only <paramref name="claim"/> into the status of <paramref name="endpoint"/>.</summary>
+    public static JsonObject Patch(ClaimRecord claim, PicoEndpoint endpoint)
     {
-        ["metadata"] = new JsonObject { ["resourceVersion"] = resourceVersion },
-        ["status"] = JsonNode.Parse(KubeJson.Serialize(new PicoEndpointStatus { Claim = claim })),
-    };
+        var patch = new JsonObject { ["status"] = JsonNode.Parse(KubeJson.Serialize(new PicoEndpointStatus { Claim = claim })) };
+        // A stale cache must not renew a record's time. The first record is unconditional, or a tenant could prevent it with constant edits.
+        if (endpoint.Status?.Claim is not null)
+            patch["metadata"] = new JsonObject { ["resourceVersion"] = endpoint.Metadata.ResourceVersion };
+        return patch;
+    }
 
     private static (string, string, string, string, long?) Shape(V1Condition c) => (c.Type, c.Status, c.Reason, c.Message, c.ObservedGeneration);
 }

@@ -88,6 +88,10 @@ public sealed class AgentCheckTests
 
         Assert.Matches("^The rollout is waiting for pod p1: .*503", await leader.EventAsync("orders", "RolloutBlocked"));
         Assert.Matches("^1 of 2 agents are ready. The rollout is waiting for pod p1: .*503", await leader.ReadyAsync("True", "AgentsReady"));
+
+        node.Judge = _ => "not yours";
+        node.Answer = "101 Switching Protocols";
+        await Eventually.TrueAsync(async () => (await leader.ReadyAsync("True", "AgentsReady")).Contains("not yours", StringComparison.Ordinal));
     }
 
     [Fact]

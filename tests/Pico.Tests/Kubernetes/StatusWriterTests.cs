@@ -35,6 +35,17 @@ public sealed class StatusWriterTests
         Assert.Equal(isReset, StatusWriter.Patch(usual)["status"]!.AsObject().ContainsKey(name));
     }
 
+    [Fact]
+    public void Claim_NeedsAnUnchangedResource_UnlessItIsTheFirst()
+    {
+        var claim = new ClaimRecord("web", DateTimeOffset.UnixEpoch);
+        var endpoint = new PicoEndpoint { Metadata = { ResourceVersion = "7" } };
+        Assert.Null(StatusWriter.Patch(claim, endpoint)["metadata"]);
+
+        endpoint.Status = new() { Claim = claim with { EndpointId = "old" } };
+        Assert.Equal("7", (string?)StatusWriter.Patch(claim, endpoint)["metadata"]!["resourceVersion"]);
+    }
+
     private static PicoEndpointStatus Status() => StatusWriter.Write(
         new() { Metadata = { Generation = 2 } }, new(true, "", ""), new(true, "", ""), new("", "", 0, 0), "", DateTimeOffset.UnixEpoch);
 }
