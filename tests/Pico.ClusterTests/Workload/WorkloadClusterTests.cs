@@ -42,7 +42,7 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         await scene.StartAsync();
 
         var pod = await scene.Workload.TryAdmitAsync(Shop, "annotations: {pico.dev/forward: 5432=acme-db}");
-        await scene.Workload.ApplyAsync(PicoRelease.Namespace, Manifests.RemoteEndpoint("partner", "tcp", 5432));
+        await scene.Workload.ApplyAsync(PicoRelease.Namespace, Manifests.RemoteEndpoint("partner", "TCP", 5432));
 
         await scene.Workload.UntilAsync("the endpoint is refused", PicoRelease.Namespace, "pep/partner", Patience, (JsonNode endpoint) =>
             Conditions.IsFalse(endpoint, "Accepted", "NoServers"));
