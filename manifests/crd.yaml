@@ -49,7 +49,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
         - name: Connected
           type: string
-          description: Whether an agent of a remote endpoint is registered.
+          description: Whether a remote endpoint has a registered agent.
           jsonPath: .status.conditions[?(@.type=="Connected")].status
         - name: Since
           type: date

@@ -96,7 +96,7 @@ static bool take_errors(char *text)
         append(text, ": ", details);
     }
     if (!*text)
-        append(text, "", "OpenSSL names no cause");
+        append(text, "", "OpenSSL reports no cause");
     return names_fips;
 }
 

@@ -5,4 +5,4 @@ type: application
 version: 0.9.0
 appVersion: 0.9.0
 kubeVersion: ">=1.20.0-0"
-keywords: [reverse-proxy, tunnel, ingress, sidecar]
+keywords: [reverse-tunnel, reverse-proxy, tunnel, ingress, sidecar]

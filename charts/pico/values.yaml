@@ -10,12 +10,12 @@ fullnameOverride: ""
 commonLabels: {}
 # -- Annotations for every object.
 commonAnnotations: {}
-# -- When the clean-up Job and the test pods are rendered. auto: only when Helm talks to a cluster, so that the output of helm template can be applied as it is.
+# -- When the cleanup Job and the test pods are rendered. auto: only when Helm talks to a cluster, so that the output of helm template can be applied as is.
 # always: for tools that only render but understand Helm's hooks. For Argo CD, see docs/chart.md#gitops-with-argo-cd-or-flux.
 hooks: auto
-# -- PreferDualStack or RequireDualStack gives the Services, those of your customers too, an IPv4 and an IPv6 address. SingleStack removes the second one.
-# Empty: Kubernetes gives a new Service one address, and those that exist keep their policy.
-# If the cluster refuses the policy, each resource reports AdmissionRefused, and its Service stays as it is.
+# -- PreferDualStack or RequireDualStack gives the Services, including your customers', an IPv4 and an IPv6 address. SingleStack removes the second one.
+# Empty: Kubernetes gives a new Service one address, and existing Services keep their policy.
+# If the cluster rejects the policy, each resource reports AdmissionRefused, and its Service is left unchanged.
 ipFamilyPolicy: ""
 
 # -- false leaves runAsUser, runAsGroup and fsGroup to the platform, as OpenShift requires.
@@ -32,7 +32,7 @@ images:
   pullSecrets: []
   # -- Names of image pull Secrets for agents, in each agent's namespace. The injector adds them to the pod's own.
   agentPullSecrets: []
-  # -- Copy those Secrets from the release's namespace to every namespace with an agent. Whoever can create a pod there can then read them.
+  # -- Copy those Secrets from the release's namespace to every namespace with an agent. Anyone who can create a pod there can then read them.
   copyAgentPullSecrets: false
   server:
     repository: pico-server
@@ -49,14 +49,14 @@ images:
     digest: ""
     pullPolicy: IfNotPresent
 
-# The servers: clients send requests to them, agents hold tunnels to them.
+# The servers: clients send requests to them, and agents open tunnels to them.
 server:
   # -- Set to false in a workload cluster, whose agents connect to servers elsewhere (docs/workload-clusters.md). Requires injector.agent.server.
   # The other values under server then have no effect, nor do auth, ingress and gateway.
   enabled: true
   # -- Number of servers. Ignored if autoscaling is enabled.
   replicas: 3
-  # -- Options of `pico server` (docs/configuration.md), by level: {proxy: {base-domain: example.com}}. What the chart sets itself is merged over them.
+  # -- Options of `pico server` (docs/configuration.md), as nested keys: {proxy: {base-domain: example.com}}. The chart's own settings take precedence.
   # If an option opens another port, create a Service for it yourself.
   config: {}
   log:
@@ -85,14 +85,14 @@ server:
     # -- The port for health checks, metrics and the status page.
     admin: 8003
   # -- The servers' ports for the Services of remote PicoEndpoints, one for each. "" disables remote endpoints and PicoCustomers.
-  # A Service whose port falls out of a new range is down until all servers have that range, so only widen it.
+  # A Service whose port is outside a new range is down until all servers have that range, so only widen it.
   servicePorts: 20000-29999
   # TLS termination: names of Secrets of type kubernetes.io/tls. Renewed certificates are reloaded without a restart.
   tls:
     # -- Enables TLS on the proxy port with this Secret.
     proxySecret: ""
     # -- The name that forward sidecars and helm test expect in the proxy certificate, such as pico.example.com.
-    # Default: upstreamServerName if both ports have the same Secret, else tests.serverName, else the full name of the Service.
+    # Default: upstreamServerName if both ports have the same Secret, otherwise tests.serverName if set, or else the full name of the Service.
     proxyServerName: ""
     # -- Enables TLS on the upstream port with this Secret.
     upstreamSecret: ""
@@ -126,7 +126,7 @@ server:
       type: ClusterIP
       port: 8001
       nodePort: null
-      # -- Such as kubernetes.io/ws.
+      # -- The protocol that a gateway should use, such as kubernetes.io/ws.
       appProtocol: null
       annotations: {}
       loadBalancerClass: null
@@ -142,12 +142,12 @@ server:
     enabled: false
     minReplicas: 3
     maxReplicas: 10
-    # -- Where Helm only renders, the Deployment gets minReplicas as its replicas, because removing the field means 1. true leaves the field out.
+    # -- When Helm only renders (helm template, Argo CD), replicas is set to minReplicas, because removing the field scales to 1. Set to true to omit it.
     omitReplicas: false
     targetCPUUtilizationPercentage: 70
-    # -- More metrics, as in autoscaling/v2.
+    # -- Additional metrics, in autoscaling/v2 format.
     metrics: []
-    # -- Scale in slowly: every server that leaves moves its tunnels.
+    # -- Scale down slowly, because removing a server moves its tunnels to the others.
     behavior:
       scaleDown:
         stabilizationWindowSeconds: 300
@@ -155,9 +155,9 @@ server:
   podDisruptionBudget:
     enabled: true
     maxUnavailable: 1
-    # -- Instead of maxUnavailable.
+    # -- Alternative to maxUnavailable.
     minAvailable: null
-    # -- IfHealthyBudget or AlwaysAllow; rendered from Kubernetes 1.27 on.
+    # -- IfHealthyBudget or AlwaysAllow; rendered for Kubernetes 1.27 and later.
     unhealthyPodEvictionPolicy: null
   # -- Spreads servers across Kubernetes nodes and zones where possible. Set [] to disable this, or provide your own constraints. The chart adds a missing
   # labelSelector and, from Kubernetes 1.27, matchLabelKeys, which keeps the spread after a rolling update. On nodes without a zone label, the first constraint
@@ -212,14 +212,14 @@ auth:
     # shop-.
     policy: open
   # -- Additional issuers of agent tokens, such as other clusters. The verifying key identifies a token's issuer:
-  #   - name: eu                        # what it is called here
+  #   - name: eu                        # a name for this issuer
   #     jwksUrl: https://eu.example.com/keys   # the issuer's own keys; the servers follow their rotation
-  #     configMap: eu-keys              # instead, or secret: a copy (kubectl get --raw /openid/v1/jwks), only where keys never rotate: not on EKS
+  #     configMap: eu-keys              # (or secret) replaces jwksUrl with a copy (kubectl get --raw /openid/v1/jwks); only if keys never rotate, so not on EKS
   #     entry: jwks.json                # the data key to read
   #     issuer: https://eu.example.com  # the token's iss, if it should be verified
   #     audience: pico                  # default: injector.agent.tokenAudience
-  #     namespaces: {shop: [orders, "shop-*"], "*": ["eu-*"]}   # of another cluster: what the ServiceAccounts of each namespace may register
-  #     local: true                     # or: these are ServiceAccounts of this cluster, and PicoEndpoints decide
+  #     namespaces: {shop: [orders, "shop-*"], "*": ["eu-*"]}   # for another cluster: what the ServiceAccounts of each namespace may register
+  #     local: true                     # alternatively, for this cluster's ServiceAccounts: PicoEndpoints control access
   issuers: []
   agents:
     # -- The Secret with the keys that verify tokens on the upstream port. Also set secretEntries, publicKeyEntries or jwksEntry.
@@ -234,7 +234,7 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- A token without the claim pico.endpoints permits nothing instead of everything.
+    # -- If true, a token without the pico.endpoints claim permits no endpoints instead of all.
     requireEndpoints: false
     # -- Revoked tokens, by subject, jti or fingerprint (sha256:…). Adding one closes its open connections without restarting the servers.
     revoked: []
@@ -251,9 +251,9 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- A token without the claim pico.endpoints permits nothing instead of everything.
+    # -- If true, a token without the pico.endpoints claim permits no endpoints instead of all.
     requireEndpoints: false
-    # -- As for agents. It also takes a client's ServiceAccount, as NAMESPACE/NAME, and needs no keysSecret for that.
+    # -- Revoked tokens, as for agents. Also accepts a client's ServiceAccount as NAMESPACE/NAME, which does not require keysSecret.
     revoked: []
   operators:
     # -- The Secret with the keys that verify tokens on the admin port. Also set secretEntries, publicKeyEntries or jwksEntry.
@@ -278,17 +278,17 @@ controller:
   log:
     level: info
     format: json
-  # -- Namespaces whose PicoEndpoints are served. Empty: all. With a list, it may read and change workloads only in those.
+  # -- Namespaces to watch for PicoEndpoints (all if empty). If set, the controller can read and modify workloads only in these namespaces.
   # Remote endpoints and customers need the release's own namespace in the list.
   watchNamespaces: []
-  # -- Annotate running pods, so that their agents follow the application's readiness, and take a changed configuration within seconds. It needs to patch pods.
-  # With false, agents register whether the application is ready or not, and a change takes up to two minutes.
+  # -- Annotate running pods, so that their agents follow the application's readiness and pick up changes within seconds. Requires permission to patch pods.
+  # If false, agents register whether the application is ready or not, and a change takes up to two minutes.
   refreshPods: true
   # -- Template for the URL in a PicoEndpoint's status, such as https://{endpoint}.example.com. By default, no URL is shown.
   urlTemplate: ""
-  # -- Run agents for PicoEndpoints with a serviceRef. With false, the controller may not create Deployments or ServiceAccounts.
+  # -- Run agents for PicoEndpoints with a serviceRef. If false, the controller is not allowed to create Deployments or ServiceAccounts.
   serviceRefs: true
-  # -- Base the Ready condition on whether the agents report, at their own port, that they can serve requests.
+  # -- Query each agent's own port, and set the Ready condition based on whether it can serve requests.
   checkAgents: true
   # -- For an API server that cannot reach pod addresses, as on EKS with an overlay CNI. The ports below must be free on the nodes, and the namespace must allow
   # privileged pods. An upgrade then stops one old controller before a new one is ready, so keep at least two replicas.
@@ -304,9 +304,9 @@ controller:
   podDisruptionBudget:
     enabled: true
     maxUnavailable: 1
-    # -- Instead of maxUnavailable.
+    # -- Alternative to maxUnavailable.
     minAvailable: null
-    # -- IfHealthyBudget or AlwaysAllow; rendered from Kubernetes 1.27 on.
+    # -- IfHealthyBudget or AlwaysAllow; rendered for Kubernetes 1.27 and later.
     unhealthyPodEvictionPolicy: null
   topologySpreadConstraints:
     - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway}
@@ -341,12 +341,12 @@ injector:
   namespaceSelector: {}
   # -- How long the API server waits for the webhook.
   timeoutSeconds: 5
-  # -- What happens to a pod that asks for a sidecar while no controller answers. Ignore: it starts without one, and gets an Event later.
-  # Fail: it is refused, and its workload tries again. Pods that ask for none, and Pico's own, are never refused. Fail needs Kubernetes 1.28.
-  # It also refuses the pods of a second release, unless namespaceSelector or controller.watchNamespaces leaves their namespaces out.
+  # -- What happens to a pod that requests a sidecar while no controller is available. Ignore: it starts without one, and gets an Event later.
+  # Fail: it is rejected, and its workload retries. Pods that request no sidecar, and Pico's own, are never rejected. Fail requires Kubernetes 1.28.
+  # It also rejects the pods of a second release, unless namespaceSelector or controller.watchNamespaces excludes their namespaces.
   # For Fail with helm template, pass your cluster's --kube-version.
   failurePolicy: Ignore
-  # -- Annotations of the MutatingWebhookConfiguration alone (ci/aks-values.yaml).
+  # -- Annotations for the MutatingWebhookConfiguration only (ci/aks-values.yaml).
   annotations: {}
   # -- auto: native sidecars if the API server and all kubelets are 1.29 or later. native: if the API server is. container: plain containers.
   sidecarMode: auto
@@ -360,7 +360,7 @@ injector:
     serverCa: ""
     # -- The audience of the agents' ServiceAccount tokens.
     tokenAudience: pico
-    # -- Default options of `pico agent` (docs/configuration.md), by level: {http-proxy: "http://proxy.example.com:3128", log: {level: debug}}. Accepts the
+    # -- Default options of `pico agent` (docs/configuration.md), as a map: {http-proxy: "http://proxy.example.com:3128", log: {level: debug}}. Accepts the
     # options that annotations accept, except server and endpoints. For a private CA, use --set-file injector.agent.config.server-tls.ca=ca.pem.
     # server-tls applies only to agents of injector.agent.server, and http-proxy is not used for this release's own Services. Forward sidecars use only log.
     # Anyone who can read a pod can read these values.
@@ -376,15 +376,15 @@ injector:
     # -- self: the controller generates and rotates the certificate. cert-manager: cert-manager issues it. given: you provide a Secret of type
     # kubernetes.io/tls.
     source: self
-    # -- For given: the Secret with a certificate for the webhook Service's name.
+    # -- If source is "given": the Secret with a certificate for the webhook Service's name.
     existingSecret: ""
-    # -- For given: the CA (PEM) that signed that certificate.
+    # -- If source is "given": the CA (PEM) that signed that certificate.
     caBundle: ""
     # -- For cert-manager: an existing issuer. By default, the release has its own CA.
     issuerRef: {}
 
-# The definitions of PicoEndpoint and PicoCustomer. They are kept when the release is uninstalled. A later release with another name adopts them by
-# helm install --take-ownership (Helm 3.17). A second release beside the first sets install to false.
+# The PicoEndpoint and PicoCustomer CRDs. They are kept when the release is uninstalled. A later release with a different name can adopt them with
+# helm install --take-ownership (Helm 3.17). For a second release in the same cluster, set install to false.
 crd:
   install: true
 
@@ -421,7 +421,7 @@ ingress:
 gateway:
   # -- Whether routes disable the request timeout. Gateway API 1.1 lacks that field. null: yes, unless Helm finds that the cluster lacks it (needs crd.install).
   timeouts: null
-  # Routes of the Gateway API (HTTPRoute).
+  # Gateway API routes (HTTPRoute).
   proxy:
     enabled: false
     parentRefs: []
@@ -435,15 +435,15 @@ gateway:
 
 # Google's load balancers, behind an Ingress or a Gateway on GKE (ci/gke-private-values.yaml).
 gke:
-  # -- Tells them to check /ready on the admin port: by a BackendConfig for each Ingress, by a HealthCheckPolicy and a GCPBackendPolicy for each route.
+  # -- Point their health checks at /ready on the admin port, with a BackendConfig per Ingress, or a HealthCheckPolicy and a GCPBackendPolicy per route.
   enabled: false
   # -- How long a response or a WebSocket may last. Google's default is 30.
   timeoutSeconds: 86400
 
 networkPolicy:
-  # -- Each Service of a remote endpoint has a policy of its own. When you switch this on or off, new connections to the servers can fail until the controller has
-  # written or deleted them all. To avoid that, apply a policy that admits everything to the servers for the time of the switch.
-  # Do the same when you change server.ports or controller.ports, because the policies admit only the new numbers.
+  # -- Each remote endpoint's Service has its own policy. When you change this value, new connections to the servers can fail until the controller has
+  # written or deleted them all. To avoid that, temporarily apply a policy that allows all traffic to the servers.
+  # Do the same when you change server.ports or controller.ports, because the policies allow only the new ports.
   # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/kubernetes.md#network-policies.
   enabled: false
   # -- NetworkPolicy peers that may reach the proxy port. Must include the pods with the annotation pico.dev/forward. Empty: everyone.
@@ -453,13 +453,13 @@ networkPolicy:
   # -- NetworkPolicy peers that may reach the admin port. Empty: nobody outside the release's namespace. With controller.hostNetwork, remote endpoints need the
   # Kubernetes nodes' addresses here.
   adminFrom: []
-  # -- Who may reach the Service of a customer or remote endpoint that has no from of its own, as NetworkPolicy peers. Empty: every pod of the cluster.
+  # -- NetworkPolicy peers that may reach the Service of a customer or remote endpoint that does not set "from". Empty: every pod in the cluster.
   remoteFrom: []
 
 monitoring:
   podMonitor:
     enabled: false
-    # -- A PodMonitor for the agents in all watched namespaces. null: as enabled. true also works beside serviceMonitor.
+    # -- A PodMonitor for the agents in all watched namespaces. Defaults to podMonitor.enabled. Can also be used with serviceMonitor.
     agents: null
     interval: 30s
     # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, with the name of its own Helm release.
@@ -486,11 +486,11 @@ monitoring:
   dashboards:
     enabled: false
     labels: {grafana_dashboard: "1"}
-    # -- Such as {grafana_folder: Pico}.
+    # -- Annotations for the ConfigMaps, such as {grafana_folder: Pico}.
     annotations: {}
 
 # helm test sends a request end to end, and checks the servers' status. With server.enabled: false, it checks that injector.agent.server accepts this
-# cluster's tokens. It then uses the agents' TLS settings, and of these values only agentTokenSecret.
+# cluster's tokens. It then uses the agents' TLS settings, and ignores the values below except enabled and agentTokenSecret.
 tests:
   enabled: true
   # -- A Secret in the release's namespace with an agent token under the key pico-token. By default, the test uses its ServiceAccount token.
@@ -502,5 +502,5 @@ tests:
   # -- The CA bundle that the test trusts for TLS. Has the same format as injector.agent.serverCa, which is the default.
   ca: ""
   # -- The name that the test expects in the certificates of the proxy and upstream ports.
-  # Default: server.tls.proxyServerName and upstreamServerName, else the full name of each Service.
+  # Default: server.tls.proxyServerName and upstreamServerName, otherwise the full name of each Service.
   serverName: ""

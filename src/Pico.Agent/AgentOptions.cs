@@ -113,7 +113,7 @@ public sealed class AgentOptions
         EndpointSpecParser.RefuseDuplicates(Endpoints, errors);
         errors.AddRange(Endpoints.Where(e => e.PolicyProblem is not null).Select(e => $"Endpoint \"{e.Id}\": {e.PolicyProblem}."));
         if (Servers.Count == 0)
-            errors.Add("No server is given; give its upstream port, such as ws://localhost:8001.");
+            errors.Add("No server is configured; specify its upstream port, such as ws://localhost:8001.");
         foreach (var server in Servers)
         {
             if (!Dialing.ServerUrl.TryParse(server.OriginalString, out _, out var error))
@@ -123,34 +123,34 @@ public sealed class AgentOptions
         if (ServerTls.Problem is { } problem)
             errors.Add(problem);
         if (!HttpProxySettings.IsValid(HttpProxy.Url))
-            errors.Add("The HTTP proxy is none; give http://host:port, https://host:port or none.");
+            errors.Add("The HTTP proxy is not valid; use http://host:port, https://host:port or none.");
         if (!Tunnel.Lines.CongestionControl.IsValid(CongestionControl))
-            errors.Add($"\"{CongestionControl}\" is no congestion control; give {Tunnel.Lines.CongestionControl.Allowed}.");
+            errors.Add($"\"{CongestionControl}\" is not a valid congestion control algorithm; use {Tunnel.Lines.CongestionControl.Allowed}.");
         if (MaxBandwidth is not (0 or (>= Bandwidth.Least and <= Bandwidth.Greatest)))
-            errors.Add($"The bandwidth is {MaxBandwidth} bits per second; give {Bandwidth.Least} to {Bandwidth.Greatest}, or 0 for no limit.");
+            errors.Add($"The bandwidth is {MaxBandwidth} bits per second; specify {Bandwidth.Least} to {Bandwidth.Greatest}, or 0 for no limit.");
         RequireRange(Connections, 1, 16, "The number of connections", errors);
-        RequireRange(MaxConcurrentConnects, 1, ushort.MaxValue, "The number of concurrent connects", errors);
-        RequirePositive(ReconnectMinDelay, "The least reconnect delay", errors);
-        RequirePositive(ServerConnectTimeout, "The server's connect time-out", errors);
-        RequirePositive(ServiceConnectTimeout, "The service's connect time-out", errors);
+        RequireRange(MaxConcurrentConnects, 1, ushort.MaxValue, "The number of concurrent connection attempts", errors);
+        RequirePositive(ReconnectMinDelay, "The minimum reconnect delay", errors);
+        RequirePositive(ServerConnectTimeout, "The server connect timeout", errors);
+        RequirePositive(ServiceConnectTimeout, "The service connect timeout", errors);
         if (ReconnectMaxDelay < ReconnectMinDelay)
-            errors.Add($"The greatest reconnect delay ({ReconnectMaxDelay}) is less than the least ({ReconnectMinDelay}).");
+            errors.Add($"The maximum reconnect delay ({ReconnectMaxDelay}) is less than the minimum ({ReconnectMinDelay}).");
         if (GracePeriod < TimeSpan.Zero)
-            errors.Add($"The grace period is {GracePeriod}; give zero or more.");
+            errors.Add($"The grace period is {GracePeriod}; it must not be negative.");
         if (BindAddress.Length > 0 && ListenPoint.Parse(BindAddress) is null)
-            errors.Add($"\"{BindAddress}\" is no address to listen on; give [host]:port, such as :8004 or 127.0.0.1:8004.");
+            errors.Add($"\"{BindAddress}\" is not a valid listen address; use [host]:port, such as :8004 or 127.0.0.1:8004.");
         return errors;
     }
 
     private static void RequireRange(int value, int least, int greatest, string what, List<string> errors)
     {
         if (value < least || value > greatest)
-            errors.Add($"{what} is {value}; give {least} to {greatest}.");
+            errors.Add($"{what} is {value}; it must be between {least} and {greatest}.");
     }
 
     private static void RequirePositive(TimeSpan value, string what, List<string> errors)
     {
         if (value <= TimeSpan.Zero)
-            errors.Add($"{what} is {value}; give more than zero.");
+            errors.Add($"{what} is {value}; it must be greater than zero.");
     }
 }

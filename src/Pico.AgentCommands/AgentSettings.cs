@@ -27,18 +27,18 @@ public sealed class AgentSettings
             s => s.Agent.Endpoints, (s, v) => s.Agent.Endpoints = v,
             "Endpoints to serve, as ID/ADDRESS; also accepted as arguments. ADDRESS is a port on localhost (127.0.0.1 or ::1) or host:port, "
             + "optionally after http://, https://, h2c://, h2:// or tcp://. Settings follow as a query: ?health=/ready&health-interval=5s, "
-            + "?ca=ca.pem, ?until=2027-01-31T18:00Z. With proxy://?allow=db.corp:5432+10.2.0.0/24:443, clients choose by SOCKS5 or HTTP CONNECT.",
+            + "?ca=ca.pem, ?until=2027-01-31T18:00Z. With proxy://?allow=db.corp:5432+10.2.0.0/24:443, clients pick a destination via SOCKS5 or HTTP CONNECT.",
             effect: ChangeRule.Harmless("each endpoint is judged by its address and its settings"))
         .Add(
             "endpoints-file", SharedOptions.File, s => s.EndpointsFile, (s, v) => s.EndpointsFile = v,
-            "YAML file with more endpoints. Reloaded on change. It may be missing at first.", effect: ChangeRule.OfFile(FileUse.Obeyed))
+            "YAML file with more endpoints. Reloaded on change. It need not exist at startup.", effect: ChangeRule.OfFile(FileUse.Obeyed))
         .Add(
             "pod-labels-file", SharedOptions.File, s => s.PodLabelsFile, (s, v) => s.PodLabelsFile = v,
             "File with the pod's labels (downward API), for an endpoints file that pods share. An endpoint with a selector is served only if it matches. "
-            + "Reloaded on change. If a file pico-ready is in the same directory, the agent registers only while that says true.",
+            + "Reloaded on change. If a pico-ready file is in the same directory, the agent registers only while it contains true.",
             effect: ChangeRule.Widens.Naming(FileUse.Read))
-        .Rule("pod-labels-file", s => s.PodLabelsFile.Length > 0 && s.EndpointsFile.Length == 0 ? "nothing to select from; give --endpoints-file too" : null)
-        .Rule("endpoints", s => s.Agent.Endpoints.Count == 0 && s.EndpointsFile.Length == 0 ? "nothing to serve; give --endpoints or --endpoints-file" : null)
+        .Rule("pod-labels-file", s => s.PodLabelsFile.Length > 0 && s.EndpointsFile.Length == 0 ? "nothing to select from; specify --endpoints-file too" : null)
+        .Rule("endpoints", s => s.Agent.Endpoints.Count == 0 && s.EndpointsFile.Length == 0 ? "nothing to serve; use --endpoints or --endpoints-file" : null)
         .Include(OfAgent(), s => s.Agent)
         .Include(LogOptions.Definitions, s => s.Log);
 
@@ -86,18 +86,18 @@ public sealed class AgentSettings
             "The servers' upstream port. With several, each tunnel prefers the next in the list.",
             effect: ChangeRule.By<IReadOnlyList<Uri>>(
                 "fewer servers, or another order, let nobody new in", (before, after) => after.Except(before).Any() ? Effect.Widens : Effect.Changes))
-        .Rule("server", o => o.Servers.Count == 0 ? "empty; give the upstream port of a server, such as ws://localhost:8001" : null)
+        .Rule("server", o => o.Servers.Count == 0 ? "is empty; specify a server's upstream port, such as ws://localhost:8001" : null)
         // In a pod it may come after the agent.
         .AddServerTls(o => o.ServerTls, (o, v) => o.ServerTls = v, o => o.Servers, caFile: SharedOptions.File)
         .Add(
-            ServerCa, OptionTypes.Parsed("pem", "certificates in PEM form, and no key", ReadCertificates, pem => pem),
+            ServerCa, OptionTypes.Parsed("pem", "PEM certificates, without a private key", ReadCertificates, pem => pem),
             o => o.ServerTls.CaPem, (o, v) => o.ServerTls = o.ServerTls with { CaPem = v },
-            "CA certificates for wss:// servers as PEM text, replacing the system's. Those of server-tls.ca-file are trusted too. pico invite sets it.",
+            "CA certificates for wss:// servers as PEM text, replacing the system's. Those in server-tls.ca-file are trusted too. pico invite sets it.",
             effect: ChangeRule.Widens)
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, SharedOptions.File,
-            "It may be missing at first. A renewed token with the same subject and rights keeps open connections.")
+            "It need not exist at startup. A renewed token with the same subject and permissions keeps connections open.")
         .Add(
             "name", OptionTypes.Matching("name", "1 to 255 characters", t => t.Length is > 0 and <= 255), o => o.Name, (o, v) => o.Name = v,
             "Name shown in the servers' status and logs.", defaultText: "the host name", effect: ChangeRule.Harmless("it is only a label"))
@@ -111,11 +111,11 @@ public sealed class AgentSettings
             effect: ChangeRule.Limit<TimeSpan>((before, after) => after < before))
         .Add(
             "reconnect.min-delay", OptionTypes.Duration(Moment), o => o.ReconnectMinDelay, (o, v) => o.ReconnectMinDelay = v,
-            "Initial limit of the random reconnect delay. It doubles after each failure.", effect: OnlyTiming)
+            "Initial upper bound for the random reconnect delay. It doubles after each failure.", effect: OnlyTiming)
         .Add(
             "reconnect.max-delay", OptionTypes.Duration(Moment), o => o.ReconnectMaxDelay, (o, v) => o.ReconnectMaxDelay = v,
             "Maximum reconnect delay.", effect: OnlyTiming)
-        .Rule("reconnect.max-delay", o => o.ReconnectMaxDelay < o.ReconnectMinDelay ? "less than reconnect.min-delay" : null)
+        .Rule("reconnect.max-delay", o => o.ReconnectMaxDelay < o.ReconnectMinDelay ? "must not be less than reconnect.min-delay" : null)
         .Add(
             "congestion-control", OptionTypes.Matching("name", Tunnel.Lines.CongestionControl.Allowed, Tunnel.Lines.CongestionControl.IsValid),
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,
@@ -142,18 +142,18 @@ public sealed class AgentSettings
             "Address of the agent's own port: /health, /ready, /metrics, /status, /check and /drain. Disabled if unset.", effect: OpensIfSet)
         .Add(
             "status-socket", SharedOptions.File, o => o.StatusSocket, (o, v) => o.StatusSocket = v,
-            "Unix socket with the pages of the agent's own port, but without /drain. pico-agent install sets it. Disabled if unset.",
+            "Unix socket that serves the same paths as the agent's own port, except /drain. pico-agent install sets it. Disabled if unset.",
             effect: OpensIfSet.Naming(FileUse.Written))
         .Add(
-            "connection-log", OptionTypes.Matching("output", "stdout, or a file's path", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal)),
+            "connection-log", OptionTypes.Matching("output", "stdout, or a file path", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal)),
             o => o.ConnectionLog, (o, v) => o.ConnectionLog = v,
-            "Write a line of JSON for each connection to a service, and one more if it lasts: to stdout, or to a file that is reopened after rotation. "
+            "Log a JSON line for each connection to a service, and another if it is long-lived, to stdout or to a file that is reopened after rotation. "
             + "Disabled if unset.",
             effect: ChangeRule.By<string>("a first log records more", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens)
                 .Naming(FileUse.Written))
-        .Warning("connection-log", o => LogFileName.FindDoubt(o.ConnectionLog, toSwitchOff: "leave the option out"))
+        .Warning("connection-log", o => LogFileName.FindDoubt(o.ConnectionLog, toSwitchOff: "omit the option"))
         .Add(
-            "drain-key", OptionTypes.Matching("key", "letters and digits, 16 or more", t => t.Length >= 16 && t.All(char.IsAsciiLetterOrDigit)),
+            "drain-key", OptionTypes.Matching("key", "at least 16 letters and digits", t => t.Length >= 16 && t.All(char.IsAsciiLetterOrDigit)),
             o => o.DrainKey, (o, v) => o.DrainKey = v,
             "Enables GET /drain/KEY on the agent's own port for other hosts. A local POST /drain needs no key.", secret: true, effect: OpensIfSet)
         .Add(

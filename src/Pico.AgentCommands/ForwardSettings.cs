@@ -31,7 +31,7 @@ public sealed class ForwardSettings
             "server", SharedOptions.Server, o => o.Server, (o, v) => o.Server = v,
             "The server's proxy port.")
         .AddServerTls(o => o.ServerTls, (o, v) => o.ServerTls = v, o => [o.Server], caFile: SharedOptions.File)
-        .Rule("server-tls.ca-file", o => LacksCaFile(o) ? $"{o.ServerTls.CaFile} is not there; give {OptionTypes.ExistingFile.Allowed}" : null)
+        .Rule("server-tls.ca-file", o => LacksCaFile(o) ? $"{o.ServerTls.CaFile} does not exist; specify {OptionTypes.ExistingFile.Allowed}" : null)
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, OptionTypes.ExistingFile,

@@ -14,7 +14,7 @@ public static class ForwardVerb
 {
     private static readonly OptionType<string> Endpoint =
         OptionTypes.Matching(
-            "endpoint", $"{EndpointId.Rule}; for a destination, write PORT=ENDPOINT/HOST:PORT, and for any endpoint, PORT=*", t => EndpointId.IsValid(t));
+            "endpoint", $"{EndpointId.Rule}; for a destination, use PORT=ENDPOINT/HOST:PORT, and for any endpoint, PORT=*", t => EndpointId.IsValid(t));
 
     private static readonly OptionType<IReadOnlyList<ForwardedPort>> Ports =
         OptionTypes.List("ports", ForwardedPort.Form, ForwardedPort.Parse, port => port.ToString());
@@ -27,9 +27,9 @@ public static class ForwardVerb
             Summary = "Forward local ports to endpoints.",
             Details =
                 "Forwards connections from local ports to endpoints, such as a database or SSH, through a server's proxy port. "
-                + "Give each port as PORT=ENDPOINT, or as PORT=ENDPOINT/HOST:PORT for a destination of a proxy:// endpoint. "
-                + "PORT=* gives each target a loopback address of its own when a worker asks for it. It needs --ports-key and --probe-addr. "
-                + "One port can also be two words: PORT ENDPOINT. An HTTP endpoint needs a token that names it in full. "
+                + "Specify each port as PORT=ENDPOINT, or as PORT=ENDPOINT/HOST:PORT for a destination of a proxy:// endpoint. "
+                + "PORT=* assigns each target its own loopback address when a worker requests one. It needs --ports-key and --probe-addr. "
+                + "A single port can also be two arguments: PORT ENDPOINT. An HTTP endpoint needs a token that lists its exact ID. "
                 + "Supports half-close. SIGTERM or Ctrl-C lets open connections finish.",
             Examples =
             [
@@ -37,7 +37,7 @@ public static class ForwardVerb
                 ("Two ports, one of them to a destination", $"{program} forward 5432=acme-db 8443=acme-net/wiki.corp:443 --token-file /run/secrets/pico"),
                 ("Any customer, for workers that know the key in PICO_PORTS_KEY",
                     $"{program} forward '15432=*' --probe-addr 127.0.0.1:8004 --ports-file /var/lib/pico/ports --token-file /run/secrets/pico"),
-                ("For anyone who can reach this host, through TLS with a token",
+                ("For anyone who can reach this host, over TLS with a token",
                     $"{program} forward 0.0.0.0:6379=cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
             Docs = "docs/expose.md, docs/workers.md, docs/configuration.md",
@@ -46,8 +46,8 @@ public static class ForwardVerb
         RunAsync)
         .Argument(
             "port", ForwardSettings.Listen, s => s.Forwarder.Listen, (s, v) => s.Forwarder.Listen = v,
-            "Where to listen: a port on loopback, or host:port. With =ENDPOINT, =ENDPOINT/HOST:PORT or =* after it, more such ports may follow.")
-        .Argument("endpoint", Endpoint, s => s.Forwarder.EndpointId, (s, v) => s.Forwarder.EndpointId = v, "The endpoint, if the port has no =.")
+            "Where to listen: a port on loopback, or host:port. Repeatable if followed by =ENDPOINT, =ENDPOINT/HOST:PORT or =*.")
+        .Argument("endpoint", Endpoint, s => s.Forwarder.EndpointId, (s, v) => s.Forwarder.EndpointId = v, "The endpoint, if PORT has no =.")
         .OrArguments("port", IsWholePort, Ports, s => s.Forwarder.Ports, (s, v) => s.Forwarder.Ports = v);
 
     // A word that only ends in = may be part of a secret, which no message is to repeat.

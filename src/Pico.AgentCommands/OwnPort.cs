@@ -33,7 +33,7 @@ internal static class OwnPort
         string bindAddress, string request, TimeSpan limit, string awaited, VerbContext context, TimeSpan startTime = default)
     {
         if (AddressOf(bindAddress) is not { } address)
-            return context.Fail($"\"{bindAddress}\" is no address: give [host]:port", ExitCode.Usage);
+            return context.Fail($"\"{bindAddress}\" is not a valid address: use [host]:port", ExitCode.Usage);
         using var timeout = new CancellationTokenSource(limit, TimeProvider.System);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.Stopping);
         try
@@ -42,11 +42,11 @@ internal static class OwnPort
             var head = answer.Length >= StatusLineStart ? answer[..StatusLineStart] : "nothing";
             // The kubelet makes an Event of what a failed probe prints, so include the reason from the response body.
             var why = answer.Split("\r\n\r\n", 2) is [_, [_, ..] body] ? $": {PrintableText.Of(body.Trim())}" : "";
-            return head.EndsWith(" 200", StringComparison.Ordinal) ? ExitCode.Clean : context.Fail($"the agent at {address} answered {head}{why}");
+            return head.EndsWith(" 200", StringComparison.Ordinal) ? ExitCode.Clean : context.Fail($"the agent at {address} returned {head}{why}");
         }
         catch (Exception e) when (e is SocketException or IOException)
         {
-            return context.Fail($"the agent at {address} (--bind-addr) is not reached: {Cause.Of(e.GetBaseException())}");
+            return context.Fail($"the agent at {address} (--bind-addr) cannot be reached: {Cause.Of(e.GetBaseException())}");
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
@@ -76,16 +76,16 @@ internal static class OwnPort
         catch (Exception e) when (e is SocketException or IOException)
         {
             var cause = address is UnixDomainSocketEndPoint && !File.Exists(address.ToString()) ? "no such file" : Cause.Of(e.GetBaseException());
-            throw new IOException($"the agent at {address} is not reached: {cause}", e);
+            throw new IOException($"the agent at {address} cannot be reached: {cause}", e);
         }
         catch (OperationCanceledException e) when (timeout.IsCancellationRequested)
         {
-            throw new IOException($"the agent at {address} has not answered within {PageTimeout.TotalSeconds} s", e);
+            throw new IOException($"the agent at {address} did not respond within {PageTimeout.TotalSeconds} s", e);
         }
 
         return answer.StartsWith("HTTP/1.1 200", StringComparison.Ordinal) && answer.Split("\r\n\r\n", 2) is [_, var body]
             ? body
-            : throw new IOException($"what answers at {address} is no agent");
+            : throw new IOException($"the process at {address} is not a Pico agent");
     }
 
     private static async Task<string> ExchangeWhenStartedAsync(EndPoint address, string request, TimeSpan startTime, CancellationToken cancellationToken)

@@ -10,12 +10,12 @@ public static class SharedOptions
 {
     /// <summary>A server's URL (<see cref="ServerUrl"/>).</summary>
     public static OptionType<Uri> Server { get; } = OptionTypes.Parsed(
-        "url", "a URL ws://host:port, wss://host:port, http://host:port or https://host:port, without user name, query or fragment; or host:port",
+        "url", "a URL like ws://host:port, wss://host:port, http://host:port or https://host:port, no username, query or fragment; or host:port",
         text => ServerUrl.TryParse(OptionTypes.WithScheme(text), out var url, out _) ? url : null, url => url.ToString().TrimEnd('/'));
 
     /// <summary>A file that need not exist yet. A secret in its place is refused, since the log names the file.</summary>
     public static OptionType<string> File { get; } = OptionTypes.Matching(
-        "file", "the path of a file", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal) && !TokenSource.IsSecret(t));
+        "file", "the path to a file", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal) && !TokenSource.IsSecret(t));
 
     /// <summary>Adds TLS with the servers that <paramref name="servers"/> gives; <paramref name="schemes"/> says which of their URLs mean TLS.</summary>
     public static OptionSet<T> AddServerTls<T>(
@@ -23,13 +23,13 @@ public static class SharedOptions
         where T : class, new() => options
         .Add(
             "server-tls.ca-file", caFile ?? OptionTypes.ExistingFile, o => get(o).CaFile, (o, v) => set(o, get(o) with { CaFile = v }),
-            $"CA certificates (PEM) for {schemes} servers, replacing the system's. Read at every connect.", effect: ChangeRule.Widens.Naming(FileUse.Read))
+            $"CA certificates (PEM) for {schemes} servers, replacing the system's. Reread on every reconnect.", effect: ChangeRule.Widens.Naming(FileUse.Read))
         .Add(
             "server-tls.certificate-file", OptionTypes.ExistingFile, o => get(o).CertificateFile, (o, v) => set(o, get(o) with { CertificateFile = v }),
-            "Client certificate (PEM), followed by intermediates. Read at every connect.", effect: ChangeRule.OfFile(FileUse.Sent))
+            "Client certificate (PEM), followed by intermediates. Reread on every reconnect.", effect: ChangeRule.OfFile(FileUse.Sent))
         .Add(
             "server-tls.key-file", OptionTypes.ExistingFile, o => get(o).KeyFile, (o, v) => set(o, get(o) with { KeyFile = v }),
-            "The client certificate's private key (PEM). Read at every connect.", effect: ChangeRule.OfFile(FileUse.Login))
+            "The client certificate's private key (PEM). Reread on every reconnect.", effect: ChangeRule.OfFile(FileUse.Login))
         .Add(
             "server-tls.server-name", OptionTypes.Matching("name", "a host name", t => Uri.CheckHostName(t) != UriHostNameType.Unknown),
             o => get(o).ServerName, (o, v) => set(o, get(o) with { ServerName = v }),
@@ -40,7 +40,7 @@ public static class SharedOptions
         .Rule("server-tls.certificate-file", o => get(o).Problem)
         .Rule(
             "server", o => get(o) != TlsSettings.Default && !servers(o).Any(s => s.Scheme is "wss" or "https")
-                ? $"no server begins with {schemes}, so nothing of server-tls would be used" : null);
+                ? $"no server begins with {schemes}, so the server-tls options would have no effect" : null);
 
     /// <summary>Adds the HTTP proxy on the way to the servers.</summary>
     public static OptionSet<T> AddHttpProxy<T>(this OptionSet<T> options, Func<T, HttpProxySettings> get, Action<T, HttpProxySettings> set)
@@ -49,10 +49,10 @@ public static class SharedOptions
             "http-proxy", OptionTypes.Matching("url", "a URL http://[user:password@]host:port or https://…, or none", HttpProxySettings.IsValid),
             o => get(o).Url, (o, v) => set(o, get(o) with { Url = v }),
             "HTTP proxy (CONNECT) for reaching servers, or none. Overrides NO_PROXY. The password is never shown.",
-            secret: true, defaultText: "what HTTPS_PROXY (for wss://), HTTP_PROXY (for ws://), ALL_PROXY and NO_PROXY say", effect: ChangeRule.Widens)
+            secret: true, defaultText: "from HTTPS_PROXY (for wss://), HTTP_PROXY (for ws://), ALL_PROXY and NO_PROXY", effect: ChangeRule.Widens)
         .Add(
             "http-proxy-ca-file", OptionTypes.ExistingFile, o => get(o).CaFile, (o, v) => set(o, get(o) with { CaFile = v }),
-            "CA certificates (PEM) for an https:// proxy, replacing the system's. Read at every connect.", effect: ChangeRule.Widens.Naming(FileUse.Read));
+            "CA certificates (PEM) for an https:// proxy, replacing the system's. Reread on every reconnect.", effect: ChangeRule.Widens.Naming(FileUse.Read));
 
     /// <summary>Adds the credential for the server, as text or in a <paramref name="file"/>; <paramref name="fileIs"/> says when that is read.</summary>
     public static OptionSet<T> AddToken<T>(
@@ -60,9 +60,9 @@ public static class SharedOptions
         OptionType<string> file, string fileIs)
         where T : class, new() => options
         .Add(
-            "token", OptionTypes.Matching("token", "visible ASCII without spaces, at most 16 KiB; without the word Bearer", TokenSource.IsToken), get, set,
+            "token", OptionTypes.Matching("token", "printable ASCII without spaces, at most 16 KiB; without the word Bearer", TokenSource.IsToken), get, set,
             "Token (JWT or customer's secret) for the server. Other local users can see arguments, so prefer token-file or the environment variable.",
             secret: true, effect: ChangeRule.Harmless("the vendor's own server judges it, and it permits nothing on this machine"))
         .Add("token-file", file, getFile, setFile, $"File with the token for the server. {fileIs}", effect: ChangeRule.OfFile(FileUse.Sent))
-        .Rule("token", o => get(o).Length > 0 && getFile(o).Length > 0 ? "given together with token-file; give one of them" : null);
+        .Rule("token", o => get(o).Length > 0 && getFile(o).Length > 0 ? "cannot be combined with token-file; specify only one" : null);
 }

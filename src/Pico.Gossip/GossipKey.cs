@@ -14,7 +14,7 @@ public sealed class GossipKey
     public GossipKey(ReadOnlySpan<byte> secret)
     {
         if (secret.Length != Length)
-            throw new ArgumentException($"A gossip key has {Length} bytes, not {secret.Length}.", nameof(secret));
+            throw new ArgumentException($"A gossip key must be {Length} bytes, not {secret.Length}.", nameof(secret));
         _secret = secret.ToArray();
     }
 

@@ -59,7 +59,7 @@ public sealed class GossipNode : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(time);
         ArgumentNullException.ThrowIfNull(loggers);
         if (Encoding.UTF8.GetByteCount(options.Life.NodeId) is 0 or > NodeLife.MaxNodeIdBytes)
-            throw new ArgumentException($"A node ID has 1 to {NodeLife.MaxNodeIdBytes} bytes.", nameof(options));
+            throw new ArgumentException($"A node ID must be 1 to {NodeLife.MaxNodeIdBytes} bytes.", nameof(options));
         _options = options;
         _time = time;
         _logger = loggers.CreateLogger<GossipNode>();
@@ -126,7 +126,7 @@ public sealed class GossipNode : IAsyncDisposable
     public void Set(string key, ReadOnlySpan<byte> value)
     {
         if (value.Length > MaxValueBytes)
-            throw new ArgumentException($"A value has at most {MaxValueBytes} bytes, not {value.Length}.", nameof(value));
+            throw new ArgumentException($"A value must be at most {MaxValueBytes} bytes, not {value.Length}.", nameof(value));
         var utf8 = KeyOf(key);
         lock (_shell.Core.Gate)
             _shell.Core.Set(utf8, value);
@@ -225,6 +225,6 @@ public sealed class GossipNode : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         var utf8 = Encoding.UTF8.GetBytes(key);
-        return utf8.Length is 0 or > MaxKeyBytes ? throw new ArgumentException($"A key has 1 to {MaxKeyBytes} bytes of UTF-8, not {utf8.Length}.", nameof(key)) : utf8;
+        return utf8.Length is 0 or > MaxKeyBytes ? throw new ArgumentException($"A key must be 1 to {MaxKeyBytes} bytes of UTF-8, not {utf8.Length}.", nameof(key)) : utf8;
     }
 }

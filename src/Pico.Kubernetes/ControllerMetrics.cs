@@ -28,7 +28,7 @@ internal sealed class ControllerMetrics
         _events = meter.CreateCounter<long>("pico.controller.events", "{event}", "Kubernetes events written.");
         _reviews = meter.CreateHistogram("pico.controller.admission.duration", "s", "Time to review a pod.", tags: null, DurationBuckets);
         _reconciles = meter.CreateHistogram("pico.controller.reconcile.duration", "s", "Time to reconcile an object.", tags: null, DurationBuckets);
-        meter.CreateObservableGauge("pico.controller.leader", () => IsLeader() ? 1 : 0, null, "1 if this controller leads.");
+        meter.CreateObservableGauge("pico.controller.leader", () => IsLeader() ? 1 : 0, null, "1 if this controller is the leader.");
         meter.CreateObservableGauge("pico.controller.queue.depth", () => QueueDepth(), "{object}", "Objects waiting for reconciliation.");
         meter.CreateObservableGauge("pico.controller.pods.missed", () => MissedPods(), "{pod}", "Pods that request an agent but were created without one.");
         meter.CreateObservableGauge(

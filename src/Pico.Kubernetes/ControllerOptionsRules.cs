@@ -11,29 +11,29 @@ public static class ControllerOptionsRules
         ArgumentNullException.ThrowIfNull(options);
         var (webhook, leadership, agent) = (options.Webhook, options.Leadership, options.Agent);
         if (options.UrlTemplate.Length > 0 && !options.UrlTemplate.Contains("{endpoint}", StringComparison.Ordinal))
-            yield return ("url-template", "has no {endpoint}; give for example https://{endpoint}.example.com");
+            yield return ("url-template", "must contain {endpoint}, as in https://{endpoint}.example.com");
         if (webhook.CertificateFile.Length > 0 != webhook.KeyFile.Length > 0)
-            yield return (webhook.KeyFile.Length > 0 ? "webhook.certificate-file" : "webhook.key-file", "missing; give the certificate and its key");
+            yield return (webhook.KeyFile.Length > 0 ? "webhook.certificate-file" : "webhook.key-file", "missing; specify both the certificate and its key");
         if (webhook.BindAddress.Length > 0 && webhook.BindAddress == options.BindAddress && !webhook.BindAddress.EndsWith(":0", StringComparison.Ordinal))
-            yield return ("webhook.bind-addr", "the same as bind-addr; give an address of its own");
+            yield return ("webhook.bind-addr", "must differ from bind-addr");
         if (leadership.RenewDeadline >= leadership.LeaseDuration)
-            yield return ("leadership.renew-deadline", "not less than leadership.lease-duration");
+            yield return ("leadership.renew-deadline", "must be less than leadership.lease-duration");
         if (leadership.RetryPeriod >= leadership.RenewDeadline)
-            yield return ("leadership.retry-period", "not less than leadership.renew-deadline");
+            yield return ("leadership.retry-period", "must be less than leadership.renew-deadline");
         if (agent.ServerCa.Length > 0 && !ServerAuthorities.AreFor(agent.Server))
-            yield return ("agent.server-ca", "no server of agent.server begins with wss://, so nobody is to be trusted; leave it out, or give a wss:// server");
+            yield return ("agent.server-ca", "requires TLS; remove it, or use a wss:// URL in agent.server");
         if (agent.ServerName.Length > 0 && !ServerAuthorities.AreFor(agent.Server))
-            yield return ("agent.server-name", "no server of agent.server begins with wss://, so none has a certificate; leave it out, or give one");
+            yield return ("agent.server-name", "requires TLS; remove it, or use a wss:// URL in agent.server");
         if (agent.ProxyCa.Length > 0 && !ServerAuthorities.AreFor(agent.ProxyUrl))
-            yield return ("agent.proxy-ca", "agent.proxy-url does not begin with wss://, so nobody is to be trusted; leave it out, or give a wss:// URL");
+            yield return ("agent.proxy-ca", "requires TLS; remove it, or use a wss:// URL in agent.proxy-url");
         if (agent.ProxyName.Length > 0 && !ServerAuthorities.AreFor(agent.ProxyUrl))
-            yield return ("agent.proxy-name", "agent.proxy-url does not begin with wss://, so it has no certificate; leave it out, or give a wss:// URL");
+            yield return ("agent.proxy-name", "requires TLS; remove it, or use a wss:// URL in agent.proxy-url");
         if (agent.ClientAudience == agent.TokenAudience)
-            yield return ("agent.client-audience", "the same as agent.token-audience, so a client could register endpoints; give another");
+            yield return ("agent.client-audience", "must differ from agent.token-audience, or a client could register endpoints");
         if (Quantity.IsMore(agent.CpuRequest, agent.CpuLimit))
-            yield return ("agent.cpu-request", "more than agent.cpu-limit");
+            yield return ("agent.cpu-request", "must not exceed agent.cpu-limit");
         if (Quantity.IsMore(agent.MemoryRequest, agent.MemoryLimit))
-            yield return ("agent.memory-request", "more than agent.memory-limit");
+            yield return ("agent.memory-request", "must not exceed agent.memory-limit");
         foreach (var problem in agent.NodeSelector.Select(label => AgentPlacement.CheckLabel(label.Key, label.Value)).OfType<string>())
             yield return ("agent.node-selector", problem);
     }

@@ -184,7 +184,7 @@ public sealed partial class PicoController : IAsyncDisposable
     }
 
     private string? WhatIsMissing() =>
-        !_version.Known.IsCompletedSuccessfully || !_releases.Synced.IsCompletedSuccessfully ? "the API server has not answered yet"
+        !_version.Known.IsCompletedSuccessfully || !_releases.Synced.IsCompletedSuccessfully ? "the API server has not responded yet"
         : _webhook is not null && _certificate.Current is null ? "the webhook has no certificate yet"
         : null;
 

@@ -9,14 +9,14 @@ public static class AgentVersions
     private static readonly (Version Since, string Feature)[] Features =
     [
         (new(0, 2, 0), "resuming a tunnel after its connection breaks"),
-        (new(0, 2, 0), "priority for small messages on a thin line"),
-        (new(0, 3, 0), "ending the sessions of an endpoint that leaves its file"),
-        (new(0, 3, 0), "dialling the next address while one hangs"),
-        (new(0, 3, 0), "returning the credit of idle connections"),
-        (new(0, 3, 0), "reporting when the certificate of an ingress ends"),
-        (new(0, 3, 0), "the door, and failing over between the agents of a proxy:// endpoint"),
-        (new(0, 3, 0), "trying its services when it starts"),
-        (new(0, 5, 0), "keeping connections of forward when a server is lost"),
+        (new(0, 2, 0), "priority for small messages on a slow link"),
+        (new(0, 3, 0), "closing the connections of an endpoint that is removed from its configuration"),
+        (new(0, 3, 0), "trying the next address when one hangs"),
+        (new(0, 3, 0), "releasing the flow-control credit of idle connections"),
+        (new(0, 3, 0), "reporting when an ingress certificate expires"),
+        (new(0, 3, 0), "the SOCKS5 and HTTP proxy, and failover between a proxy:// endpoint's agents"),
+        (new(0, 3, 0), "probing its services at startup"),
+        (new(0, 5, 0), "keeping forwarded connections open when a server is lost"),
     ];
 
     /// <summary>This program's version. All servers of an installation share it, except during a rolling upgrade.</summary>
@@ -36,6 +36,6 @@ public static class AgentVersions
         if (version is null || version >= Current)
             return null;
         var lacks = string.Join("; ", Features.Where(feature => version < feature.Since).Select(static feature => feature.Feature));
-        return $"An agent has version {version}, which is older than the servers' {Current}.{(lacks.Length > 0 ? $" It lacks: {lacks}." : "")}";
+        return $"An agent runs version {version}, which is older than the servers' {Current}.{(lacks.Length > 0 ? $" It lacks: {lacks}." : "")}";
     }
 }

@@ -25,13 +25,13 @@ public static class AgentWarnings
         var places = string.Join(" and ", clones.Distinct().Order(StringComparer.Ordinal));
         return new(
             HealthCause.ClonedAgent,
-            $"Agents named {clones.Key.Name} use one secret from {places}, and share its clients. A machine was cloned, or the secret has leaked.");
+            $"Agents named {clones.Key.Name} use the same secret from {places}, and share its traffic. A host was cloned, or the secret has leaked.");
     }
 
     private static HealthFinding? FindToken(CustomerPresence presence)
     {
         var id = presence.TokenAgents?.SelectMany(static agent => agent.Endpoints).Select(static endpoint => endpoint.Id).Min(StringComparer.Ordinal);
-        return id is null ? null : new(HealthCause.ServedByToken, $"An agent serves {id} with a token, and not with a secret of this record.");
+        return id is null ? null : new(HealthCause.ServedByToken, $"An agent serves {id} with a token instead of this customer's secret.");
     }
 
     private static HealthFinding? FindOldest(CustomerPresence presence) =>

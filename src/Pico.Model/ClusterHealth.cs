@@ -85,7 +85,7 @@ public static class ClusterHealth
     private static ClusterFinding? JudgeIngress(DateTimeOffset end, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
-        var reason = $"The certificate that agents last saw in front of the nodes is valid until {time}. They see a renewal only when they connect.";
+        var reason = $"The ingress certificate that agents last saw is valid until {time}. They detect a renewal only when they connect.";
         return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, Ingress, reason) : null;
     }
 
@@ -93,15 +93,15 @@ public static class ClusterHealth
     {
         var end = port.Min(static each => each.EndsAt);
         var nodes = Names(port.Where(each => each.EndsAt == end).Select(static each => each.Node));
-        return Judge($"{port.Key}.tls", $"The certificate of the {port.Key} port at {nodes}", end, now);
+        return Judge($"{port.Key}.tls", $"The certificate of the {port.Key} port on {nodes}", end, now);
     }
 
     private static ClusterFinding? Judge(string subject, string what, DateTimeOffset end, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
         if (end <= now)
-            return new(HealthCause.CertificateEnded, subject, $"{what} ended at {time}. New connections fail until it is replaced.", end);
-        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, subject, $"{what} ends at {time}.") : null;
+            return new(HealthCause.CertificateEnded, subject, $"{what} expired at {time}. New connections fail until it is replaced.", end);
+        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, subject, $"{what} expires at {time}.") : null;
     }
 
     private static ClusterFinding? FindBroken(IGrouping<string, (string Node, ListState List)> list)
@@ -120,7 +120,7 @@ public static class ClusterHealth
         if (!kept.Any(digest => known.Exists(other => other.List.Digest != digest && other.List.EarlierDigest != digest)))
             return null;
         var versions = known.GroupBy(static each => each.List.Digest, static each => each.Node).Select(Names).Order(StringComparer.Ordinal);
-        var reason = $"The nodes have had different lists for over a minute: one at {string.Join("; another at ", versions)}.";
+        var reason = $"The servers have had different lists for over a minute: one on {string.Join("; another on ", versions)}.";
         return new(HealthCause.ListDiffers, list.Key, reason);
     }
 

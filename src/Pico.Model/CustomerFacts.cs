@@ -26,7 +26,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
 
     private Outage? LastLoss => Endpoints.Select(static endpoint => endpoint.Outage).Where(static o => o is { WasServed: true }).MaxBy(static o => o!.Since);
 
-    private string? Mistake => Problems is [var first, ..] ? $"Its record is wrong: {first}." : null;
+    private string? Mistake => Problems is [var first, ..] ? $"Its PicoCustomer is invalid: {first}." : null;
 
     /// <summary>Judges the customer and its endpoints.</summary>
     public CustomerHealth Assess(DateTimeOffset now)
@@ -42,7 +42,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     }
 
     private static (HealthCause, string?) WhyRefused(Refusal refusal) => refusal.IsOutdated
-        ? (HealthCause.RecordChanged, "Its agent was refused before the record last changed. A running agent tries again within a minute.")
+        ? (HealthCause.RecordChanged, "Its agent was refused before the PicoCustomer last changed. A running agent retries within a minute.")
         : (HealthCause.Refused, refusal.Reason);
 
     private EndpointHealth Assess(EndpointFacts endpoint, DateTimeOffset now)
@@ -63,7 +63,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
 
     // A mistake in a record can suspend the customer, so report that mistake as the reason.
     private (HealthCause, string?) WhySuspended() => HasAgent
-        ? (HealthCause.StillConnected, "An agent is still connected. If that lasts, some node has an older record.")
+        ? (HealthCause.StillConnected, "An agent is still connected. If this persists, a server has an outdated PicoCustomer.")
         : (HealthCause.Suspended, Mistake);
 
     private (HealthCause, string?) WhyOffline(DateTimeOffset now)
@@ -76,9 +76,9 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
         if (HasAgent)
             return (WhyUnregistered(now), answer ?? "Its agent is connected, but has registered none of its endpoints.");
         if (NodeWithoutRecords is { } node)
-            return (HealthCause.RecordsNotRead, $"The node {node} has not read the records, so it admits no customer.");
+            return (HealthCause.RecordsNotRead, $"Server {node} has not loaded the PicoCustomers, so it rejects all customers.");
         if (Record.Credentials.All(credential => credential.Expires <= now))
-            return (HealthCause.NoCredential, answer ?? Mistake ?? "Its record has no secret that is valid now.");
+            return (HealthCause.NoCredential, answer ?? Mistake ?? "Its PicoCustomer has no currently valid secret.");
         if (Suspension.IsNamedIn(refusal?.Reason ?? departure?.Reason ?? loss?.Explain()))
             return (HealthCause.RecordChanged, Suspension.Lifted);
         if (refusal is not null)
@@ -93,7 +93,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
         if (endpoints.MaxBy(static endpoint => endpoint.State) is { State: not EndpointState.Healthy } worst)
             return (worst.Cause, $"{worst.Id} is {EndpointStates.NameOf(worst.State)}{(worst.Reason is null ? "." : $": {worst.Reason}")}");
         if (endpoints.Count == 0 && Presence.IsUnresponsive())
-            return (HealthCause.Unresponsive, "Its agents do not answer.");
+            return (HealthCause.Unresponsive, "Its agents are not responding.");
         return Mistake is { } mistake ? (HealthCause.InvalidRecord, mistake) : null;
     }
 }

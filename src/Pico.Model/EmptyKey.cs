@@ -12,7 +12,7 @@ public static class EmptyKey
     public static string Explain(string option)
     {
         var port = option.Split('.')[0];
-        var effect = port == "cluster" ? "the gossip port asks for no key" : $"the {port} port asks for no token";
-        return $"{option} was given empty, so {effect}. Give it a value, or leave it out.";
+        var effect = port == "cluster" ? "the gossip port requires no key" : $"the {port} port requires no token";
+        return $"{option} is empty, so {effect}. Set a value, or omit the option.";
     }
 }

@@ -25,7 +25,7 @@ public sealed record EndpointFacts(string Id, bool IsServed)
 public sealed record EndpointHealth(string Id, EndpointState State, HealthCause Cause, string? Reason)
 {
     /// <summary>The reason for <see cref="HealthCause.Unresponsive"/>.</summary>
-    public const string NoAnswer = "its agents do not answer";
+    public const string NoAnswer = "its agents are not responding";
 
     /// <summary>True if an agent reaches the endpoint's service, as far as is known, even if the service returns errors.</summary>
     public bool IsReady => Cause is HealthCause.None or HealthCause.RequestsFail;
@@ -50,7 +50,7 @@ public sealed record EndpointHealth(string Id, EndpointState State, HealthCause 
 
         return state == EndpointState.Healthy
             ? new(id, state, HealthCause.None, null)
-            : new(id, state, HealthCause.RequestsFail, facts.TrafficError ?? "tunnels to it are left out");
+            : new(id, state, HealthCause.RequestsFail, facts.TrafficError ?? "tunnels to it are temporarily excluded");
     }
 
     private static HealthCause CauseOf(Outage? outage) => outage switch

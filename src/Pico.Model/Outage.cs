@@ -13,7 +13,7 @@ public sealed record Outage(string Id, string Protocol, DateTimeOffset Since, bo
     public const string NeverSeen = "No agent has connected since the servers started.";
 
     /// <summary>The reason if an agent is gone and nobody knows why.</summary>
-    public const string Vanished = "Its last agent is gone. The node that held its tunnel has stopped, or does not say why.";
+    public const string Vanished = "Its last agent is gone. The server that held its tunnel has stopped, or reported no reason.";
 
     /// <summary>The reason if an agent has stopped gracefully.</summary>
     public const string Closed = "The agent closed its connection.";

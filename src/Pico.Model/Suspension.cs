@@ -8,7 +8,7 @@ namespace Pico.Model;
 public static class Suspension
 {
     /// <summary>Replaces a reason that mentions a suspension, once the suspension is lifted.</summary>
-    public const string Lifted = "Its suspension was lifted. A running agent is back within 15 s, or within a minute if it is older than 0.3.0.";
+    public const string Lifted = "Its suspension was lifted. A running agent reconnects within 15 s, or within a minute if it is older than 0.3.0.";
 
     private const string Words = CustomerSecret.Suspended;
 

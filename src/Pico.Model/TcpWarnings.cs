@@ -65,13 +65,13 @@ public static class TcpWarnings
         var those = string.Create(CultureInfo.InvariantCulture, $"{trouble.Count:N0} {noun} to {trouble.EndpointId} {verb}");
         return trouble.Cause switch
         {
-            Unlisted => $"The account {trouble.Client} is not among the record's clients, so {those} refused.",
-            NotAdmitted => $"The client {trouble.Client} is not admitted, so {those} refused.",
-            NotHttp => $"{those} opened without an HTTP request, but the endpoint speaks HTTP. For a database, begin its address at the agent with tcp://.",
-            AgentLost => $"{those} cut when an agent stopped or was lost.",
-            NodeLost => $"{those} cut when a server, or the way to it, was lost.",
-            NodeStopped => $"{those} cut when a server stopped.",
-            _ => $"{those} cut.",
+            Unlisted => $"ServiceAccount {trouble.Client} is not in the PicoCustomer's clients, so {those} refused.",
+            NotAdmitted => $"Client {trouble.Client} is not allowed, so {those} refused.",
+            NotHttp => $"{those} opened without an HTTP request, but the endpoint uses HTTP. For a database, use a tcp:// address in the agent.",
+            AgentLost => $"{those} dropped when an agent stopped or was lost.",
+            NodeLost => $"{those} dropped when a server failed or became unreachable.",
+            NodeStopped => $"{those} dropped when a server stopped.",
+            _ => $"{those} dropped.",
         };
     }
 }

@@ -12,15 +12,15 @@ public static class Cause
         return failure switch
         {
             FileNotFoundException { FileName: { } file } => $"no such file: {file}",
-            FileNotFoundException or DirectoryNotFoundException => "no such file or folder",
+            FileNotFoundException or DirectoryNotFoundException => "no such file or directory",
             UnauthorizedAccessException => "permission denied",
             _ when !IsResourceName(failure.Message) => failure.Message,
             { InnerException: { } inner } => Of(inner),
             SocketException socket => new SocketException((int)socket.SocketErrorCode).Message,
-            OperationCanceledException or TimeoutException => "it was not done in time",
+            OperationCanceledException or TimeoutException => "the operation timed out",
             EndOfStreamException or ObjectDisposedException => "the connection was closed",
             IOException when failure.Message.StartsWith("net_", StringComparison.Ordinal) => "the connection was closed",
-            IOException => "the system refuses it, or one of its limits is reached",
+            IOException => "the system refused the operation, or a system limit was reached",
             ArgumentException => "a name or path is not valid",
             _ => $"an unexpected {failure.GetType().Name}",
         };

@@ -11,7 +11,7 @@ public static class Secrets
     public const string Mask = "(secret)";
 
     /// <summary>What is wrong with a secret for which <see cref="IsPlaceholder"/> is true.</summary>
-    public const string PlaceholderProblem = "it holds a placeholder such as ${NAME}, and Pico does not expand variables; give the secret itself";
+    public const string PlaceholderProblem = "it contains a placeholder such as ${NAME}, and Pico does not expand variables; specify the secret itself";
 
     private static readonly SearchValues<char> UpperCaseName = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
     private static readonly SearchValues<char> LowerCaseName = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789_");

@@ -9,7 +9,7 @@ namespace Pico.Options;
 public static class Timestamp
 {
     /// <summary>The allowed format, for messages.</summary>
-    public const string Rule = "a date, a time and a zone, such as 2027-01-31T18:00Z or 2027-01-31T19:00+01:00";
+    public const string Rule = "a date and time with a time zone, such as 2027-01-31T18:00Z or 2027-01-31T19:00+01:00";
 
     private const int DateLength = 10;
     private const int FractionDigits = 7;

@@ -120,9 +120,9 @@ public sealed partial class TunnelConnection
     private static TunnelEnd Lost(Exception? failure) => new(TunnelError.TransportLost, failure switch
     {
         null => "the peer closed the connection",
-        StreamException { Error: StreamError.Draining } => "the node that relayed the connection stops",
-        StreamException { Error: StreamError.TunnelLost } => "the link to the node that relayed the connection is lost",
-        StreamException { Error: StreamError.Cancelled } => "the connection to the node that relayed it was cut",
+        StreamException { Error: StreamError.Draining } => "the server that relayed the connection is stopping",
+        StreamException { Error: StreamError.TunnelLost } => "the link to the server that relayed the connection was lost",
+        StreamException { Error: StreamError.Cancelled } => "the connection to the relaying server was dropped",
         _ => $"receiving failed: {TransportFailure.Words(failure)}",
     });
 
@@ -153,7 +153,7 @@ public sealed partial class TunnelConnection
         }
 
         if (Sender.IsFlooded)
-            throw new TunnelException(TunnelError.Flood, "the peer causes more answers than it reads");
+            throw new TunnelException(TunnelError.Flood, "the peer is sending requests faster than it reads the responses");
     }
 
     /// <summary>Runs the consumers of the streams that have got data.</summary>

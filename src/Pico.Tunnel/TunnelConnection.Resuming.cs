@@ -73,13 +73,13 @@ public sealed partial class TunnelConnection
         if (answer.NotResumed is not null)
         {
             if (!hello.AcceptsNewTunnel)
-                await handshake.RefuseAsync(TunnelError.ProtocolError, $"the node {answer.Id} opens a tunnel that was not asked for", cancellationToken);
+                await handshake.RefuseAsync(TunnelError.ProtocolError, $"server {answer.Id} opened a tunnel that was not requested", cancellationToken);
             return answer;
         }
 
         // An older node ignores the Resumption field, and treats the HELLO as a new tunnel.
         if (answer.Resumption?.Tunnel != asked.Tunnel)
-            await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"the node {answer.Id} is too old to resume a tunnel", cancellationToken);
+            await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"server {answer.Id} is too old to resume a tunnel", cancellationToken);
         await AttachAsync(transport, answer.Resumption!.Received);
         return answer;
     }
@@ -114,7 +114,7 @@ public sealed partial class TunnelConnection
     /// <summary>Returns the error for a rejected resume. If the tunnel still runs, the peer has claimed unsent bytes, so this ends the tunnel.</summary>
     private TunnelException Misfit(long peerReceived)
     {
-        var message = _resumable!.CanAttach(0) ? $"the peer claims {peerReceived} bytes, which is more than were sent" : "the tunnel has ended";
+        var message = _resumable!.CanAttach(0) ? $"the peer claims {peerReceived} bytes, which is more than were sent" : "the tunnel has closed";
         if (_resumable.CanAttach(0))
             BeginEnd(new TunnelEnd(TunnelError.ProtocolError, message), sayWhy: true);
         return new TunnelException(TunnelError.UnknownTunnel, message);
@@ -138,7 +138,7 @@ public sealed partial class TunnelConnection
         {
             if (_resumable is not { IsFruitless: true })
                 return FindPeerReason() ?? lost;
-            var fruitless = $"{ResumableTransport.MaxFruitless} connections in a row delivered nothing. The path may drop large packets (MTU)";
+            var fruitless = $"{ResumableTransport.MaxFruitless} connections in a row delivered no data. The path may drop large packets (MTU)";
             return lost with { Message = $"{lost.Message}, and {fruitless}" };
         }
 
@@ -164,7 +164,7 @@ public sealed partial class TunnelConnection
     {
         var table = _isClient ? null : _options.ResumeTable;
         if (table?.TryBeginWait() == false)
-            return lost with { Message = $"{lost.Message}, and too many tunnels wait for a connection" };
+            return lost with { Message = $"{lost.Message}, and too many tunnels are waiting to reconnect" };
         try
         {
             var wait = _wait = table is null ? null : PlanWait(table, isRelayGone, wasAbandoned);

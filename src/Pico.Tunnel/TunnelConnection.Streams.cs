@@ -32,9 +32,9 @@ public sealed partial class TunnelConnection
         get
         {
             if (IsResuming)
-                return "is interrupted";
+                return "is down";
             if (IsSilent)
-                return "is silent";
+                return "is unresponsive";
             TimeSpan delay;
             lock (Sender.Gate)
                 delay = _time.GetElapsedTime(0, _keepAlive.Delay(_time.GetTimestamp()));

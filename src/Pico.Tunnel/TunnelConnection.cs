@@ -240,7 +240,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         lock (Sender.Gate)
         {
             if (_ending != 0)
-                throw new TunnelException(TunnelError.Disposed, "the tunnel is over");
+                throw new TunnelException(TunnelError.Disposed, "the tunnel is closed");
             var answer = type == FrameType.Register ? _registrations.BeginRegister(id) : _registrations.BeginDeregister(id);
             Sender.AppendControl(type, id, payload);
             return answer.WaitAsync(cancellationToken);
@@ -354,7 +354,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
 
         Sender.Close();
         foreach (var stream in streams)
-            StreamTable.FailStream(stream, error, $"the tunnel ended: {end.Message}", isPeers: true);
+            StreamTable.FailStream(stream, error, $"the tunnel closed: {end.Message}", isPeers: true);
 
         // On a slow network, the last bytes of completed streams may still be in transit.
         if (sayWhy && await EndsWithin(_sending, isOrderly ? _options.FlushTimeout : _options.CloseTimeout))

@@ -361,9 +361,9 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
         if (_error != StreamError.None)
             throw new StreamException(_error, _errorMessage);
         if (OutputClosed || Phase != StreamPhase.Open)
-            throw new InvalidOperationException("The stream was not accepted yet, or its output was completed.");
+            throw new InvalidOperationException("The stream has not been accepted yet, or its output was completed.");
         if (!Pending.IsEmpty)
-            throw new InvalidOperationException("The stream has one writer, which already waits.");
+            throw new InvalidOperationException("A write is already pending on the stream.");
     }
 
     private void CancelWrite(CancellationToken token)

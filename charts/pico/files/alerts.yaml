@@ -11,8 +11,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'Prometheus reaches no server'
-          description: 'It is not known whether requests work.'
+          summary: 'Prometheus cannot reach any server'
+          description: 'Pico may not be serving requests.'
           cause: 'No server is running, or `networkPolicy.adminFrom`, `auth.operators` or a misconfigured PodMonitor prevents scraping.'
           remedy: 'Check the pods and the Prometheus targets page. Run `pico check` to test requests.'
           runbook_url: 'runbook.md#piconoserver'
@@ -22,8 +22,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'A node runs, but is not ready'
-          description: 'Load balancers skip it, and the other nodes do its work.'
+          summary: 'A server is running but not ready'
+          description: 'Load balancers skip it, and the other servers handle its traffic.'
           cause: 'The server cannot fetch its token keys or PicoEndpoints, or [cannot join the cluster](runbook.md#a-server-cannot-join-the-cluster).'
           remedy: 'Check `/ready` for the reason, and the log for the failing addresses.'
           runbook_url: 'runbook.md#piconodenotready'
@@ -33,8 +33,8 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'A node drains and does not exit'
-          description: 'It takes no new work.'
+          summary: 'A server is stuck draining'
+          description: 'It accepts no new traffic.'
           cause: 'Streams are still open, and `grace-period` is long. An [extended drain](rolls.md#configure-an-extended-drain) does not trigger this alert.'
           remedy: 'Check `pico status tunnels --node ID`. Wait, or send a second signal to abort the streams.'
           runbook_url: 'runbook.md#piconodedrainslong'
@@ -46,8 +46,8 @@ groups:
           unless on (namespace, job) increase(pico_events_total{kind="node_left"}[20m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'A node has failed'
-          description: 'It stopped answering, or was started again without a drain. Its requests were cut. Its agents connect to other nodes within seconds.'
+          summary: 'A server has failed'
+          description: 'It stopped responding, or restarted without draining. Its requests were dropped. Its agents reconnect to other servers within seconds.'
           cause: >-
             The server was killed, or its host or network failed. Restarting a standalone server also triggers this alert if no scrape captures the drain.
           remedy: 'Run `pico status nodes` and `kubectl describe pod`. If `pico_gossip_refutations_total` grows, look for packet loss.'
@@ -58,8 +58,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'Some nodes do not see all of the others'
-          description: 'They do not find the endpoints of those nodes, and answer some requests with 502 `no_available_upstreams`.'
+          summary: 'Some servers cannot see all of their peers'
+          description: 'They cannot find the endpoints on those peers, and fail some requests with 502 `no_available_upstreams`.'
           cause: 'The network is partitioned, the gossip keys differ, or a server [lacks `cluster.join`](clustering.md#join-a-single-server).'
           remedy: 'Compare `pico status nodes` across servers. Open port 8002 for UDP and TCP, and give all servers the same key.'
           runbook_url: 'runbook.md#picoclustersplit'
@@ -69,8 +69,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'A node drops gossip packets ({{ $labels.reason }})'
-          description: 'If they come from your own nodes, the cluster can split.'
+          summary: 'A server is dropping gossip packets ({{ $labels.reason }})'
+          description: 'If they come from your own servers, the cluster can split.'
           cause: 'The sender uses a different gossip key. `not_admitted` means that it is on [an untrusted network](clustering.md#join-a-single-server).'
           remedy: 'Find the sender in the debug log. If it is your server, compare the keys. Otherwise, block it from port 8002.'
           runbook_url: 'runbook.md#picogossipdropped'
@@ -82,7 +82,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A customer is offline ({{ $labels.customer }})'
-          description: 'No endpoint of its record has an agent. `pico status customer {{ $labels.customer }}` says since when and why.'
+          description: 'None of its endpoints has an agent. `pico status customer {{ $labels.customer }}` shows when and why it went offline.'
           cause: 'The agent is stopped, disconnected, rejected or not yet installed. Suspended customers do not trigger this alert.'
           remedy: 'See [Troubleshoot a customer](runbook.md#troubleshoot-a-customer).'
           runbook_url: 'runbook.md#picocustomeroffline'
@@ -93,7 +93,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Two agents of a customer have the same secret and name, but different addresses'
-          description: 'Both of them get requests.'
+          description: 'Both agents receive requests.'
           cause: 'A host was cloned with its agent, the secret has leaked, or two replicas share a `name`. Pico blocks neither agent.'
           remedy: >-
             Run `pico status customers --cause cloned_agent`, and ask the customer about both addresses. If both are legitimate, give each its own `name`.
@@ -108,7 +108,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A certificate ({{ $labels.port }}) expires within 14 days'
-          description: 'New connections will then fail. `pico status` names the port and the nodes.'
+          description: 'New connections will then fail. `pico status` shows the port and the servers.'
           cause: 'The certificate was not renewed, or the new files are unusable.'
           remedy: >-
             Replace the files. The server reloads them within 10 seconds, or logs an error. For short-lived certificates, lower the alert's threshold.
@@ -124,7 +124,7 @@ groups:
         annotations:
           summary: 'A certificate ({{ $labels.port }}) has expired'
           description: >-
-            New connections fail. Open tunnels continue, but an agent that loses its connection cannot come back.
+            New connections fail. Open tunnels continue, but an agent that loses its connection cannot reconnect.
             In the status, that looks like a failure of the customer's network.
           cause: 'The certificate was not renewed, or the new files are unusable.'
           remedy: >-
@@ -137,10 +137,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'A node cannot apply all of its customers, revoked tokens or ports ({{ $labels.list }})'
+          summary: 'A server cannot apply all of its customers, revoked tokens or ports ({{ $labels.list }})'
           description: >-
-            Somebody may lack access, or keep access that should have ended.
-            `pico status` at any node names the node and the mistake.
+            Valid access may be denied, or revoked access may still work.
+            `pico status` on any server shows the affected server and the error.
           cause: 'The file is invalid or unreadable, or the server lacks permission to list PicoCustomers.'
           remedy: 'Fix the file or the permission. If a revocation list mixes encodings, save it as UTF-8. No restart is needed.'
           runbook_url: 'runbook.md#picolistbroken'
@@ -150,10 +150,10 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: 'The nodes have different customers or revoked tokens ({{ $labels.list }})'
+          summary: 'The servers have different customers or revoked tokens ({{ $labels.list }})'
           description: >-
-            Access that you have withdrawn may still work at some nodes.
-            `pico status` names the nodes after a minute.
+            Revoked access may still work on some servers.
+            `pico status` lists the servers after a minute.
           cause: 'A server has a stale copy of the file, lacks the option, or cannot watch the Kubernetes API.'
           remedy: >-
             Give every server the same list, or read the log of the one that differs. A list that keeps changing for three minutes can cause a false alarm.
@@ -166,8 +166,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'More than half of the requests to {{ $labels.endpoint }} fail'
-          description: 'They get a status of 500 or above.'
+          summary: 'More than half of the requests to {{ $labels.endpoint }} are failing'
+          description: 'Clients receive 5xx responses.'
           cause: 'The service or its agents are failing.'
           remedy: 'Run `pico status check ID`. If the `error` label of `pico_requests_total` is empty, the errors come from the service itself.'
           runbook_url: 'runbook.md#picoendpointdown'
@@ -178,8 +178,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'More than 5 % of the requests to {{ $labels.endpoint }} fail'
-          description: 'They get a status of 500 or above.'
+          summary: 'More than 5% of the requests to {{ $labels.endpoint }} are failing'
+          description: 'Clients receive 5xx responses.'
           cause: 'One replica is failing, or certain requests fail on every replica.'
           remedy: 'Check `pico status endpoint ID` and the Endpoint dashboard.'
           runbook_url: 'runbook.md#picoendpointerrors'
@@ -192,8 +192,8 @@ groups:
         for: 6m
         labels: {severity: warning}
         annotations:
-          summary: 'TCP connections to {{ $labels.endpoint }} fail ({{ $labels.cause }})'
-          description: 'For several minutes, more than 5 % of them have failed, or a client with a token was refused. The client sees only a reset.'
+          summary: 'TCP connections to {{ $labels.endpoint }} are failing ({{ $labels.cause }})'
+          description: 'For several minutes, more than 5% of them have failed, or a client with a token was refused. The client sees only a reset.'
           cause: >-
             `not_admitted`: the PicoCustomer's `clients` omits the pod's ServiceAccount, or the endpoint rejects the token.
             `unknown_endpoint`: the ID is mistyped or deleted. `address`: the endpoint's `access` denies the address of a client without a token.
@@ -209,8 +209,8 @@ groups:
           or pico_tcp_cuts_total{cause!="withdrawn"} > 0 and on (namespace, job, instance) time() - pico_node_start_time_seconds < 600)
         labels: {severity: warning}
         annotations:
-          summary: 'Open TCP connections to {{ $labels.endpoint }} were cut ({{ $labels.cause }})'
-          description: 'Their clients saw a reset, and any open transaction is lost. `pico status` shows the cuts for ten minutes, while the node that counted them runs.'
+          summary: 'Open TCP connections to {{ $labels.endpoint }} were dropped ({{ $labels.cause }})'
+          description: 'Their clients saw a reset, and any open transaction is lost. `pico status` shows them for ten minutes, unless the reporting server stops.'
           cause: >-
             `agent_lost`: an agent stopped, was killed, or was disconnected for too long. `node_lost`: a server crashed or became unreachable.
             `node_stopped`: a server shut down, as in a rolling update. Idle connections count too.
@@ -226,7 +226,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'All upstreams of {{ $labels.endpoint }} are excluded'
+          summary: 'All upstreams of {{ $labels.endpoint }} are ejected'
           description: 'The endpoint has agents, but clients get 502 `upstream_unreachable`.'
           cause: 'No agent can connect to the service.'
           remedy: 'Find the address and the error in the agent''s log.'
@@ -237,8 +237,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The responses of {{ $labels.endpoint }} are slow'
-          description: 'More than 1 % of them take over 2.5 s to begin.'
+          summary: 'Responses from {{ $labels.endpoint }} are slow'
+          description: 'More than 1% of them take over 2.5 s to begin.'
           cause: 'The service, the network or the server is slow.'
           remedy: >-
             If `pico_agent_tunnel_round_trip_seconds` is high, check the network. If other endpoints are also slow, check the server.
@@ -251,7 +251,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'More than 10 % of all requests name an endpoint that nobody serves'
+          summary: 'More than 10% of all requests are for endpoints with no agent'
           description: 'Clients get 502 `no_available_upstreams`.'
           cause: 'An endpoint lost its agents, or clients use incorrect IDs.'
           remedy: 'Run `pico status endpoints --state offline`. Requests for unknown IDs have an empty `endpoint` label.'
@@ -262,7 +262,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'A limit refuses requests, connections or agents ({{ $labels.limit }})'
+          summary: 'A limit is rejecting requests, connections or agents ({{ $labels.limit }})'
           description: 'Clients get 429 `rate_limited` or 503 `overloaded`, or agents are refused.'
           cause: 'Traffic exceeds a [limit](sizing.md#limits).'
           remedy: 'Stop the sender shown in the `limitReached` event, or raise the limit.'
@@ -273,7 +273,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'A port refuses tokens ({{ $labels.port }}, {{ $labels.reason }})'
+          summary: 'A port is rejecting tokens ({{ $labels.port }}, {{ $labels.reason }})'
           description: 'Agents (`upstream`), clients (`proxy`) or operators (`admin`) keep getting 401.'
           cause: 'See the `reason` label. `unknown_key` and `signature` suggest an incomplete [key rotation](security.md#rotate-a-signing-key).'
           remedy: 'Find the sender in the log, and run `pico token inspect` on its token.'
@@ -283,8 +283,8 @@ groups:
           sum by (namespace, job) (increase(pico_events_total{kind="agent_lost"}[10m])) > 0.5 * sum by (namespace, job) (pico_tunnels) + 1
         labels: {severity: warning}
         annotations:
-          summary: 'More than half of the tunnels broke within ten minutes'
-          description: 'Their streams were cut. The agents reconnect by themselves.'
+          summary: 'More than half of the tunnels were lost within ten minutes'
+          description: 'Their streams were dropped. The agents reconnect automatically.'
           cause: 'The network failed, a load balancer closed the tunnels, or agents were killed.'
           remedy: >-
             Check the load balancer and its timeouts, especially if a server logs "Many agents lost their connections at once" (event 2385).
@@ -309,8 +309,8 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'An agent has fewer tunnels than its option `connections`'
-          description: 'It works, but is cut off if it loses its nodes.'
+          summary: 'An agent has fewer tunnels than its `connections` option specifies'
+          description: 'It still works, but goes offline if it loses its remaining servers.'
           cause: 'There are too few servers, or the load balancer always picks the same one.'
           remedy: 'Add servers, and disable session affinity on the load balancer.'
           runbook_url: 'runbook.md#picoagentfewtunnels'
@@ -320,7 +320,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The servers refuse an endpoint of a connected agent'
+          summary: 'The servers are rejecting an endpoint of a connected agent'
           description: 'Clients cannot reach the endpoint through this agent.'
           cause: 'The agent''s token does not permit the endpoint, the ID is already claimed, or the protocols conflict.'
           remedy: 'See [An agent cannot register an endpoint](runbook.md#an-agent-cannot-register-an-endpoint).'
@@ -332,7 +332,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'An agent has withdrawn an endpoint'
-          description: 'It offers the endpoint again when the service is healthy. The endpoint''s other agents continue.'
+          description: 'It registers the endpoint again when the service is healthy. The endpoint''s other agents are unaffected.'
           cause: 'The service fails its health check.'
           remedy: 'Find the service in the agent''s `/status`, and call it directly.'
           runbook_url: 'runbook.md#picoagentserviceunhealthy'
@@ -343,7 +343,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'An agent''s token expires within five minutes'
-          description: 'The servers then end the agent''s tunnels.'
+          description: 'The servers will then close the agent''s tunnels.'
           cause: 'The agent''s `token-file` was not renewed. In Kubernetes, the kubelet should renew it at 80% of the token''s lifetime.'
           remedy: '[Replace the token](security.md#rotate-a-token), or read the kubelet''s log.'
           runbook_url: 'runbook.md#picoagenttokenexpires'
@@ -353,7 +353,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'No controller leads'
+          summary: 'The controller has no leader'
           description: 'Changes to PicoEndpoints have no effect. Traffic continues.'
           cause: 'No controller can write the Lease.'
           remedy: 'Read the controller''s log. Check the API server and the [permissions](permissions.md).'
@@ -365,7 +365,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The controller keeps retrying a change ({{ $labels.kind }})'
-          description: 'A PicoEndpoint, ConfigMap or Deployment is not as it should be. The pauses between the attempts grow.'
+          description: 'A PicoEndpoint, ConfigMap or Deployment is not in its desired state. The controller retries with backoff.'
           cause: 'The API server is down, or a permission, webhook or quota blocks the write.'
           remedy: 'Read the controller''s log and `kubectl describe pep`.'
           runbook_url: 'runbook.md#picoreconcilesfail'
@@ -375,7 +375,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'Annotated pods run without their sidecar'
+          summary: 'Annotated pods are running without their sidecar'
           description: 'Clients cannot reach their services through Pico, and their forwarded ports are closed.'
           cause: 'When the pods were created, the webhook was unreachable or not yet configured, for example during a restore.'
           remedy: >-
@@ -388,7 +388,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The webhook fails'
+          summary: 'The webhook is failing'
           description: 'Pods start without an agent.'
           cause: 'The webhook receives requests that it cannot parse.'
           remedy: 'Read the controller''s log. If the API server sent the requests, report a bug.'
@@ -411,7 +411,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The controller has found a problem with agents ({{ $labels.kind }})'
-          description: 'It counts the problem in `pico_controller_problems`.'
+          description: 'The problem is counted in `pico_controller_problems`.'
           cause: >-
             The `kind` label identifies [the problem](runbook.md#the-controller-reports-a-problem) in snake case, such as `webhook_not_called`.
             `OtherRelease` does not trigger this alert.

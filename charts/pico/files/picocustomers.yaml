@@ -67,14 +67,14 @@ spec:
         openAPIV3Schema:
           description: >-
             A customer whose agents may connect, and the endpoints that they may register. Deleting or suspending it disconnects them.
-            pico invite writes it. It holds no secret, and takes effect only in Pico's own namespace.
+            pico invite generates it. It holds no secret, and takes effect only in Pico's own namespace.
           type: object
           required: [spec]
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z0-9]([-a-z0-9]{0,59}[a-z0-9])?$')
-              message: the name begins each endpoint ID, so give 1 to 61 lower-case letters, digits and hyphens
+              message: the name is the prefix of each endpoint ID, so it must be 1 to 61 lowercase letters, digits and hyphens
             - rule: "!has(self.spec.endpoints) || self.spec.endpoints.all(e, size(self.metadata.name) + size(e.name) < 63)"
-              message: an endpoint ID is CUSTOMER-NAME and has at most 63 characters; shorten one of them
+              message: an endpoint ID is CUSTOMER-NAME and must be at most 63 characters; shorten the customer or endpoint name
             - rule: "!has(self.spec.endpoints) || self.spec.endpoints.all(e, !has(e.port)) || self.metadata.name.matches('^[a-z]')"
               message: an entry with a port gets a Service, whose name must begin with a letter; rename the customer
           properties:
@@ -97,14 +97,14 @@ spec:
                     # A refusal by a pattern, or by a rule of the field itself, would repeat the value, which may be the secret.
                     x-kubernetes-validations:
                       - rule: self.sha256.matches('^[0-9a-fA-F]{64}$')
-                        message: give the SHA-256 of the secret as 64 hexadecimal digits, never the secret itself
+                        message: must be the SHA-256 of the secret as 64 hexadecimal digits, never the secret itself
                     properties:
                       sha256:
                         description: The hash of the secret, as pico invite prints it.
                         type: string
                         maxLength: 128
                       expires:
-                        description: When the secret expires, such as 2027-01-31T18:00:00Z. Default never.
+                        description: When the secret expires, such as 2027-01-31T18:00:00Z. By default, it never expires.
                         type: string
                         format: date-time
                 endpoints:
@@ -118,17 +118,17 @@ spec:
                     required: [name]
                     x-kubernetes-validations:
                       - rule: self.name.matches('^[a-z0-9]+$')
-                        message: give a name of lower-case letters and digits, without a hyphen; the customer's name is put before it
+                        message: name must be lowercase letters and digits, without hyphens; the customer's name is added as a prefix
                       - rule: has(self.port) || !has(self.from)
-                        message: from guards a Service; give port too, or leave it out
+                        message: from applies only to a Service; set port too, or remove the from field
                       - rule: >-
                           !has(self.protocol) || self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                           || has(self.sessionPersistence) && self.sessionPersistence.type != 'Address')
-                        message: hostHeader, origin, forwarded, responseTimeout and sessions by Cookie or Header are for HTTP, not for TCP
+                        message: hostHeader, origin, forwarded, responseTimeout and Cookie or Header session persistence apply only to HTTP, not TCP
                       - rule: "!(has(self.hostHeader) && self.hostHeader == 'local' || has(self.origin) && self.origin == 'local')"
-                        message: only the agent knows what local stands for; give hostHeader and origin in full, or set them in the agent's file
+                        message: only the agent can resolve local; use explicit values for hostHeader and origin, or set them in the agent's config file
                       - rule: "!has(self.sessionPersistence) || self.sessionPersistence.type != 'Header' || has(self.sessionPersistence.sessionName)"
-                        message: sessionPersistence of type Header needs the header's name as sessionName
+                        message: sessionPersistence of type Header requires the header name in sessionName
                     properties:
                       name:
                         description: Lowercase letters and digits. Hyphens are not allowed, so that two PicoCustomers cannot produce the same ID.
@@ -143,7 +143,7 @@ spec:
                         description: >-
                           The port of the Service CUSTOMER-NAME, which the controller creates together with a remote PicoEndpoint.
                           Without it, there is no Service. Clients then use pico.dev/forward or the SOCKS5 and HTTP proxy,
-                          or you write that PicoEndpoint yourself.
+                          or you create that PicoEndpoint yourself.
                         type: integer
                         format: int32
                         minimum: 1
@@ -151,14 +151,14 @@ spec:
                       public:
                         description: >-
                           Allows access by every client of the proxy port, pico forward and the TLS passthrough port. By default, the endpoint is reachable only
-                          through its Service or dedicated port, by the listed clients, and with tokens that name its full ID.
+                          through its Service or dedicated port, by the listed clients, and with tokens that list its exact ID.
                         type: boolean
                 # No pattern: a wrong item must not hold up the rest of a change, such as a suspension.
                 clients:
                   description: >-
                     The ServiceAccounts whose pods may reach its endpoints, each as NAMESPACE/SERVICEACCOUNT or NAMESPACE/*.
-                    Such a pod connects by the annotation pico.dev/forward, and reaches only agents that have authenticated with this customer's secret.
-                    Removing an item ends its connections. An invalid item admits nobody. A server before 0.4.0 suspends a PicoCustomer that has this field.
+                    Such a pod connects using the annotation pico.dev/forward, and reaches only agents that have authenticated with this customer's secret.
+                    Removing an item closes its connections. An invalid item allows no one. A server before 0.4.0 suspends a PicoCustomer that has this field.
                   type: array
                   maxItems: 100
                   items:
@@ -175,7 +175,7 @@ spec:
                   type: integer
                   format: int64
                 release:
-                  description: The release of Pico that serves it.
+                  description: The Pico release that manages this resource.
                   type: string
                 ready:
                   description: Whether the Ready condition is true.
@@ -197,7 +197,7 @@ spec:
                     type: object
                     properties:
                       id: {type: string}
-                      state: {type: string, description: "Ready, or why it is not."}
+                      state: {type: string, description: "Ready, or the reason it is not ready."}
                       message: {type: string}
                       address: {type: string, description: The name and port of its Service.}
                 agents:
@@ -209,9 +209,9 @@ spec:
                       name: {type: string}
                       version: {type: string}
                       address: {type: string}
-                      credential: {type: string, description: The start of the hash of its secret.}
+                      credential: {type: string, description: The prefix of its secret's hash.}
                 lastSeen:
-                  description: While no agent is connected, when and why the last one left.
+                  description: While no agent is connected, when and why the last one disconnected.
                   type: object
                   properties:
                     at: {type: string, format: date-time}

@@ -48,7 +48,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
         - name: Connected
           type: string
-          description: Whether an agent of a remote endpoint is registered.
+          description: Whether a remote endpoint has a registered agent.
           jsonPath: .status.conditions[?(@.type=="Connected")].status
         - name: Since
           type: date
@@ -85,8 +85,8 @@ spec:
       schema:
         openAPIV3Schema:
           description: >-
-            Exposes a service of this namespace under an endpoint ID: either a port of pods that have the agent sidecar (selector and port), or a Service
-            (serviceRef), for which the controller runs an agent. With remote, it makes a service of another network a Service of this cluster.
+            Exposes a service in this namespace under an endpoint ID: either a port of pods that have the agent sidecar (selector and port), or a Service
+            (serviceRef), for which the controller runs an agent. With remote, it exposes a service in another network as a Service in this cluster.
           type: object
           required: [spec]
           properties:
@@ -101,37 +101,37 @@ spec:
               required: [endpointId]
               x-kubernetes-validations:
                 - rule: has(self.remote) || has(self.selector) != has(self.serviceRef)
-                  message: give either selector with port, or serviceRef, or remote
+                  message: specify exactly one of selector with port, serviceRef, or remote
                 - rule: "!has(self.remote) || !(has(self.selector) || has(self.serviceRef) || has(self.tls) || has(self.healthCheck))"
-                  message: selector, serviceRef, tls and healthCheck are for agents in this cluster; leave them out with remote
+                  message: selector, serviceRef, tls and healthCheck apply only to agents in this cluster; omit them with remote
                 - rule: has(self.remote) || !has(self.service)
-                  message: service is for remote; an existing Service is named by serviceRef
+                  message: service requires remote; use serviceRef for an existing Service
                 - rule: has(self.selector) == has(self.port)
-                  message: selector and port belong together; a Service's port is serviceRef.port
+                  message: selector and port must be set together; for a Service, use serviceRef.port
                 - rule: has(self.serviceRef) || !(has(self.server) || has(self.tokenSecretRef) || has(self.replicas))
-                  message: server, tokenSecretRef and replicas are for serviceRef; pods with a sidecar take annotations instead
+                  message: server, tokenSecretRef and replicas require serviceRef; for pods with a sidecar, use annotations instead
                 - rule: "!has(self.tls) || self.protocol in ['HTTPS', 'H2']"
-                  message: tls is for protocol HTTPS or H2
+                  message: tls requires protocol HTTPS or H2
                 - rule: "!(self.protocol in ['TCP', 'H2C', 'H2']) || !has(self.healthCheck) || !has(self.healthCheck.path)"
-                  message: healthCheck.path is for HTTP and HTTPS; leave it out to check by a connect
+                  message: healthCheck.path requires HTTP or HTTPS; omit it to use a TCP check
                 - rule: >-
                     self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                     || has(self.sessionPersistence) && self.sessionPersistence.type != 'Address')
-                  message: hostHeader, origin, forwarded, responseTimeout and sessions by Cookie or Header are for HTTP, not for TCP
+                  message: hostHeader, origin, forwarded, responseTimeout and Cookie or Header session persistence apply only to HTTP, not TCP
                 - rule: "!has(self.sessionPersistence) || self.sessionPersistence.type != 'Header' || has(self.sessionPersistence.sessionName)"
-                  message: sessionPersistence of type Header needs the header's name as sessionName
+                  message: sessionPersistence of type Header requires the header name in sessionName
               properties:
                 endpointId:
                   description: >-
-                    The endpoint's ID, unique in the whole of Pico. An ID that a PicoCustomer claims is available only to a remote resource.
-                    If several resources name the same ID, a remote one owns it. If none is remote, the valid one that has named it for longest owns it.
+                    The endpoint's ID, unique across the Pico installation. An ID that a PicoCustomer claims is available only to a remote resource.
+                    If several resources name the same ID, a remote one owns it. If none is remote, the valid one that claimed it first owns it.
                   type: string
                   minLength: 1
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 protocol:
                   description: >-
-                    The service's protocol: HTTP (HTTP/1.1, WebSocket), H2C (HTTP/2 without TLS, gRPC), HTTPS (HTTP/1.1, the agent speaks TLS to it),
+                    The service's protocol: HTTP (HTTP/1.1, WebSocket), H2C (HTTP/2 without TLS, gRPC), HTTPS (HTTP/1.1 with TLS from agent to service),
                     H2 (HTTP/2 with TLS), or TCP.
                   type: string
                   enum: [HTTP, H2C, HTTPS, H2, TCP]
@@ -176,7 +176,7 @@ spec:
                   minimum: 1
                   maximum: 65535
                 serviceRef:
-                  description: A Service of this namespace. The controller runs the agents for it.
+                  description: A Service in this namespace. The controller runs the agents for it.
                   type: object
                   required: [name, port]
                   properties:
@@ -191,9 +191,9 @@ spec:
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                         - rule: "type(self) == int ? self >= 1 && self <= 65535 : self != ''"
-                          message: give the number of a port of the Service, 1 to 65535, or its name
+                          message: must be a port number (1 to 65535) or port name of the Service
                 remote:
-                  description: "Write remote: {} if agents outside the cluster serve it, with a token that names the ID in full. Only in Pico's own namespace."
+                  description: "Set remote: {} if agents outside the cluster serve the endpoint. Their token must list its exact ID. Only in Pico's namespace."
                   type: object
                 service:
                   description: "With remote: the controller creates a Service with this resource's name that routes to the endpoint."
@@ -208,8 +208,8 @@ spec:
                       maximum: 65535
                     from:
                       description: >-
-                        Who may connect to the Service, as the peers of a NetworkPolicy. It does not guard the proxy port.
-                        Needs networkPolicy.enabled in the chart. Default the chart's networkPolicy.remoteFrom, or every pod if that is empty.
+                        NetworkPolicy peers that may connect to the Service. This does not restrict the proxy port.
+                        Requires networkPolicy.enabled in the chart. Defaults to the chart's networkPolicy.remoteFrom, or every pod if that is empty.
                       type: array
                       minItems: 1
                       maxItems: 64
@@ -218,7 +218,7 @@ spec:
                         minProperties: 1
                         properties:
                           namespaceSelector:
-                            description: Namespaces by their labels. Without it, podSelector means Pico's own namespace.
+                            description: Selects namespaces by label. If omitted, podSelector applies to Pico's own namespace.
                             type: object
                             properties:
                               matchLabels:
@@ -248,7 +248,7 @@ spec:
                                         type: string
                                         maxLength: 63
                           podSelector:
-                            description: Pods by their labels.
+                            description: Selects pods by label.
                             type: object
                             properties:
                               matchLabels:
@@ -278,7 +278,7 @@ spec:
                                         type: string
                                         maxLength: 63
                           ipBlock:
-                            description: A network, such as 10.0.0.0/8.
+                            description: A CIDR range, such as 10.0.0.0/8.
                             type: object
                             required: [cidr]
                             properties:
@@ -304,11 +304,11 @@ spec:
                       description: Skip certificate verification.
                       type: boolean
                 healthCheck:
-                  description: If given, the agent checks the service, and withdraws the endpoint while it is unhealthy.
+                  description: If set, the agent checks the service, and withdraws the endpoint while it is unhealthy.
                   type: object
                   properties:
                     path:
-                      description: An HTTP path that must answer GET with 2xx; a redirect fails. Without it, a connect is enough.
+                      description: An HTTP path that must respond to GET with 2xx; a redirect counts as a failure. If omitted, a TCP check is used.
                       type: string
                       maxLength: 1000
                       pattern: ^/[!-~]*$
@@ -318,14 +318,14 @@ spec:
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: self.matches('^([1-9][0-9]{2,6}ms|[1-9][0-9]{0,3}([.][0-9]+)?s([0-9]{1,3}ms)?|[1-9][0-9]{0,2}([.][0-9]+)?m([0-5]?[0-9]s)?|([1-9]|1[0-9]|2[0-3])([.][0-9]+h|h([0-5]?[0-9]m)?([0-5]?[0-9]s)?)|0[.][1-9][0-9]*[smhd]|24h|1d)$')
-                          message: give a duration from 100ms to 24h, such as 10s or 1m30s
+                          message: must be a duration from 100ms to 24h, such as 10s or 1m30s
                     timeout:
                       description: How long a check may take. Default 2s.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: self.matches('^([1-9][0-9]{2,6}ms|[1-9][0-9]{0,3}([.][0-9]+)?s([0-9]{1,3}ms)?|[1-9][0-9]{0,2}([.][0-9]+)?m([0-5]?[0-9]s)?|([1-9]|1[0-9]|2[0-3])([.][0-9]+h|h([0-5]?[0-9]m)?([0-5]?[0-9]s)?)|0[.][1-9][0-9]*[smhd]|24h|1d)$')
-                          message: give a duration from 100ms to 24h, such as 10s or 1m30s
+                          message: must be a duration from 100ms to 24h, such as 10s or 1m30s
                     healthyThreshold:
                       description: Consecutive successful checks before the service is healthy again. Default 1.
                       type: integer
@@ -340,20 +340,20 @@ spec:
                       maximum: 100
                 hostHeader:
                   description: >-
-                    The Host that the service gets instead of the client's, such as localhost:5173;
-                    or local, the address that the agent connects to, which sets origin too.
+                    Overrides the Host header sent to the service, such as localhost:5173.
+                    The value local uses the address that the agent connects to, and also sets origin.
                     That address is localhost:PORT for pods, and SERVICE.NAMESPACE.svc:PORT for a Service.
                   type: string
                   maxLength: 260
                   pattern: '^[-A-Za-z0-9._:\[\]]+$'
                 origin:
-                  description: The Origin that the service gets from the endpoint's own pages, such as http://localhost:5173; or local.
+                  description: Overrides the Origin header of requests from the endpoint's own pages. Use a value such as http://localhost:5173, or local.
                   type: string
                   maxLength: 270
                   pattern: '^(local|https?://[-A-Za-z0-9._:\[\]]+/?)$'
                 forwarded:
                   description: >-
-                    With address, the service gets X-Forwarded-For, but no forwarded host, port or protocol.
+                    If set to address, the service gets X-Forwarded-For, but no forwarded host, port or protocol.
                     Use it for an application that compares those with a replaced Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
                   type: string
                   enum: [address]
@@ -364,7 +364,7 @@ spec:
                   type: object
                   properties:
                     type:
-                      description: By a Cookie that Pico sets, by a Header in which the service names its sessions, or by the client's Address.
+                      description: Identifies sessions by a Cookie that Pico sets, a Header with the service's session ID, or the client's Address.
                       type: string
                       enum: [Cookie, Header, Address]
                       default: Cookie
@@ -382,7 +382,7 @@ spec:
                     - rule: >-
                         self.matches('^(0|([0-9]+([.][0-9]+)?(d|h|m|s|ms))+)$')
                         && (self.contains('d') ? !self.matches('^0*([2-9]|[1-9][0-9]+)[.0-9]*d') : duration(self) <= duration('24h'))
-                      message: give a duration up to 24h, such as 5m, or 0s for no limit
+                      message: must be a duration up to 24h, such as 5m, or 0s for no limit
                 idleTimeout:
                   description: How long a body, an upgraded connection or a TCP stream may be idle, such as 30m; up to 24h, or 0s for no limit.
                   type: string
@@ -392,7 +392,7 @@ spec:
                     - rule: >-
                         self.matches('^(0|([0-9]+([.][0-9]+)?(d|h|m|s|ms))+)$')
                         && (self.contains('d') ? !self.matches('^0*([2-9]|[1-9][0-9]+)[.0-9]*d') : duration(self) <= duration('24h'))
-                      message: give a duration up to 24h, such as 5m, or 0s for no limit
+                      message: must be a duration up to 24h, such as 5m, or 0s for no limit
                 maxStreams:
                   description: Maximum concurrent requests and connections per server.
                   type: integer
@@ -409,7 +409,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: has(self.token) || has(self.basic) || has(self.preflight) || has(self.networks)
-                      message: give token, basic, preflight or networks
+                      message: specify token, basic, preflight or networks
                   properties:
                     token:
                       description: Require a token, even if the port does not.
@@ -418,7 +418,7 @@ spec:
                       description: Require a token, and also accept it as the password of HTTP Basic authentication.
                       type: boolean
                     preflight:
-                      description: A CORS preflight passes without a token.
+                      description: Allow CORS preflight requests without a token.
                       type: boolean
                     networks:
                       description: Allowlist of client IP addresses or CIDR ranges, such as 10.0.0.0/8.
@@ -429,13 +429,13 @@ spec:
                       maxItems: 64
                       x-kubernetes-validations:
                         - rule: "self.all(n, !n.matches(n.contains(':') ? '/(129|1[3-9][0-9]|[2-9][0-9][0-9])$' : '/(3[3-9]|[4-9][0-9]|[1-9][0-9][0-9])$'))"
-                          message: a network's prefix has at most 32 bits, or 128 with IPv6
+                          message: a CIDR prefix length must be at most 32, or 128 for IPv6
                       items:
                         type: string
                         maxLength: 49
                         pattern: ^[0-9A-Fa-f:.]+(/[0-9]{1,3})?$
                 replicas:
-                  description: "With serviceRef: how many agents run. Default 2. With a single agent, draining its Kubernetes node interrupts the endpoint."
+                  description: "With serviceRef: the number of agents. Default 2. With a single agent, draining its Kubernetes node interrupts the endpoint."
                   type: integer
                   format: int32
                   minimum: 1
@@ -447,8 +447,8 @@ spec:
                   pattern: ^(ws|wss|http|https)://[^/?#@]+(/[^?#]*)?$
                 tokenSecretRef:
                   description: >-
-                    With serviceRef: a Secret of this namespace whose key pico-token is the agent's credential, instead of a token of its ServiceAccount. The key has
-                    that one name, so that no Secret that was not meant for it can be sent to a server.
+                    With serviceRef: a Secret in this namespace whose key pico-token is the agent's credential, instead of its ServiceAccount token. The key name
+                    is fixed, so that unrelated Secrets cannot be sent to a server.
                   type: object
                   required: [name]
                   properties:
@@ -466,7 +466,7 @@ spec:
                   type: integer
                   format: int64
                 claim:
-                  description: Since when the resource has named its endpoint ID. Of several resources with the same ID, the earliest owns it.
+                  description: When the resource claimed its endpoint ID. Of several resources with the same ID, the earliest owns it.
                   type: object
                   required: [endpointId, since]
                   properties:
@@ -485,10 +485,10 @@ spec:
                   type: integer
                   format: int32
                 url:
-                  description: The endpoint's URL, if the controller has the option url-template.
+                  description: The endpoint's URL, if the controller's url-template option is set.
                   type: string
                 release:
-                  description: The release of Pico that serves a remote endpoint.
+                  description: The Pico release that serves a remote endpoint.
                   type: string
                 address:
                   description: The name and port of a remote endpoint's Service.
@@ -498,7 +498,7 @@ spec:
                   type: integer
                   format: int32
                 tokenExpires:
-                  description: When the first of the connected remote agents' tokens expires.
+                  description: The earliest token expiry among the connected remote agents.
                   type: string
                   format: date-time
                 conditions:

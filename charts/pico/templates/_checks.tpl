@@ -15,7 +15,7 @@
 {{- $seen := dict -}}
 {{- range $purpose, $port := .ports -}}
 {{- if and $port (hasKey $seen (toString $port)) -}}
-{{- fail (printf "%s and %s are both %v: give each a port of its own" (printf $.name (get $seen (toString $port))) (printf $.name $purpose) $port) -}}
+{{- fail (printf "%s and %s are both %v: use different ports" (printf $.name (get $seen (toString $port))) (printf $.name $purpose) $port) -}}
 {{- end -}}
 {{- $_ := set $seen (toString $port) $purpose -}}
 {{- end -}}
@@ -33,7 +33,7 @@
 {{- include "pico.checkPorts" (dict "name" "controller.ports.%s" "ports" .Values.controller.ports) -}}
 {{- end -}}
 {{- if and .Values.images.copyAgentPullSecrets (not .Values.images.agentPullSecrets) -}}
-{{- fail "images.copyAgentPullSecrets is true, but images.agentPullSecrets is empty: name the Secrets to copy" -}}
+{{- fail "images.copyAgentPullSecrets is true, but images.agentPullSecrets is empty: list the Secrets to copy" -}}
 {{- end -}}
 {{- end -}}
 
@@ -41,22 +41,22 @@
 {{- $server := .Values.server -}}
 {{- $grace := include "pico.milliseconds" $server.gracePeriod | int64 -}}
 {{- if gt $grace (mul $server.terminationGracePeriodSeconds 1000) -}}
-{{- fail (printf "server.gracePeriod (%s) is longer than server.terminationGracePeriodSeconds (%v), so the kubelet would kill a draining server: raise the second" $server.gracePeriod $server.terminationGracePeriodSeconds) -}}
+{{- fail (printf "server.gracePeriod (%s) is longer than server.terminationGracePeriodSeconds (%v), so the kubelet would kill a draining server: increase the latter" $server.gracePeriod $server.terminationGracePeriodSeconds) -}}
 {{- end -}}
 {{- if gt (include "pico.milliseconds" $server.drainDelay | int64) $grace -}}
-{{- fail (printf "server.drainDelay (%s) is longer than server.gracePeriod (%s), which includes it: lower the first" $server.drainDelay $server.gracePeriod) -}}
+{{- fail (printf "server.drainDelay (%s) is longer than server.gracePeriod (%s), which includes it: reduce the former" $server.drainDelay $server.gracePeriod) -}}
 {{- end -}}
 {{- with include "pico.server.lingerSeconds" . -}}
 {{- if gt (int64 .) 86400 -}}
-{{- fail (printf "server.sessionGracePeriod is %s: give at most 24h" $server.sessionGracePeriod) -}}
+{{- fail (printf "server.sessionGracePeriod is %s: must be at most 24h" $server.sessionGracePeriod) -}}
 {{- end -}}
 {{- if not (include "pico.server.usesApi" $) -}}
-{{- fail "server.sessionGracePeriod needs the Kubernetes API, by which a lingering server learns of revoked tokens: set cluster.kubernetesDiscovery to true" -}}
+{{- fail "server.sessionGracePeriod requires the Kubernetes API, so that draining servers see revoked tokens: set cluster.kubernetesDiscovery to true" -}}
 {{- end -}}
 {{- range $port := list "upstream" "proxy" "admin" -}}
 {{- range $file, $instead := dict "revoked-file" "the lists auth.*.revoked" "customers-file" "PicoCustomers" -}}
 {{- if dig $port "auth" $file "" $server.config -}}
-{{- fail (printf "server.sessionGracePeriod and server.config.%s.auth.%s are both set, but the kubelet renews no file of a lingering server: use %s instead" $port $file $instead) -}}
+{{- fail (printf "server.sessionGracePeriod and server.config.%s.auth.%s are both set, but the kubelet does not update files in a terminating pod: use %s instead" $port $file $instead) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -71,42 +71,42 @@
 {{- fail "server.tls.proxyServerName is set, but the proxy port has no certificate: set server.tls.proxySecret" -}}
 {{- end -}}
 {{- if and $server.tls.upstreamIssuerRef (not $server.tls.upstreamIssuerRef.name) -}}
-{{- fail "server.tls.upstreamIssuerRef has no name: give the issuer's, as in {kind: ClusterIssuer, name: letsencrypt}" -}}
+{{- fail "server.tls.upstreamIssuerRef has no name: specify the issuer, as in {kind: ClusterIssuer, name: letsencrypt}" -}}
 {{- end -}}
 {{- if and (dig "upstream" "proxyProtocol" false $server) (not (dig "upstream" "trustedProxies" list $server)) -}}
-{{- fail "server.upstream.proxyProtocol alone would refuse sidecars and helm test, which send no header: name your balancers in server.upstream.trustedProxies" -}}
+{{- fail "server.upstream.proxyProtocol alone would reject sidecars and helm test, which send no header: list your load balancers in server.upstream.trustedProxies" -}}
 {{- end -}}
 {{- if and .Values.networkPolicy.remoteFrom (not .Values.networkPolicy.enabled) -}}
-{{- fail "networkPolicy.remoteFrom is set, but would keep nobody out: set networkPolicy.enabled to true" -}}
+{{- fail "networkPolicy.remoteFrom is set, but would not be enforced: set networkPolicy.enabled to true" -}}
 {{- end -}}
 {{- with $server.autoscaling -}}
 {{- if and (not .enabled) (eq (int $server.replicas) 0) -}}
-{{- fail "server.replicas is 0 and server.autoscaling.enabled is false, so no server would run: give 1 or more" -}}
+{{- fail "server.replicas is 0 and server.autoscaling.enabled is false, so no server would run: set at least 1 replica" -}}
 {{- end -}}
 {{- if and .enabled (gt (int .minReplicas) (int .maxReplicas)) -}}
-{{- fail (printf "server.autoscaling.minReplicas (%v) is more than server.autoscaling.maxReplicas (%v): lower the first" .minReplicas .maxReplicas) -}}
+{{- fail (printf "server.autoscaling.minReplicas (%v) is greater than server.autoscaling.maxReplicas (%v): reduce the former" .minReplicas .maxReplicas) -}}
 {{- end -}}
 {{- end -}}
 {{- with include "pico.servicePorts" . -}}
 {{- $first := splitList "-" . | first | int -}}
 {{- $last := splitList "-" . | last | int -}}
 {{- if or (lt $first 1024) (gt $first $last) (gt $last 65535) -}}
-{{- fail (printf "server.servicePorts is %s: give FIRST-LAST between 1024 and 65535, such as 20000-29999" .) -}}
+{{- fail (printf "server.servicePorts is %s: expected FIRST-LAST between 1024 and 65535, such as 20000-29999" .) -}}
 {{- end -}}
 {{- end -}}
 {{- include "pico.checkPorts" (dict "name" "server.ports.%s" "ports" $server.ports) -}}
 {{- include "pico.checkPorts" (dict "name" "server.services.%s.nodePort" "ports" (dict "proxy" $server.services.proxy.nodePort "upstream" $server.services.upstream.nodePort)) -}}
 {{- range $name, $service := pick $server.services "proxy" "upstream" -}}
 {{- if and $service.nodePort (eq $service.type "ClusterIP") -}}
-{{- fail (printf "server.services.%s.nodePort is set, but server.services.%s.type is ClusterIP: give NodePort or LoadBalancer" $name $name) -}}
+{{- fail (printf "server.services.%s.nodePort is set, but server.services.%s.type is ClusterIP: use NodePort or LoadBalancer" $name $name) -}}
 {{- end -}}
 {{- end -}}
 {{- range $port, $who := dict "upstream" "agents" "proxy" "clients" "admin" "operators" -}}
 {{- if and (get $.Values.auth $who).revoked (dig $port "auth" "revoked-file" "" $server.config) -}}
-{{- fail (printf "auth.%s.revoked and server.config.%s.auth.revoked-file are both set: keep one of them" $who $port) -}}
+{{- fail (printf "auth.%s.revoked and server.config.%s.auth.revoked-file are both set: remove one of them" $who $port) -}}
 {{- end -}}
 {{- end -}}
 {{- if and (include "pico.servicePorts" .) (dig "upstream" "auth" "customers-file" "" $server.config) -}}
-{{- fail "server.config.upstream.auth.customers-file would make the servers ignore every PicoCustomer: apply the records instead, or set server.servicePorts to \"\"" -}}
+{{- fail "server.config.upstream.auth.customers-file would make the servers ignore every PicoCustomer: apply the PicoCustomers instead, or set server.servicePorts to \"\"" -}}
 {{- end -}}
 {{- end -}}

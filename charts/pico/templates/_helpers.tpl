@@ -372,7 +372,7 @@ subjects:
 {{/* The Secret of the webhook's certificate, where it is not the controller's. */}}
 {{- define "pico.webhookSecret" -}}
 {{- if eq .Values.injector.certificate.source "given" -}}
-{{- required "injector.certificate.source is given: name the Secret in injector.certificate.existingSecret" .Values.injector.certificate.existingSecret -}}
+{{- required "injector.certificate.source is 'given': set injector.certificate.existingSecret" .Values.injector.certificate.existingSecret -}}
 {{- else -}}
 {{- printf "%s-webhook-certificate" (include "pico.fullname" .) -}}
 {{- end -}}

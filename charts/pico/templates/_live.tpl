@@ -29,7 +29,7 @@ It is never an error, because a post-renderer, an operator or the user's next co
 {{- range $index, $issuer := .Values.auth.issuers }}{{ $_ := set $secrets (printf "auth.issuers[%d].secret" $index) $issuer.secret }}{{ end -}}
 {{- range $value, $name := $secrets -}}
 {{- if and $name (include "pico.hasCluster" $) (not (lookup "v1" "Secret" $.Release.Namespace $name)) }}
-{{ $value }} names the Secret {{ $name }}, which the namespace {{ $.Release.Namespace }} does not have. No new server starts until you create it.
+{{ $value }} refers to the Secret {{ $name }}, which does not exist in the namespace {{ $.Release.Namespace }}. New servers cannot start until you create it.
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -65,11 +65,11 @@ so that revision keeps the authorities that are trusted now.
 {{- $trusted := "" -}}
 {{- range dig "webhooks" list $live }}{{ $trusted = dig "clientConfig" "caBundle" "" . | b64dec }}{{ end -}}
 {{- if eq $certificate.source "given" -}}
-{{- $given := required "injector.certificate.source is given: give the authority (PEM) in injector.certificate.caBundle" $certificate.caBundle -}}
+{{- $given := required "injector.certificate.source is 'given': set injector.certificate.caBundle to the CA (PEM)" $certificate.caBundle -}}
 {{- $owners := include "pico.otherOwners" (dict "live" $live "field" "caBundle") -}}
 {{- $conflicts := and (contains "cainjector" $owners) (include "pico.isApplied" (dict "root" . "live" $live)) -}}
 {{- if and (ne $trusted $given) (or (contains "pico-controller" $owners) $conflicts) -}}
-{{- fail (printf "injector.certificate.source is given, but %sstill owns the webhook's caBundle. Upgrade with injector.certificate.source=self and --wait first, then with given" $owners) -}}
+{{- fail (printf "injector.certificate.source is 'given', but %sstill owns the webhook's caBundle. Upgrade with injector.certificate.source=self and --wait first, then with 'given'" $owners) -}}
 {{- end -}}
 {{- if or $wasGiven (not $trusted) }}{{ $given }}
 {{- else if contains (trim $given) $trusted }}{{ $trusted }}

@@ -36,10 +36,10 @@ networkPolicy.adminFrom has no effect. Set networkPolicy.enabled to true.
 The proxy port is published without authentication. Any hostname reaches all non-private endpoints without access rules, through x-pico-endpoint. Set auth.clients (docs/ingress.md).
 {{- end }}
 {{- if not (include "pico.hasAgentAuth" .) }}
-Agents need no credential, so whoever reaches the upstream port may register any endpoint. See auth in the chart's values.
+Agents are not authenticated, so anyone who can reach the upstream port can register any endpoint. See auth in the chart's values.
 {{- end }}
 {{- if and .Values.server.tls.upstreamIssuerRef (not (or .Values.server.tls.upstreamServerName .Values.injector.agent.serverCa)) }}
-The certificate for agents is for a name of the cluster, which no public issuer signs. Set server.tls.upstreamServerName, or injector.agent.serverCa.
+The upstream certificate is for a cluster-internal name, which no public issuer signs. Set server.tls.upstreamServerName, or injector.agent.serverCa.
 {{- end }}
 {{- $hasOldAgents := regexMatch "^v?0\\.[0-3]\\." (toString .Values.images.agent.tag) }}
 {{- if and $hasOldAgents .Values.controller.enabled .Values.injector.enabled (include "pico.clientAudience" .) }}
@@ -52,7 +52,7 @@ A pod with pico.dev/forward cannot start while images.agent.tag is older than 0.
 {{- if and (include "pico.hasClientAuth" .) (not $tests.clientTokenSecret) }}{{ $lacking = append $lacking "tests.clientTokenSecret" }}{{ end }}
 {{- if and .Values.auth.operators.keysSecret (not $tests.operatorTokenSecret) }}{{ $lacking = append $lacking "tests.operatorTokenSecret" }}{{ end }}
 {{- if and $tests.enabled $lacking }}
-helm test needs a token. Name a Secret that has one in {{ join " and " $lacking }}.
+helm test needs a token. Specify a Secret that contains one in {{ join " and " $lacking }}.
 {{- end }}
 {{- end -}}
 
@@ -74,10 +74,10 @@ helm test needs a token. Name a Secret that has one in {{ join " and " $lacking 
 {{- $hasTls := hasPrefix "wss:" $port.url }}
 {{- $change := "" }}
 {{- if not (include "pico.hasServers" $) }}{{ $change = "is removed with the servers, so running sidecars go offline" }}
-{{- else if ne $hasTls (hasPrefix "wss:" $port.oldUrl) }}{{ $change = printf "%s TLS, so running sidecars go offline" (ternary "gets" "loses" $hasTls) }}
-{{- else if ne $port.url $port.oldUrl }}{{ $change = "gets another number, so running sidecars go offline" }}
+{{- else if ne $hasTls (hasPrefix "wss:" $port.oldUrl) }}{{ $change = printf "%s TLS, so running sidecars go offline" (ternary "now uses" "drops" $hasTls) }}
+{{- else if ne $port.url $port.oldUrl }}{{ $change = "has a new number, so running sidecars go offline" }}
 {{- else if and $hasTls (or (ne $port.name $port.oldName) (ne (default "" $ca) $port.oldCa)) }}
-{{- $change = "gets another name or CA, so running sidecars may go offline" }}
+{{- $change = "has a new name or CA, so running sidecars may go offline" }}
 {{- end }}
 {{- $hadInjector := hasKey $old "--webhook.service-name" }}
 {{- if and $hadInjector $isOwn $change }}
@@ -101,7 +101,7 @@ This upgrade changes {{ join " and " . }}. Running sidecars keep the old setting
 {{- range $port, $who := dict "upstream" "agents" "proxy" "clients" "admin" "operators" }}
 {{- $auth := get $.Values.auth $who }}
 {{- if and (not $auth.keysSecret) (or $auth.secretEntries $auth.publicKeyEntries $auth.jwksEntry) }}
-auth.{{ $who }} names entries, but no keysSecret, so the {{ $port }} port does not get these keys. Set auth.{{ $who }}.keysSecret.
+auth.{{ $who }} lists entries, but no keysSecret, so the {{ $port }} port does not get these keys. Set auth.{{ $who }}.keysSecret.
 {{- end }}
 {{- $options := dig $port "auth" dict $config | default dict }}
 {{- $requiresClaim := and (ne $port "admin") (get $options "require-endpoints") }}
@@ -124,7 +124,7 @@ networkPolicy.{{ $name }} has no effect. Set networkPolicy.enabled to true.
 {{- end }}
 {{- end }}
 {{- with $unknown }}
-networkPolicy.{{ $name }} has the unknown key {{ sortAlpha . | uniq | join ", " }}. Kubernetes drops it, and a selector without keys admits everybody.
+networkPolicy.{{ $name }} has the unknown key {{ sortAlpha . | uniq | join ", " }}. Kubernetes drops it, and an empty selector matches everything.
 {{- end }}
 {{- end }}
 {{- end -}}
@@ -137,14 +137,14 @@ networkPolicy.{{ $name }} has the unknown key {{ sortAlpha . | uniq | join ", " 
 {{- $shorten := "Shorten server.sessionGracePeriod (docs/rolls.md)." }}
 {{- $isEks := or (contains "-eks-" $version) (regexMatch "aws-load-balancer|alb\\.ingress" $annotations) }}
 {{- if and $isEks .Values.networkPolicy.enabled (include "pico.servicePorts" .) }}
-The Amazon VPC CNI allows 24 ports per source, so about 20 customers' Services can close other ports of the servers. Use pico invite --client, which needs no Service or policy.
+The Amazon VPC CNI allows 24 ports per source, so about 20 customer Services can block the servers' other ports. Use pico invite --client, which needs no Service or policy.
 {{- end }}
 {{- if and (ge $stays 900) $isEks }}
 A server may take {{ $stays }} s to stop, but EKS fails the update of a managed node group after 900 s. {{ $shorten }}
 {{- else if and (ge $stays 1800) (contains "admissions.enforcer" $annotations) }}
 A server may take {{ $stays }} s to stop, but by default AKS fails an upgrade of its nodes after 1800 s. {{ $shorten }}
 {{- else if and (gt $stays 3600) (or (contains "-gke." $version) (default dict .Values.gke).enabled) }}
-A server may take {{ $stays }} s to stop, but GKE's load balancers and node upgrades cut its sessions after 3600 s. {{ $shorten }}
+A server may take {{ $stays }} s to stop, but GKE's load balancers and node upgrades drop its connections after 3600 s. {{ $shorten }}
 {{- end }}
 {{- if regexMatch "target-type\":\"ip\"" $annotations }}
 {{- $gate := "elbv2.k8s.aws/pod-readiness-gate-inject" }}
@@ -154,14 +154,14 @@ A rolling update can outpace an AWS load balancer. Give the namespace {{ .Releas
 {{- end }}
 {{- end -}}
 
-{{/* What the values leave open to every pod, one a line, each to follow "Every pod of this cluster can". */}}
+{{/* What the values leave open to every pod, one a line, each to follow "Every pod in this cluster can". */}}
 {{- define "pico.openings" -}}
 {{- $policy := .Values.networkPolicy }}
 {{- if and (include "pico.servicePorts" .) (not $policy.remoteFrom) }}
-reach the Services of your customers{{ if $policy.enabled }} that have no from. Set{{ else }}. Set networkPolicy.enabled and{{ end }} networkPolicy.remoteFrom.
+reach your customers' Services{{ if $policy.enabled }} that do not set "from". Set{{ else }}. Set networkPolicy.enabled and{{ end }} networkPolicy.remoteFrom.
 {{- end }}
 {{- if and $policy.remoteFrom (not (or $policy.proxyFrom (include "pico.hasClientAuth" .))) }}
-use the proxy port, which reaches a customer's endpoint if that is public or its agent has a JWT. Set networkPolicy.proxyFrom or auth.clients.
+use the proxy port, which reaches a customer's endpoint if it is public or its agent has a JWT. Set networkPolicy.proxyFrom or auth.clients.
 {{- end }}
 {{- if not (or $policy.enabled .Values.auth.operators.keysSecret (dig "admin" "auth" dict .Values.server.config)) }}
 read the admin port, which lists all customers. Set networkPolicy.enabled or auth.operators.

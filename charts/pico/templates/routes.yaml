@@ -5,7 +5,7 @@
 {{- $service := index $.Values.server.services $port }}
 {{- with index $.Values.ingress $port }}
 {{- if .enabled }}
-{{- if not .hosts }}{{ fail (printf "ingress.%s.hosts is empty; give at least one host name" $port) }}{{ end }}
+{{- if not .hosts }}{{ fail (printf "ingress.%s.hosts is empty; specify at least one hostname" $port) }}{{ end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
@@ -32,7 +32,7 @@ spec:
 {{- end }}
 {{- with index $.Values.gateway $port }}
 {{- if .enabled }}
-{{- if not .parentRefs }}{{ fail (printf "gateway.%s.parentRefs is empty; name the Gateway" $port) }}{{ end }}
+{{- if not .parentRefs }}{{ fail (printf "gateway.%s.parentRefs is empty; specify the Gateway" $port) }}{{ end }}
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute

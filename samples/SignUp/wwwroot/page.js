@@ -5,8 +5,8 @@ const states = {
   NotConnected: "Waiting for your agent…",
   Pending: "Your agent is connecting…",
   Ready: "Your network is connected.",
-  ServiceUnreachable: "Your agent is here, but cannot reach the service. Check the address in the file.",
-  NotRegistered: "Your agent is here, but does not offer the service. Check the file.",
+  ServiceUnreachable: "Your agent is connected, but cannot reach the service. Check the address in the file.",
+  NotRegistered: "Your agent is connected, but does not offer the service. Check the file.",
   Suspended: "We have paused this connection.",
   Deleted: "We have removed this connection.",
 };
@@ -24,11 +24,11 @@ async function post(path, body) {
 // The answer comes from the customer's network, so it is shown as text and never as HTML.
 async function query() {
   find("result").hidden = false;
-  find("summary").textContent = "Asking…";
+  find("summary").textContent = "Testing…";
   find("answer").textContent = "";
   try {
     const { status, text } = await post("api/network/query");
-    find("summary").textContent = `It answers with the status ${status}.`;
+    find("summary").textContent = `It responded with status ${status}.`;
     find("answer").textContent = text;
   } catch (error) {
     find("summary").textContent = error.message;

@@ -46,7 +46,7 @@ internal sealed class AddressFile(string path, int port)
         }
         catch (IOException e) when (e.HResult is WouldBlock or SharingViolation)
         {
-            throw new AgentConfigurationException([$"Another forwarder uses the ports file {path}. Stop it first, or give each its own file."]);
+            throw new AgentConfigurationException([$"Another forwarder is using the ports file {path}. Stop it first, or use a separate file."]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -61,9 +61,9 @@ internal sealed class AddressFile(string path, int port)
         if (stream is null)
             return null;
         if (!stream.CanSeek)
-            throw new IOException("it is no regular file");
+            throw new IOException("it is not a regular file");
         if (stream.Length > MaxBytes)
-            throw new IOException($"it has more than {MaxBytes >> 20} MiB, so it is another program's");
+            throw new IOException($"it is larger than {MaxBytes >> 20} MiB, so it must belong to another program");
         // A device has no length, and may have no end.
         using TextReader text = stream.Length == 0 ? new StringReader("") : new StreamReader(stream);
         return _lines.Read(text);
@@ -136,7 +136,7 @@ internal sealed class AddressFile(string path, int port)
     {
         using var stream = Open(FileAccess.ReadWrite);
         if (stream is { CanSeek: false })
-            throw new IOException("it is no regular file");
+            throw new IOException("it is not a regular file");
         stream?.SetLength(stream.Length);
     }
 
@@ -149,7 +149,7 @@ internal sealed class AddressFile(string path, int port)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return Directory.Exists(path) ? throw new IOException("it is a folder") : Open(FileAccess.Read);
+            return Directory.Exists(path) ? throw new IOException("it is a directory") : Open(FileAccess.Read);
         }
     }
 

@@ -7,7 +7,7 @@ namespace Pico.Agent.ClientPorts;
 /// <summary>Keeps an <see cref="AddressTable"/> in sync with its optional file, and handles file errors. Not thread-safe.</summary>
 internal sealed partial class AddressStore
 {
-    private const string Remedy = "Give ports-file a file in a folder that this user may write, on a volume with room";
+    private const string Remedy = "Set ports-file to a file in a writable directory, on a volume with free space";
 
     /// <summary>
     /// Each start skips a random number of counter values, below this limit.
@@ -87,10 +87,10 @@ internal sealed partial class AddressStore
     {
         var damage = stored switch
         {
-            { DamagedLines: [var only] } => $"its line {only} is damaged, or was written for another port",
-            { DamagedLines: [var first, ..] all } => $"{all.Count} of its lines, from line {first} on, are damaged, or were written for another port",
+            { DamagedLines: [var only] } => $"line {only} is damaged, or was written for another port",
+            { DamagedLines: [var first, ..] all } => $"{all.Count} lines, starting at line {first}, are damaged or were written for another port",
             { Counter: null, Addresses.Count: 0 } => "it is empty",
-            { Counter: null } => "its beginning is lost",
+            { Counter: null } => "its beginning is missing",
             _ => null,
         };
         if (damage is null)

@@ -18,7 +18,8 @@ internal sealed class EndpointShares
         {
             var held = _held.GetValueOrDefault(endpointId);
             if (held > 3 * free.Connections)
-                throw new IOException($"{endpointId} has {held} connections, and the last places are kept for others; close some, or {free.Remedy}");
+                throw new IOException(
+                    $"{endpointId} has {held} connections, and the remaining slots are reserved for other endpoints; close some, or {free.Remedy}");
             _held[endpointId] = held + 1;
             return new Share(this, endpointId);
         }
@@ -40,7 +41,7 @@ internal sealed class EndpointShares
     {
         /// <summary>Chooses the scarcest of the three resources. Each is given as a number of connections.</summary>
         public static Capacity Least(long memory, long permits, long descriptors) =>
-            descriptors < Math.Min(memory, permits) ? new(Math.Max(descriptors, 0), "raise the limit of file descriptors (ulimit -n)")
+            descriptors < Math.Min(memory, permits) ? new(Math.Max(descriptors, 0), "raise the file descriptor limit (ulimit -n)")
             : memory < permits ? new(memory, "add memory")
             : new(permits, "use more forwarders");
     }

@@ -74,7 +74,7 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
         if (_warning.ShouldSay(""))
             LogClosed(memory.Count, tunnel.StreamCount);
         // TooManyTunnels does not end sessions, so those still on this tunnel can resume on the newest tunnel.
-        _ = tunnel.CloseAsync(TunnelError.TooManyTunnels, "the forwarder has no memory for more tunnels of former tokens").AsTask();
+        _ = tunnel.CloseAsync(TunnelError.TooManyTunnels, "the forwarder has no memory left for tunnels that use old tokens").AsTask();
     }
 
     [LoggerMessage(3670, LogLevel.Warning,

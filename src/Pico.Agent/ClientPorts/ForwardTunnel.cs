@@ -120,11 +120,11 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     }
 
     /// <inheritdoc/>
-    public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Refuse(StreamError.UnknownEndpoint, "a forwarder serves no endpoint");
+    public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Refuse(StreamError.UnknownEndpoint, "a forwarder does not serve endpoints");
 
     /// <inheritdoc/>
     public void OnRegister(TunnelConnection tunnel, Registration registration) =>
-        tunnel.AnswerRegistration(registration.Id, "a forwarder takes no registrations");
+        tunnel.AnswerRegistration(registration.Id, "a forwarder does not accept registrations");
 
     /// <inheritdoc/>
     public void OnDeregister(TunnelConnection tunnel, uint registrationId)
@@ -158,11 +158,11 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
         if (open.Destination is not null && !tunnel.Remote.TakesDestinations)
         {
             var software = PrintableText.Of(tunnel.Remote.Software);
-            throw new TunnelException(TunnelError.VersionMismatch, $"the server ({software}) is too old for a destination; upgrade it to 0.4.0 or later");
+            throw new TunnelException(TunnelError.VersionMismatch, $"the server ({software}) is too old to support destinations; upgrade it to 0.4.0 or later");
         }
 
         if (open.Session is { IsResume: true } && !tunnel.Remote.KnowsSessions)
-            throw new TunnelException(TunnelError.VersionMismatch, $"the server {PrintableText.Of(tunnel.Remote.Id)} is too old for sessions");
+            throw new TunnelException(TunnelError.VersionMismatch, $"the server {PrintableText.Of(tunnel.Remote.Id)} is too old to resume connections");
 
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var opening = tunnel.OpenAsync(open, abandon.Token).AsTask();

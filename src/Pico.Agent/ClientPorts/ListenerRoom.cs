@@ -43,6 +43,6 @@ internal sealed class ListenerRoom(MemoryPlan plan, StreamRoom streams, SocketBu
     private PortRefusalException Refuse(bool isByAddresses, string limit, string setting)
     {
         var (cause, remedy) = isByAddresses ? ($"{_count} addresses", "DELETE the targets") : ("its open connections", "Close those");
-        return new($"with {cause}, this process is near its limit of {limit}. {remedy} that you no longer need, or raise it ({setting})", isLimit: true);
+        return new($"with {cause}, this process is near its limit of {limit}. {remedy} that you no longer need, or raise the limit ({setting})", isLimit: true);
     }
 }

@@ -219,7 +219,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
             using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
             if (await OpenAsync(port, socket, stop) is not { } stream)
             {
-                const string Left = "the client left while it waited for its service";
+                const string Left = "the client disconnected while waiting for its service";
                 port.Outcome?.RecordFailure(Left, _time.GetTimestamp());
                 client.Abort();
                 LogBroken(Left);

@@ -67,20 +67,20 @@ public sealed class PortForwarderOptions
         var errors = new List<string>();
         errors.AddRange(from port in AllPorts let wrong = port.FindProblem() where wrong is not null select $"{port} is not allowed: {wrong}.");
         foreach (var (listen, count) in Ports.Where(port => port.Listen.Port != 0).CountBy(port => port.Listen).Where(same => same.Value > 1))
-            errors.Add($"{listen} is given {count} times. Give each endpoint or destination a port of its own.");
+            errors.Add($"{listen} is specified {count} times. Use a separate port for each endpoint or destination.");
         errors.AddRange(FindProblemsOfTargets());
         if (!Dialing.ServerUrl.TryParse(Server.OriginalString, out _, out var error))
             errors.Add(error);
         if (ProbeAddress.Length > 0 && ListenPoint.Parse(ProbeAddress) is null)
-            errors.Add($"The address for probes is none; give {Options.BindAddress.Rule}.");
+            errors.Add($"The probe address is not valid; use {Options.BindAddress.Rule}.");
         if (ServerTls.Problem is { } problem)
             errors.Add(problem);
         if (!HttpProxySettings.IsValid(HttpProxy.Url))
-            errors.Add("The HTTP proxy is none; give http://host:port, https://host:port or none.");
+            errors.Add("The HTTP proxy is not valid; use http://host:port, https://host:port or none.");
         if (ServerConnectTimeout <= TimeSpan.Zero)
-            errors.Add($"The server's connect time-out is {ServerConnectTimeout}; give more than zero.");
+            errors.Add($"The server connect timeout is {ServerConnectTimeout}; it must be greater than zero.");
         if (GracePeriod < TimeSpan.Zero)
-            errors.Add($"The grace period is {GracePeriod}; give zero or more.");
+            errors.Add($"The grace period is {GracePeriod}; it must not be negative.");
         return errors;
     }
 
@@ -93,15 +93,15 @@ public sealed class PortForwarderOptions
         if (forAll is not [var first, ..])
         {
             if (PortsKey.Length > 0 || PortsFile.Length > 0)
-                yield return "ports-key and ports-file are for a port such as 15432=*. Add such a port, or leave them out.";
+                yield return "ports-key and ports-file apply only to a port such as 15432=*. Add one, or remove these options.";
             yield break;
         }
 
         foreach (var further in forAll.Skip(1))
-            yield return $"{further} is not allowed beside {first}: {ForwardedPort.OneForAll}.";
+            yield return $"{further} cannot be combined with {first}: {ForwardedPort.OneForAll}.";
         if (!IsPortsKey(PortsKey))
-            yield return $"{first} needs ports-key: 16 to 256 random letters and digits, as from openssl rand -hex 16. Set it with PICO_PORTS_KEY.";
+            yield return $"{first} needs ports-key: 16 to 256 random letters and digits, for example from openssl rand -hex 16. Set it with PICO_PORTS_KEY.";
         if (ListenPoint.Parse(ProbeAddress) is not { } probe || !IPAddress.IsLoopback(probe.Address))
-            yield return $"{first} needs a probe-addr on loopback, such as 127.0.0.1:8004. Workers ask for their addresses there.";
+            yield return $"{first} needs a probe-addr on loopback, such as 127.0.0.1:8004. Workers request their addresses there.";
     }
 }

@@ -75,7 +75,7 @@ internal sealed class PortOutcome
             (sessions, lastSuccess) = ([.. _open.OfType<Session>()], _lastSuccessBegan);
         }
 
-        return Array.Exists(sessions, Hangs) ? "open connections find no way to their agent: it does not answer, or no server leads them to it" : null;
+        return Array.Exists(sessions, Hangs) ? "open connections cannot reach their agent: it is not responding, or no server has a route to it" : null;
 
         bool Hangs(Session session) => session.NoWaySince is { } since && since >= lastSuccess && time.GetElapsedTime(since) >= UsualSearch;
     }

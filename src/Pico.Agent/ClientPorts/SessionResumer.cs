@@ -175,7 +175,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
         var decision = EndTable.JudgeLastResume(refusal, dial, hasOtherSubject: sessions.Tunnel.Credential?.Subject != _subject);
         if (_legs.Error == StreamError.None) // the client may have reset the session first
             session.GivenUpFor = decision;
-        _legs.GiveUp(decision == EndReason.OtherSubject ? "the forwarder's token has another subject or issuer than the one that opened it" : cause);
+        _legs.GiveUp(decision == EndReason.OtherSubject ? "the forwarder's token has a different subject or issuer from the one that opened it" : cause);
     }
 
     /// <summary>Makes one attempt to open a leg. Returns the failure, or null if it succeeded or no leg is needed.</summary>
@@ -191,7 +191,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
             if (leg.Leg?.Ticket is not { } answer || !SessionSecret.AreEqual(answer.Secret, proof))
             {
                 await leg.DisposeAsync();
-                return new StreamException(StreamError.UnknownEndpoint, "another agent has answered");
+                return new StreamException(StreamError.UnknownEndpoint, "a different agent responded");
             }
 
             _legs.Resume(leg);
@@ -219,7 +219,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
         }
         catch (OperationCanceledException) when (!over.IsCancellationRequested)
         {
-            throw new StreamException(StreamError.Cancelled, "its agent has not answered in time");
+            throw new StreamException(StreamError.Cancelled, "its agent did not respond in time");
         }
     }
 

@@ -35,7 +35,7 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
             case { Path: "/ready" }:
                 var finding = () => FindTroubleAsync(cancellationToken);
                 return await (request.Query == "for=kubelet" ? _report.AskAsync(finding) : finding()) is { } trouble
-                    ? LocalServer.Text(503, $"the forwarded ports lead nowhere: {trouble}")
+                    ? LocalServer.Text(503, $"the forwarded ports are unavailable: {trouble}")
                     : LocalServer.Text(200, "ready");
             case { Path: "/drain", IsOrder: true }:
                 await WhenQuietAsync(cancellationToken);
@@ -55,7 +55,7 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
         if (tunnel.Trouble is null)
             await connecting.WaitAsync(Silence, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var trouble = connecting.Exception?.InnerException ?? tunnel.Trouble;
-        return connecting.IsCompletedSuccessfully ? null : trouble is not null ? Cause.Of(trouble) : "no server has answered yet";
+        return connecting.IsCompletedSuccessfully ? null : trouble is not null ? Cause.Of(trouble) : "no server has responded yet";
     }
 
     // A sidecar in a plain container gets SIGTERM together with the application, and cannot see it exit. So the ports stay open until connections stop coming.

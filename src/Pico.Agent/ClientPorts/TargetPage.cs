@@ -22,10 +22,10 @@ internal sealed class TargetPage(string key, TargetPorts ports, TimeProvider tim
     {
         var parts = request.Path[ForwardedPort.PagePath.Length..].Split('/', 2);
         if (!CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(parts[0]), _key))
-            return LocalServer.Text(404, "there is no such page");
+            return LocalServer.Text(404, "page not found");
         // Clients escape the brackets of an IPv6 address, and some also the slash and the colon.
         if (parts is not [_, var written] || request.Query.Length > 0 || ForwardedPort.NormalizeTarget(Uri.UnescapeDataString(written)) is not { } target)
-            return LocalServer.Text(400, $"the target is malformed: after the key and a slash, give {ForwardedPort.TargetForm}");
+            return LocalServer.Text(400, $"the target is malformed: after the key and a slash, specify {ForwardedPort.TargetForm}");
         try
         {
             switch (request.Method)
@@ -38,7 +38,7 @@ internal sealed class TargetPage(string key, TargetPorts ports, TimeProvider tim
                     await ports.RemoveAsync(target, cancellationToken);
                     return LocalServer.Text(200, "deleted");
                 default:
-                    return LocalServer.Text(405, "only POST, GET and DELETE");
+                    return LocalServer.Text(405, "only POST, GET and DELETE are allowed");
             }
         }
         catch (PortRefusalException e)
@@ -50,7 +50,7 @@ internal sealed class TargetPage(string key, TargetPorts ports, TimeProvider tim
     private async Task<LocalResponse> ReportAsync(string target, CancellationToken cancellationToken)
     {
         if (ports.FindOutcome(target) is not { } outcome)
-            return LocalServer.Text(404, "the target has no address: a POST gives it one");
+            return LocalServer.Text(404, "the target has no address: send a POST to assign one");
         return await outcome.FindFailureAsync(time, cancellationToken) is { } reason
             ? LocalServer.Text(502, PrintableText.Of(reason))
             : LocalServer.Text(200, "ok");

@@ -133,7 +133,7 @@ internal sealed partial class TargetPorts : IDisposable
     private async Task TakeTurnAsync(CancellationToken cancellationToken)
     {
         if (!await _turn.WaitAsync(LongestTurn, cancellationToken))
-            throw new PortRefusalException($"the ports file has not been written for {LongestTurn.TotalSeconds} s. Check its disk", isLimit: false);
+            throw new PortRefusalException($"writing the ports file has stalled for {LongestTurn.TotalSeconds} s. Check its disk", isLimit: false);
     }
 
     // If a listener cannot be opened, its target keeps the address, and the next POST tries again.
@@ -198,7 +198,8 @@ internal sealed partial class TargetPorts : IDisposable
     {
         var table = _store.Table;
         if (table.Addresses.Count >= AddressTable.MaxTargets)
-            throw new PortRefusalException($"a forwarder holds {AddressTable.MaxTargets} targets. DELETE those that you no longer need", isLimit: true);
+            throw new PortRefusalException(
+                $"a forwarder supports at most {AddressTable.MaxTargets} targets. DELETE those that you no longer need", isLimit: true);
         for (var tries = 1; table.FindNext() is { } address; tries++)
         {
             try
@@ -211,7 +212,7 @@ internal sealed partial class TargetPorts : IDisposable
             }
         }
 
-        throw new PortRefusalException("all 16 million addresses are spent. Replace the pod, or restart the workers with a new ports-file", isLimit: true);
+        throw new PortRefusalException("all 16 million addresses are used up. Replace the pod, or restart the workers with a new ports-file", isLimit: true);
     }
 
     private Listener Listen(string target, IPAddress address)
@@ -258,10 +259,10 @@ internal sealed partial class TargetPorts : IDisposable
 
     private string Explain(SocketException failure) => $"cannot listen for {Port}=*: " + failure.SocketErrorCode switch
     {
-        SocketError.AddressAlreadyInUse => $"another program, such as your application, has the port {Port}. Give * a port that nothing else uses",
-        SocketError.AddressNotAvailable => "this system's loopback does not have all addresses of 127.0.0.0/8. Give each endpoint a port of its own",
-        SocketError.AccessDenied => "this user may not use that port. Give one from 1024 on",
-        SocketError.TooManyOpenSockets => "this process has no file descriptor left. Raise its limit (ulimit -n)",
+        SocketError.AddressAlreadyInUse => $"another program, such as your application, is using port {Port}. Choose an unused port for *",
+        SocketError.AddressNotAvailable => "this system's loopback does not cover all of 127.0.0.0/8. Use a separate port for each endpoint",
+        SocketError.AccessDenied => "this user is not allowed to bind that port. Use port 1024 or higher",
+        SocketError.TooManyOpenSockets => "this process has run out of file descriptors. Raise its limit (ulimit -n)",
         _ => failure.Message,
     };
 

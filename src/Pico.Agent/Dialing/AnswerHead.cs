@@ -23,7 +23,7 @@ internal readonly record struct AnswerHead(string Status, string[] Lines)
         {
             if (await stream.ReadAsync(head.AsMemory(length, 1), cancellationToken) == 0)
             {
-                var when = length == start ? "without an answer" : "within its answer";
+                var when = length == start ? "without responding" : "in the middle of its response";
                 throw DialRefusalException.Create(TunnelError.TransportLost, length == 0 ? DialCause.NoAnswer : null, $"{who} closed the connection {when}");
             }
 
@@ -36,7 +36,7 @@ internal readonly record struct AnswerHead(string Status, string[] Lines)
             start = length;
         }
 
-        throw new TunnelException(TunnelError.ProtocolError, $"the answer of {who} has a head of more than {MaxLength} bytes");
+        throw new TunnelException(TunnelError.ProtocolError, $"the response headers from {who} exceed {MaxLength} bytes");
     }
 
     /// <summary>The problem document that follows the head, to be searched: the marks of chunks stay in it. Empty if the body is none.</summary>

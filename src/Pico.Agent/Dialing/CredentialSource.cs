@@ -101,7 +101,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
         }
         catch (TunnelException e) when (!IsAskedOften && CredentialPolicy.IsMalformed(e) && CredentialPolicy.MayKeep(_current, time.GetUtcNow()))
         {
-            _malformed = $"The new token is of no use: {e.Message.TrimEnd('.')}. {TokenTrial.Advice}";
+            _malformed = $"The new token cannot be used: {e.Message.TrimEnd('.')}. {TokenTrial.Advice}";
             return _current.Token;
         }
         catch (TunnelException)

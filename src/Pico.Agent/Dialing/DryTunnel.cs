@@ -25,10 +25,10 @@ internal static class DryTunnel
     /// <summary>Refuses all streams and registrations.</summary>
     private sealed class DryHandler : ITunnelHandler
     {
-        public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Refuse(StreamError.UnknownEndpoint, "this tunnel only checks");
+        public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Refuse(StreamError.UnknownEndpoint, "this tunnel is for checks only");
 
         public void OnRegister(TunnelConnection tunnel, Registration registration) =>
-            tunnel.AnswerRegistration(registration.Id, "an agent takes no registrations");
+            tunnel.AnswerRegistration(registration.Id, "an agent does not accept registrations");
 
         public void OnDeregister(TunnelConnection tunnel, uint registrationId)
         {

@@ -20,7 +20,7 @@ internal static class ProxyConnect
         if (answer.Status[0] != '2')
         {
             var cause = CauseOf(answer);
-            var message = $"the proxy {proxy} does not connect to {target}: {Reason(answer, cause, proxy, advice ?? DialAdvice.Flags)}";
+            var message = $"the proxy {proxy} failed to connect to {target}: {Reason(answer, cause, proxy, advice ?? DialAdvice.Flags)}";
             throw DialRefusalException.Create(TunnelError.TransportLost, cause, message);
         }
     }
@@ -35,12 +35,12 @@ internal static class ProxyConnect
     private static string Reason(AnswerHead answer, DialCause? cause, HttpProxy proxy, DialAdvice advice) => answer.Status switch
     {
         _ when cause == DialCause.ProxyLoginScheme =>
-            $"it offers only {string.Join(" and ", Schemes(answer))} for the login (HTTP 407), and Pico speaks only Basic. "
-            + $"Run a local helper proxy that logs in, such as Px or Cntlm, and give that as {advice.Proxy}",
-        "407" when proxy.Authorization is null => "it wants a user and password (HTTP 407), given as user:password@ in its URL",
-        "407" or "401" => $"it refuses the user and password of its URL (HTTP {answer.Status})", // Tinyproxy says 401
-        "403" => "it is not allowed (HTTP 403)",
-        "502" or "503" or "504" => $"it cannot reach it (HTTP {answer.Status})",
+            $"it offers only {string.Join(" and ", Schemes(answer))} authentication (HTTP 407), and Pico supports only Basic. "
+            + $"Run a local helper proxy that authenticates, such as Px or Cntlm, and pass it as {advice.Proxy}",
+        "407" when proxy.Authorization is null => "it requires a username and password (HTTP 407); add user:password@ to its URL",
+        "407" or "401" => $"it rejected the username and password in its URL (HTTP {answer.Status})", // Tinyproxy says 401
+        "403" => "access is denied (HTTP 403)",
+        "502" or "503" or "504" => $"the target is unreachable (HTTP {answer.Status})",
         _ => $"HTTP {answer.Status}",
     };
 

@@ -37,7 +37,8 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
         {
             var proxy = _proxies.For(server);
             return proxy is { IsSocks: true }
-                ? throw new FormatException($"the environment names the SOCKS proxy {proxy}, but tunnels need an HTTP proxy: give {Advice.Proxy} URL, or none")
+                ? throw new FormatException(
+                    $"the environment specifies the SOCKS proxy {proxy}, but tunnels need an HTTP proxy: specify {Advice.Proxy} URL, or none")
                 : proxy;
         }
         catch (FormatException e)

@@ -15,10 +15,10 @@ internal static class ServerUrl
         ArgumentNullException.ThrowIfNull(text);
         error = null;
         if (!Uri.TryCreate(text, UriKind.Absolute, out url) || Scheme(url) is not { } scheme || url.Host.Length == 0)
-            error = $"\"{UrlText.HideSecrets(text)}\" is no server: give ws://host:port or wss://host:port.";
+            error = $"\"{UrlText.HideSecrets(text)}\" is not a valid server URL: use ws://host:port or wss://host:port.";
         else if (HasUser(text, url) || url.Query.Length > 0 || url.Fragment.Length > 0)
-            error = $"\"{UrlText.HideSecrets(text)}\" has a user name, query or fragment: give scheme, host and port only; "
-                + "a credential goes into the token file. Write an @ in the path as %40.";
+            error = $"\"{UrlText.HideSecrets(text)}\" has a username, query or fragment: specify scheme, host and port only; "
+                + "credentials belong in the token file. Encode an @ in the path as %40.";
         else
         {
             url = new UriBuilder(url) { Scheme = scheme, Port = url.Port }.Uri;

@@ -52,6 +52,6 @@ internal sealed class TokenExaminer(ITunnelDialer dialer, string name, Func<Endp
         var refusals = await DryTunnel.AskAsync(tunnel, endpoints, cancellationToken);
         return Array.Exists(refusals, static refusal => refusal is null)
             ? null
-            : $"it may register none of this agent's endpoints ({endpoints[0].Id}: {refusals[0]!.TrimEnd('.')})";
+            : $"it does not permit any of this agent's endpoints ({endpoints[0].Id}: {refusals[0]!.TrimEnd('.')})";
     }
 }

@@ -20,7 +20,7 @@ internal sealed class TokenSource(string file)
         if (file.Length == 0)
             return "";
         if (IsSecret(file))
-            throw new TunnelException(TunnelError.Internal, "the token file is the secret itself; give the path of a file with it");
+            throw new TunnelException(TunnelError.Internal, "the token file option contains the secret itself; specify the path to a file instead");
         try
         {
             var content = InputFile.ReadBytes(file, MaxLength);
@@ -29,7 +29,7 @@ internal sealed class TokenSource(string file)
                 throw Bad($"has no token: {Secrets.PlaceholderProblem}", DialCause.MalformedToken);
             if (token.Length > 0 && IsToken(token))
                 return token;
-            var problem = CredentialKind.Explain(content, "holds no token, which is one line of visible ASCII");
+            var problem = CredentialKind.Explain(content, "does not contain a token (one line of printable ASCII)");
             throw Bad(problem, token.Length > 0 ? DialCause.MalformedToken : null);
         }
         catch (Exception e) when (e is (IOException or UnauthorizedAccessException) and not TunnelException)

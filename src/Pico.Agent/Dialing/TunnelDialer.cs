@@ -19,7 +19,7 @@ namespace Pico.Agent.Dialing;
 internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, ServerConnector connector, ICredentialSource credentials, TimeProvider time)
     : ITunnelDialer
 {
-    private const string SmallerPackets = "; the next dials use smaller packets, in case the path drops large ones (MTU)";
+    private const string SmallerPackets = "; further attempts use smaller packets, in case the path drops large ones (MTU)";
 
     /// <summary>With this time-out, a name waits for its resolver as long as a dial waits for an address, and then gives its last addresses.</summary>
     private static readonly TimeSpan HastyLookUp = 4 * TcpConnector.AttemptDelay;
@@ -164,7 +164,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
             if (losesLargePackets)
             {
                 Segments.Reduce();
-                throw Explain(new IOException("the TLS handshake hangs"), [target], answerTimeout, SmallerPackets);
+                throw Explain(new IOException("the TLS handshake stalled"), [target], answerTimeout, SmallerPackets);
             }
 
             var advice = _handshakes[target.Way.Server].RecordFailure(trace) is { } text ? $". {text}" : "";
@@ -188,7 +188,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         var (names, places) = (List(static target => target.Name), List(static target => $"{target.Name} at {target.Way.Address}"));
         return new(TunnelError.TransportLost, e switch
         {
-            TimeoutException => $"{places} did not answer within {timeout.TotalSeconds:0.#} s{note}",
+            TimeoutException => $"{places} did not respond within {timeout.TotalSeconds:0.#} s{note}",
             AuthenticationException => $"TLS with {places} failed: {e.Message}",
             _ => $"{(targets[0].Proxy is null ? names : places)} cannot be reached: {Cause.Of(e)}{note}",
         }, e);

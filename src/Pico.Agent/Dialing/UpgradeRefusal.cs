@@ -37,17 +37,17 @@ internal static class UpgradeRefusal
     {
         var (error, text) = (answer.Status, code) switch
         {
-            (_, RefusedCertificateException.ClientCode) => (TunnelError.TransportLost, $"refuses the connection{detail}"),
-            ("401", "token_expired") => (TunnelError.TokenExpired, $"says that the token has expired{Reason(answer)}"),
+            (_, RefusedCertificateException.ClientCode) => (TunnelError.TransportLost, $"refused the connection{detail}"),
+            ("401", "token_expired") => (TunnelError.TokenExpired, $"reports that the token has expired{Reason(answer)}"),
             ("401", _) when !hasToken =>
-                (TunnelError.Unauthorized, $"wants a token, and none was given: use {settings.Token} (HTTP 401){Reason(answer)}"),
-            ("401", _) => (TunnelError.Unauthorized, $"refuses the credential (HTTP 401){Reason(answer)}"),
-            ("403", _) => (TunnelError.Unauthorized, $"refuses what the credential is used for (HTTP 403){detail}"),
+                (TunnelError.Unauthorized, $"requires a token, but none was provided: use {settings.Token} (HTTP 401){Reason(answer)}"),
+            ("401", _) => (TunnelError.Unauthorized, $"rejected the credential (HTTP 401){Reason(answer)}"),
+            ("403", _) => (TunnelError.Unauthorized, $"does not permit this use of the credential (HTTP 403){detail}"),
             ("404", _) => (TunnelError.ProtocolError, NoSuchPath(server)),
             ("426", _) =>
-                (TunnelError.TransportLost, "got the request without its Upgrade header (HTTP 426): a proxy on the way does not pass WebSockets"),
+                (TunnelError.TransportLost, "received the request without its Upgrade header (HTTP 426): an intermediate proxy does not forward WebSockets"),
             ("503", _) => (TunnelError.Draining, $"is not available (HTTP 503){detail}"),
-            var (status, _) => (TunnelError.TransportLost, $"refuses the tunnel (HTTP {status}, {Cut(code ?? "")}){detail}"),
+            var (status, _) => (TunnelError.TransportLost, $"refused the tunnel (HTTP {status}, {Cut(code ?? "")}){detail}"),
         };
         DialCause? cause = code == RefusedCertificateException.ClientCode ? DialCause.ClientCertificate
             : Reason(answer).Contains(CustomerSecret.Suspended, StringComparison.Ordinal) ? DialCause.Suspended
@@ -64,30 +64,30 @@ internal static class UpgradeRefusal
 
         var advice = answer.Status switch
         {
-            "401" or "407" => "it wants a login of its own, so exempt Pico's paths from that",
+            "401" or "407" => "it requires its own login, so exempt Pico's paths from it",
             "403" => "ask its operator to allow WebSockets from this machine",
-            "400" when server.Scheme == "ws" => "if this port speaks TLS, give wss://; otherwise let it pass WebSockets",
-            "502" or "503" or "504" => "it reaches no server",
-            _ => "it must pass WebSockets to the server",
+            "400" when server.Scheme == "ws" => "if this port uses TLS, use wss://; otherwise configure it to allow WebSockets",
+            "502" or "503" or "504" => "it cannot reach any server",
+            _ => "it must forward WebSockets to the server",
         };
         var software = answer.Header("server") is { Length: > 0 } name ? $" ({Cut(name)})" : "";
         return new(
             answer.Status == "503" ? TunnelError.Draining : TunnelError.TransportLost,
-            $"a proxy, firewall or load balancer{software} answers HTTP {answer.Status} in place of the Pico server at {server.Authority}: {advice}");
+            $"a proxy, firewall or load balancer{software} returned HTTP {answer.Status} in place of the Pico server at {server.Authority}: {advice}");
     }
 
     private static string NoSuchPath(Uri server) =>
-        "has no such path (HTTP 404): is it a Pico server, and the right port?"
-        + (server.AbsolutePath == "/" ? "" : $" A load balancer must remove the prefix {server.AbsolutePath}");
+        "has no such path (HTTP 404): is this the right port of a Pico server?"
+        + (server.AbsolutePath == "/" ? "" : $" A load balancer must strip the prefix {server.AbsolutePath}");
 
     // The suggested URL omits Pico's own path, because the agent appends that path itself.
     private static string Redirect(string status, Uri server, Uri target, string path, DialAdvice settings)
     {
         var address = target.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
         return address.EndsWith(path, StringComparison.Ordinal) && ServerUrl.TryParse(address[..^path.Length], out var moved, out _) && IsAdvisable(moved)
-            ? $"redirects (HTTP {status}): give {settings.Server} {Cut(moved.AbsoluteUri.TrimEnd('/'))} instead"
-            : $"redirects to {Cut(UrlText.HideCredentials(address))} (HTTP {status}), which may be a login page or a filter's notice: "
-                + "Pico's paths must pass without it";
+            ? $"redirects (HTTP {status}): use {settings.Server} {Cut(moved.AbsoluteUri.TrimEnd('/'))} instead"
+            : $"redirects to {Cut(UrlText.HideCredentials(address))} (HTTP {status}), which may be a login page or a block page: "
+                + "Pico's paths must be exempt from it";
 
         // Never suggest a downgrade from TLS, which would expose the token.
         bool IsAdvisable(Uri other) => other.AbsoluteUri.TrimEnd('/') != server.AbsoluteUri.TrimEnd('/') && (other.Scheme == "wss" || server.Scheme == "ws");

@@ -54,15 +54,15 @@ internal static class WebSocketUpgrade
         if (answer.Status != "101")
             throw await UpgradeRefusal.ExplainAsync(answer, stream, server, path, hasToken: token.Length > 0, advice, cancellationToken);
         if (answer.Header("sec-websocket-accept") != Accept(key))
-            throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority} answered the upgrade with a wrong Sec-WebSocket-Accept");
+            throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority} responded to the upgrade with an invalid Sec-WebSocket-Accept");
         if (answer.Header("sec-websocket-protocol") is not (null or SubProtocol))
-            throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority} chose another sub-protocol than {SubProtocol}");
+            throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority} selected a subprotocol other than {SubProtocol}");
     }
 
     // Balancers send an alert. The proxy port and servers up to 0.3.0 just close, so only a flaw of the certificate points to it.
     private static string? FindCertificateRefusal(IOException failure, TlsSettings tls, TlsAdvice advice) =>
         advice.FindClientRefusal(failure, tls)
-        ?? (ClientCertificate.FindFlaw(tls, TimeProvider.System.GetUtcNow()) is { } flaw ? $"it closes the connection without an answer, and {flaw}" : null);
+        ?? (ClientCertificate.FindFlaw(tls, TimeProvider.System.GetUtcNow()) is { } flaw ? $"it closed the connection without responding, and {flaw}" : null);
 
     /// <summary>Sixteen bytes that no cache on the way has seen (RFC 6455 section 10.3): nothing secret, so a random GUID does.</summary>
     private static string NewKey() => Convert.ToBase64String(Guid.NewGuid().ToByteArray());

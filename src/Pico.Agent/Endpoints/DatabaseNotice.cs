@@ -5,8 +5,8 @@ internal static class DatabaseNotice
 {
     /// <summary>Returns a warning if the address probably lacks <c>tcp://</c>; otherwise null.</summary>
     public static string? For(EndpointSpec spec) => spec.MayLackTcp
-        ? $"{spec.Id}: {spec.Authority} is served as HTTP, but {spec.Port} is the usual port of {FindService(spec.Port)}. "
-            + $"Write tcp://{spec.Authority}, or http://{spec.Authority} if it does speak HTTP."
+        ? $"{spec.Id}: {spec.Authority} is served as HTTP, but {spec.Port} is the usual port for {FindService(spec.Port)}. "
+            + $"Use tcp://{spec.Authority}, or http://{spec.Authority} if it does speak HTTP."
         : null;
 
     /// <summary>The service that usually has <paramref name="port"/>, and speaks no HTTP. Ports that web servers often use too are left out.</summary>

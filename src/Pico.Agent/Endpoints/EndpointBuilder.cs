@@ -36,7 +36,7 @@ internal sealed class EndpointBuilder
     public string? SetId(string value)
     {
         if (!EndpointId.TryNormalize(value, out var id))
-            return $"\"{value}\" is no endpoint ID: give {EndpointId.Rule}";
+            return $"\"{value}\" is not a valid endpoint ID: use {EndpointId.Rule}";
         Id = id;
         return null;
     }
@@ -52,7 +52,7 @@ internal sealed class EndpointBuilder
         if (_address is null)
             return null;
         if (!ServiceAddress.IsScheme(value))
-            return $"\"{value}\" is no protocol: give {ServiceAddress.Schemes}";
+            return $"\"{value}\" is not a supported protocol: use {ServiceAddress.Schemes}";
         if (_address.Scheme is { } scheme && !scheme.Equals(value, StringComparison.OrdinalIgnoreCase))
             return $"protocol is {value}, but the address begins with {scheme}://";
         _address = _address with { Scheme = value.ToLowerInvariant() };
@@ -70,34 +70,34 @@ internal sealed class EndpointBuilder
             case "ca":
                 _tls = _tls with { CaFile = value };
                 _firstTlsKey ??= key;
-                error = value.Length == 0 ? "ca is empty: give the path of a PEM file" : null;
+                error = value.Length == 0 ? "ca is empty: specify the path to a PEM file" : null;
                 break;
             case "client-certificate" or "client-key":
                 _tls = key == "client-key" ? _tls with { KeyFile = value } : _tls with { CertificateFile = value };
                 _firstTlsKey ??= key;
-                error = value.Length == 0 ? $"{key} is empty: give the path of a PEM file"
-                    : value.Contains("-----BEGIN", StringComparison.Ordinal) || TokenSource.IsSecret(value) ? $"{key} is a file's content: give its path"
+                error = value.Length == 0 ? $"{key} is empty: specify the path to a PEM file"
+                    : value.Contains("-----BEGIN", StringComparison.Ordinal) || TokenSource.IsSecret(value) ? $"{key} must be a path, not file contents"
                     : null;
                 break;
             case "server-name":
                 _tls = _tls with { ServerName = value };
                 _firstTlsKey ??= key;
-                error = Uri.CheckHostName(value) == UriHostNameType.Unknown ? $"\"{value}\" is no server name: give a host name" : null;
+                error = Uri.CheckHostName(value) == UriHostNameType.Unknown ? $"\"{value}\" is not a valid server name: specify a host name" : null;
                 break;
             case "insecure":
-                error = OptionTypes.Switch.TryParse(value, out var isInsecure) ? null : $"insecure is \"{value}\": give true or false";
+                error = OptionTypes.Switch.TryParse(value, out var isInsecure) ? null : $"insecure is \"{value}\": use true or false";
                 _tls = _tls with { Insecure = isInsecure };
                 _firstTlsKey ??= key;
                 break;
             case "ciphers":
                 _tls = _tls with { OffersLegacyCiphers = value == "legacy" };
                 _firstTlsKey ??= key;
-                error = value is "legacy" or "modern" ? null : $"ciphers is \"{value}\": give modern or legacy";
+                error = value is "legacy" or "modern" ? null : $"ciphers is \"{value}\": use modern or legacy";
                 break;
             case "health":
                 _health = _health with { Path = value.Equals("tcp", StringComparison.OrdinalIgnoreCase) ? "" : value };
                 _checksHealth = true;
-                error = IsHealthCheck(value) ? null : $"health is \"{value}\": give tcp, or an HTTP path that begins with /";
+                error = IsHealthCheck(value) ? null : $"health is \"{value}\": use tcp, or an HTTP path that begins with /";
                 break;
             case "health-interval":
                 error = SetDuration(key, value, d => _health = _health with { Interval = d });
@@ -119,7 +119,7 @@ internal sealed class EndpointBuilder
             case "until":
                 var isTime = Timestamp.TryParse(value, out var until);
                 _until = isTime && !(_until < until) ? until : _until; // given twice, the earlier one holds
-                error = isTime ? null : $"until is \"{value}\": give {Timestamp.Rule}";
+                error = isTime ? null : $"until is \"{value}\": specify {Timestamp.Rule}";
                 break;
             default:
                 _policy.TrySet(key, value, out _policy, out error);
@@ -136,21 +136,21 @@ internal sealed class EndpointBuilder
         if (_address is null)
             return null;
         if (_address.WithDefaultPort() is not { } address)
-            error = "the address has no port: give one, such as localhost:4000";
+            error = "the address has no port: specify one, such as localhost:4000";
         else if (address.IsProxy && !_hasAllow)
-            error = $"a proxy needs the setting allow, with destinations such as {AllowRule.Examples}";
+            error = $"a proxy needs the allow setting, with destinations such as {AllowRule.Examples}";
         else if (!address.IsProxy && _hasAllow)
-            error = $"allow is for the address {ServiceAddress.Proxy} only; access limits who may come in";
+            error = $"allow applies only to {ServiceAddress.Proxy}; use access to restrict who can connect";
         else if (address.IsProxy && (_firstTlsKey ?? _firstHealthKey ?? (_checksHealth ? "health" : null)) is { } key)
-            error = $"{key} is not for a proxy, which has no service of its own";
+            error = $"{key} does not apply to a proxy, which has no service of its own";
         else if (_firstTlsKey is not null && !address.UsesTls)
-            error = $"{_firstTlsKey} is for https services only: begin the address with https://, or with h2:// for HTTP/2";
+            error = $"{_firstTlsKey} applies only to https services: start the address with https://, or with h2:// for HTTP/2";
         else if (_tls.CertificateFile.Length > 0 != _tls.KeyFile.Length > 0)
-            error = "client-certificate and client-key belong together: give both, also if one file has the certificate and its key";
+            error = "client-certificate and client-key must both be set, even if one file contains the certificate and its key";
         else if (_firstHealthKey is not null && !_checksHealth)
-            error = $"{_firstHealthKey} is given without health: add health=tcp or health=/path";
+            error = $"{_firstHealthKey} is set without health: add health=tcp or health=/path";
         else if (_checksHealth && _health.Path.Length > 0 && address.Protocol != EndpointProtocol.Http)
-            error = $"health is an HTTP path, but the service speaks {address.Scheme}: give tcp";
+            error = $"health is an HTTP path, but the service speaks {address.Scheme}: use tcp";
         else if (Id is not null && address.IsProxy == (_allow is not null))
         {
             var spec = new EndpointSpec
@@ -181,7 +181,7 @@ internal sealed class EndpointBuilder
     {
         _firstHealthKey ??= key;
         if (!Duration.TryParse(value, out var duration) || duration < TimeSpan.FromMilliseconds(100) || duration > TimeSpan.FromHours(24))
-            return $"{key} is \"{value}\": give a duration from 100ms to 24h, such as 10s";
+            return $"{key} is \"{value}\": specify a duration from 100ms to 24h, such as 10s";
         set(duration);
         return null;
     }
@@ -190,7 +190,7 @@ internal sealed class EndpointBuilder
     {
         _firstHealthKey ??= key;
         if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count is < 1 or > 100)
-            return $"{key} is \"{value}\": give a number from 1 to 100";
+            return $"{key} is \"{value}\": specify a number from 1 to 100";
         set(count);
         return null;
     }

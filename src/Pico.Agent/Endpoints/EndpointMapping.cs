@@ -24,7 +24,7 @@ internal static class EndpointMapping
         Report("", misfit);
         return isRight ? spec : null;
 
-        static string Unknown(string name) => $"\"{Secrets.Hide(name)}\" is unknown here: give id, address, protocol, {EndpointBuilder.SettingNames}";
+        static string Unknown(string name) => $"\"{Secrets.Hide(name)}\" is not a known key: expected id, address, protocol, {EndpointBuilder.SettingNames}";
 
         void Require(string name, Func<string, string?> set)
         {

@@ -37,7 +37,7 @@ public static class EndpointSpecParser
             var withheld = new List<string>();
             ParseList(value, specs, shown == value ? errors : withheld);
             if (withheld.Count > 0)
-                errors.Add($"\"{shown}\" {ServiceAddress.HasUser}. If the @ belongs to a setting, write it as %40.");
+                errors.Add($"\"{shown}\" {ServiceAddress.HasUser}. If the @ is part of a setting, encode it as %40.");
         }
 
         RefuseDuplicates(specs, errors);
@@ -50,7 +50,7 @@ public static class EndpointSpecParser
         foreach (var spec in specs)
         {
             if (!seen.TryAdd(spec.Id, spec))
-                errors.Add($"Endpoint \"{spec.Id}\" is given twice, as {seen[spec.Id].Target} and as {spec.Target}: an agent serves an endpoint once.");
+                errors.Add($"Endpoint \"{spec.Id}\" is defined twice, as {seen[spec.Id].Target} and as {spec.Target}: IDs must be unique per agent.");
         }
     }
 
@@ -61,12 +61,12 @@ public static class EndpointSpecParser
         {
             if (list is not null && IsOfList(text))
             {
-                errors.Add($"\"{text}\" is no endpoint: a comma begins the next one, so join the parts of {list}.");
+                errors.Add($"\"{text}\" is not a valid endpoint: commas separate endpoints, so join the values of {list}.");
                 continue;
             }
 
-            list = text.Contains("allow=", StringComparison.Ordinal) ? "allow with +, as in allow=db.corp:5432+10.2.0.0/24:443"
-                : text.Contains("access=", StringComparison.Ordinal) ? "access with +, as in access=token+10.0.0.0/8"
+            list = text.Contains("allow=", StringComparison.Ordinal) ? "allow= with +, as in allow=db.corp:5432+10.2.0.0/24:443"
+                : text.Contains("access=", StringComparison.Ordinal) ? "access= with +, as in access=token+10.0.0.0/8"
                 : null;
             if (ParseOne(text, errors) is { } spec)
                 specs.Add(spec);
@@ -83,7 +83,7 @@ public static class EndpointSpecParser
         // The first slash may be that of a scheme or of a setting.
         if (slash <= 0 || slash == text.Length - 1 || text[slash - 1] == ':' || (question >= 0 && question < slash))
         {
-            errors.Add($"\"{UrlText.HideQuery(text)}\" is no endpoint: give ID/ADDRESS, such as {Example}.");
+            errors.Add($"\"{UrlText.HideQuery(text)}\" is not a valid endpoint: use ID/ADDRESS, such as {Example}.");
             return null;
         }
 
@@ -111,7 +111,7 @@ public static class EndpointSpecParser
                 ? (setting[..equals], Uri.UnescapeDataString(setting[(equals + 1)..]))
                 : (setting, "");
             if (!builder.TrySet(key, value, out var error))
-                (shown, error) = (UrlText.HideQuery(text), $"\"{key}\" is no setting: give {EndpointBuilder.SettingNames}");
+                (shown, error) = (UrlText.HideQuery(text), $"\"{key}\" is not a known setting: expected {EndpointBuilder.SettingNames}");
             else if (TokenSource.IsSecret(value))
                 shown = UrlText.HideQuery(text);
             Report(error);

@@ -14,7 +14,7 @@ internal static class LoopbackNotice
     {
         var isLocalService = spec.HasAddress && (IsLoopback(spec.Host) || resolved.Any(IsLoopback));
         string[] places = isLocalService ? [spec.Authority] : [.. spec.Allow?.RulesFor(IsLoopback) ?? []];
-        const string Notice = "will take the vendor for a local user. Make sure that it asks local users for a password.";
+        const string Notice = "will treat the vendor as a local user. Make sure that it asks local users for a password.";
         return places.Length == 0 ? null : $"{spec.Id}: the service at {string.Join(", ", places)} {Notice}";
     }
 

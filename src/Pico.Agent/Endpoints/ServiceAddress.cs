@@ -19,7 +19,7 @@ internal sealed record ServiceAddress(string? Scheme, string Host, int Port)
     /// <summary>The address of an endpoint whose clients choose the destination.</summary>
     public const string Proxy = "proxy://";
 
-    public const string HasUser = "has a user name: give host and port only, clients bring their own credentials";
+    public const string HasUser = "has a username: specify host and port only; clients send their own credentials";
 
     public EndpointProtocol Protocol => Scheme switch
     {
@@ -53,7 +53,7 @@ internal sealed record ServiceAddress(string? Scheme, string Host, int Port)
         if (text.StartsWith(Proxy, StringComparison.OrdinalIgnoreCase))
         {
             address = text.Length == Proxy.Length ? new ServiceAddress("proxy", "", 0) : null;
-            return address is null ? $"nothing follows {Proxy}: give the destinations as the setting allow" : null;
+            return address is null ? $"nothing may follow {Proxy}: list the destinations in the allow setting" : null;
         }
 
         string? scheme = null;
@@ -63,17 +63,17 @@ internal sealed record ServiceAddress(string? Scheme, string Host, int Port)
             scheme = text[..end].ToLowerInvariant();
             rest = text[(end + 3)..];
             if (!IsScheme(scheme))
-                return $"\"{scheme}\" is no protocol: give {Schemes}";
+                return $"\"{scheme}\" is not a supported protocol: use {Schemes}";
         }
 
         if (rest.EndsWith('/'))
             rest = rest[..^1];
         if (rest.Contains('/', StringComparison.Ordinal))
-            return $"\"{rest}\" has a path: give host and port only, requests bring their own path";
+            return $"\"{rest}\" has a path: specify host and port only; each request has its own path";
         if (!SplitPort(rest, scheme is null, out var host, out var port))
-            return $"\"{rest}\" has no valid port: give 1 to 65535, such as localhost:4000";
+            return $"\"{rest}\" has no valid port: specify 1 to 65535, such as localhost:4000";
         if (Uri.CheckHostName(host) == UriHostNameType.Unknown)
-            return $"\"{host}\" is no host: give a name or an IP address (IPv6 in brackets)";
+            return $"\"{host}\" is not a valid host: specify a name or an IP address (IPv6 in brackets)";
         if (IpNetworks.FindOctal(rest.Split(':')[0].Trim('[', ']')) is { } octal)
             return octal;
         // Status, logs and invitations then show where 127.1 or 0x7f000001 leads.

@@ -32,6 +32,6 @@ public sealed record TlsSettings
 
     /// <summary>What does not fit together, in words; null when nothing is wrong.</summary>
     public string? Problem => Array.Exists([CaFile, CertificateFile, KeyFile], Dialing.TokenSource.IsSecret)
-        ? "a key or a token stands in the place of a TLS file; give the path of a file"
-        : CertificateFile.Length > 0 == KeyFile.Length > 0 ? null : "a client certificate and its key are given together or not at all";
+        ? "a key or token was provided instead of a TLS file; specify the path to a file"
+        : CertificateFile.Length > 0 == KeyFile.Length > 0 ? null : "a client certificate and its key must be specified together";
 }

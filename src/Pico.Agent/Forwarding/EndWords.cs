@@ -30,7 +30,7 @@ internal static class EndWords
     {
         EndReason.Closed or EndReason.Moved or EndReason.ClientReset or EndReason.Aborted => null,
         _ when end is { Facts.IsSession: true, PeerReason: { } history } => history,
-        EndReason.ServiceReset => "the service has reset, or the way to it broke behind the server. The server's log says which",
+        EndReason.ServiceReset => "the service reset the connection, or the server lost its path to it. See the server's log",
         EndReason.NodeLost when end.Facts.Code == StreamError.PathLost => SessionRules.Of(StreamError.PathLost).Reason,
         var reason => FindShared(reason) ?? end.PeerReason ?? SessionRules.Of(end.Facts.Code).Reason,
     };

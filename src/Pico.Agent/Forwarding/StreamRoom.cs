@@ -15,7 +15,7 @@ internal sealed class StreamRoom(MemoryPlan plan)
     /// <summary>The limit in words, to follow "its limit of".</summary>
     public string Limit => _reserve is not null
         ? $"{plan.Heap >> 20} MiB of memory"
-        : $"memory: a heap of {plan.Heap >> 20} MiB carries {plan.Streams / MemoryPlan.StreamBytes} connections, or fewer with TLS";
+        : $"memory: a heap of {plan.Heap >> 20} MiB supports {plan.Streams / MemoryPlan.StreamBytes} connections, or fewer with TLS";
 
     /// <summary>How many more streams without TLS fit in the plan.</summary>
     public long FreePlaces => Math.Max(Volatile.Read(ref _free), 0) / MemoryPlan.StreamBytes;

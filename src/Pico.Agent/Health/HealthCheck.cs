@@ -56,7 +56,7 @@ internal static class HealthCheck
             cancellationToken.ThrowIfCancellationRequested();
             var isResolverSilent = e is SocketException { SocketErrorCode: SocketError.TryAgain };
             var isLate = e is TimeoutException || (timeout.IsCancellationRequested && !isResolverSilent);
-            var silence = $"no answer within {settings.Timeout.TotalSeconds:0.#} s";
+            var silence = $"no response within {settings.Timeout.TotalSeconds:0.#} s";
             if (isLate && trace is { IsUnderWay: true })
             {
                 var advice = history is null ? trace.Advice : history.RecordFailure(trace);
@@ -102,17 +102,17 @@ internal static class HealthCheck
             {
                 var received = await service.ReceiveAsync(buffer.AsMemory(length));
                 if (received == 0)
-                    return "the service closed the connection without an answer";
+                    return "the service closed the connection without responding";
                 length += received;
                 if (FinalStatusLine(buffer.AsSpan(0, length)) is not { } start)
                     continue;
                 if (!start.StartsWith("HTTP/1.", StringComparison.Ordinal))
                     return "the service does not speak HTTP/1.1";
-                var advice = start[9] == '3' ? ": give the path that it redirects to" : "";
-                return start[9] == '2' ? null : $"GET {path} was answered with {start[9..]}{advice}";
+                var advice = start[9] == '3' ? ": specify the path that it redirects to" : "";
+                return start[9] == '2' ? null : $"GET {path} returned {start[9..]}{advice}";
             }
 
-            return $"GET {path} got only interim answers (1xx)";
+            return $"GET {path} returned only informational responses (1xx)";
         }
         finally
         {

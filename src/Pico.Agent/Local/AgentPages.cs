@@ -59,7 +59,7 @@ internal sealed class AgentPages(
         if (!request.Path.StartsWith(DrainPath, StringComparison.Ordinal))
             return Answer(request.Path);
         if (!MayDrain(request))
-            return LocalServer.Text(403, "POST /drain on this host, or give the key from elsewhere: GET /drain/KEY");
+            return LocalServer.Text(403, "use POST /drain from this host, or GET /drain/KEY from other hosts");
         // The kubelet also calls a container's hook when it restarts that container alone. The agent then serves on.
         if (request.Query == "for=container" && !await CompletesAsync(readiness.WhenDraining, HookWait, cancellationToken))
             return LocalServer.Text(200, "not draining");

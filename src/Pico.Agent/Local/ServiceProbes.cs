@@ -52,7 +52,7 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
         }
 
         var result = ProbeAsync(endpoint, caller, hasFailedBefore: last?.Failure is not null, stop);
-        _probes.AddOrUpdate(endpoint, new(result, time.GetTimestamp(), state, last is null ? "no answer yet" : last.Failure));
+        _probes.AddOrUpdate(endpoint, new(result, time.GetTimestamp(), state, last is null ? "no response yet" : last.Failure));
         return result;
     }
 

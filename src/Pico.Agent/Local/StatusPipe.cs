@@ -36,7 +36,7 @@ internal sealed class StatusPipe : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new AgentConfigurationException([$"The status pipe {_address} cannot be made: {Cause.Of(e)}. Another process may have that name."]);
+            throw new AgentConfigurationException([$"The status pipe {_address} cannot be created: {Cause.Of(e)}. Another process may be using that name."]);
         }
     }
 

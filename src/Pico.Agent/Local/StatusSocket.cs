@@ -31,7 +31,7 @@ internal static class StatusSocket
         catch (Exception e) when (e is SocketException or IOException or UnauthorizedAccessException or ArgumentException)
         {
             socket.Dispose();
-            throw new AgentConfigurationException([$"The status socket {path} cannot be made: {Cause.Of(FindFileFault(path, e) ?? e)}."]);
+            throw new AgentConfigurationException([$"The status socket {path} cannot be created: {Cause.Of(FindFileFault(path, e) ?? e)}."]);
         }
     }
 

@@ -90,9 +90,9 @@ internal static class ClientCertificate
     {
         DateTimeOffset begin = certificate.NotBefore.ToUniversalTime(), end = certificate.NotAfter.ToUniversalTime();
         if (now < begin || now > end)
-            return now < begin ? $"is not valid before {Timestamp.Format(begin)}" : $"has expired at {Timestamp.Format(end)}";
+            return now < begin ? $"is not valid before {Timestamp.Format(begin)}" : $"expired at {Timestamp.Format(end)}";
         var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault()?.EnhancedKeyUsages;
-        return usages is null || usages.Cast<Oid>().Any(usage => usage.Value is TrustAnchors.ClientUsage or AnyUsage) ? null : "lacks the usage clientAuth";
+        return usages is null || usages.Cast<Oid>().Any(usage => usage.Value is TrustAnchors.ClientUsage or AnyUsage) ? null : "lacks the clientAuth usage";
     }
 
     // If only root can read a file, both come from systemd's copies, since a renewed certificate would not match the copied key.

@@ -41,7 +41,7 @@ internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider 
         var left = (connectTimeout / 4) - time.GetElapsedTime(began);
         var wait = known is null ? Timeout.InfiniteTimeSpan : left > TimeSpan.Zero ? left : TimeSpan.Zero;
         await ((Task)lookUp).WaitAsync(wait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return lookUp.IsCompleted ? await lookUp : known?.Addresses ?? throw Failure(SocketError.TryAgain, "the resolver did not answer in time");
+        return lookUp.IsCompleted ? await lookUp : known?.Addresses ?? throw Failure(SocketError.TryAgain, "the resolver did not respond in time");
     }
 
     private (Task<IPAddress[]> Result, long Began) LookUp()
@@ -77,7 +77,7 @@ internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider 
             if (_known is not { } last || time.GetElapsedTime(last.FailingSince ?? time.GetTimestamp()) >= MaxOutage)
             {
                 _known = null;
-                throw Failure(e.SocketErrorCode, e.SocketErrorCode == SocketError.TryAgain ? "no resolver answers" : Cause.Of(e));
+                throw Failure(e.SocketErrorCode, e.SocketErrorCode == SocketError.TryAgain ? "no resolver responded" : Cause.Of(e));
             }
 
             (addresses, failingSince) = (last.Addresses, last.FailingSince ?? time.GetTimestamp());

@@ -133,7 +133,7 @@ internal static class TcpConnector
             socket?.Dispose();
             cancellationToken.ThrowIfCancellationRequested();
             if (timeout.IsCancellationRequested)
-                throw new TimeoutException($"{endPoint} did not answer within {limit.TotalSeconds:0.#} s", e);
+                throw new TimeoutException($"{endPoint} did not respond within {limit.TotalSeconds:0.#} s", e);
             if (e is SocketException failure)
                 throw new SocketException((int)failure.SocketErrorCode, $"{endPoint}: {failure.Message}");
             throw;

@@ -12,13 +12,13 @@ namespace Pico.Agent.Net;
 internal sealed record TlsAdvice(string Trust, string Name, string Plain)
 {
     /// <summary>What is said of a service that does not choose <c>h2</c>.</summary>
-    public const string NoHttp2 = "it does not offer HTTP/2 over TLS (ALPN h2): give https:// for HTTP/1.1";
+    public const string NoHttp2 = "it does not offer HTTP/2 over TLS (ALPN h2): use https:// for HTTP/1.1";
 
     /// <summary>What is said if the certificate may not be the server's at all. Whoever trusted it would send the token to a stranger.</summary>
     private const string Intercepted =
-        "A login page of this network, as in a hotel, may answer in the server's place: log in with a browser, and do not trust it";
+        "A captive portal, such as a hotel login page, may be responding instead: log in with a browser, and do not trust its certificate";
 
-    private const string NoAuthorities = ". This system knows no authorities: /etc/ssl/certs/ca-certificates.crt is missing. Install ca-certificates, or set SSL_CERT_FILE";
+    private const string NoAuthorities = ". This system has no CA certificates: /etc/ssl/certs/ca-certificates.crt is missing. Install ca-certificates, or set SSL_CERT_FILE";
 
     private const string WindowsCiphers = "Windows chooses them, and Get-TlsCipherSuite lists those that it allows";
 
@@ -27,23 +27,23 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
     private const int SchannelNoCommonCipher = unchecked((int)0x80090331);
 
     public static TlsAdvice Service { get; } =
-        new("add ?ca=FILE, or ?insecure=true to try", "add ?server-name=NAME", "http://")
+        new("add ?ca=FILE, or ?insecure=true for testing", "add ?server-name=NAME", "http://")
         {
             Ciphers = OperatingSystem.IsWindows() ? WindowsCiphers : "add ?ciphers=legacy",
             Client = "add ?client-certificate=FILE&client-key=FILE",
         };
 
     public static TlsAdvice Server { get; } = new(
-        "add --server-tls.ca-file FILE, or --server-tls.insecure to try", "add --server-tls.server-name NAME", "ws://")
+        "add --server-tls.ca-file FILE, or --server-tls.insecure for testing", "add --server-tls.server-name NAME", "ws://")
     {
         MayBeIntercepted = true,
     };
 
     public static TlsAdvice HttpPort { get; } = Server with { Plain = "http://", MayBeIntercepted = false };
 
-    public static TlsAdvice Proxy { get; } = new("add --http-proxy-ca-file FILE", "give the proxy by that name", "http://")
+    public static TlsAdvice Proxy { get; } = new("add --http-proxy-ca-file FILE", "use that name in the proxy URL", "http://")
     {
-        Client = "Pico shows none to a proxy",
+        Client = "Pico does not present one to a proxy",
     };
 
     /// <summary>True if the way to the peer leaves the local network, whose gateway may answer instead.</summary>
@@ -75,12 +75,12 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
         if (Says("handshake failure") || Says("insufficient security") || cause is Win32Exception { NativeErrorCode: SchannelAlert or SchannelNoCommonCipher })
         {
             return new(TlsFault.Handshake, settings.OffersLegacyCiphers
-                ? "it refuses the handshake: it may want a client certificate or another server name, or have no cipher suite with AES"
-                : $"it refuses the handshake. It may want a client certificate, or have only older cipher suites: {Ciphers}");
+                ? "it rejected the handshake: it may require a client certificate or a different server name, or support no AES cipher suite"
+                : $"it rejected the handshake. It may require a client certificate, or support only older cipher suites: {Ciphers}");
         }
 
         return Says("frame") || Says("wrong version number")
-            ? new(TlsFault.NoTls, $"it does not speak TLS there: give {Plain}")
+            ? new(TlsFault.NoTls, $"it does not speak TLS on that port: use {Plain}")
             : new(TlsFault.Handshake, Cause.Of(cause));
 
         bool Says(string word) => cause.Message.Contains(word, StringComparison.Ordinal);
@@ -92,10 +92,10 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
         if (ClientCertificate.FindAlert(failure) is not { } alert)
             return null;
         if (settings.CertificateFile.Length == 0)
-            return $"it wants a client certificate: {Client}";
+            return $"it requires a client certificate: {Client}";
         return ClientCertificate.FindFlaw(settings, TimeProvider.System.GetUtcNow()) is { } flaw
-            ? $"it refuses the connection ({alert}): {flaw}"
-            : $"it refuses the client certificate {settings.CertificateFile} ({alert})";
+            ? $"it refused the connection ({alert}): {flaw}"
+            : $"it rejected the client certificate {settings.CertificateFile} ({alert})";
     }
 
     private TlsException OfCertificate(RefusedCertificateException refused, TlsSettings settings)
@@ -107,17 +107,17 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
         var text = refused.Fault switch
         {
             _ when MayBeIntercepted && isUnknown && refused.HasOtherName =>
-                $"{refused.Message}. It is also for another name. {Intercepted}. Otherwise check the server's address{lack}",
+                $"{refused.Message}. It is also for a different name. {Intercepted}. Otherwise check the server's address{lack}",
             CertificateFault.NotTrusted when MayBeIntercepted =>
-                $"{refused.Message}. {Intercepted}. If the authority is the operator's or your own firewall's, "
+                $"{refused.Message}. {Intercepted}. If the CA belongs to the operator or to your own firewall, "
                 + $"{(settings.TrustsSystem ? Trust : "add its certificate to the CA file")}{lack}",
             CertificateFault.NotTrusted when settings.TrustsSystem => $"its certificate is not trusted: {Trust}{lack}",
-            CertificateFault.NotTrusted => $"{refused.Message}. Add the certificate of that authority to the CA file",
+            CertificateFault.NotTrusted => $"{refused.Message}. Add that CA's certificate to the CA file",
             CertificateFault.IncompleteChain => $"{refused.Message}. Its operator must add the intermediate certificates{lack}",
             CertificateFault.OtherName when settings.ServerName is [_, ..] name =>
-                $"its certificate is for another name than {name}, which is set as the server name",
+                $"its certificate does not match {name}, the configured server name",
             CertificateFault.OtherName when MayBeIntercepted => $"{refused.Message}. {Intercepted}. If it is the server's own certificate, {Name}",
-            CertificateFault.OtherName => $"its certificate is for another name: {Name}",
+            CertificateFault.OtherName => $"its certificate is for a different name: {Name}",
             _ => refused.Message,
         };
         return new(TlsFault.PeerCertificate, text) { Refusal = refused };

@@ -103,7 +103,7 @@ internal static class TlsClient
         }
         catch (FormatException e)
         {
-            throw new TlsException(TlsFault.File, $"the certificates of server-tls.ca cannot be used: {Cause.Of(e)}");
+            throw new TlsException(TlsFault.File, $"the certificates in server-tls.ca cannot be used: {Cause.Of(e)}");
         }
     }
 
@@ -115,7 +115,7 @@ internal static class TlsClient
         }
         catch (FormatException e)
         {
-            throw new TlsException(TlsFault.File, $"the CA file {caFile} is no PEM file with certificates: {Cause.Of(e)}");
+            throw new TlsException(TlsFault.File, $"the CA file {caFile} is not a valid PEM certificate file: {Cause.Of(e)}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

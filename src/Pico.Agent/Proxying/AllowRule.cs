@@ -29,7 +29,7 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
         var port = text[(colon + 1)..];
         if (colon <= 0 || !PortRange.TryParse(port.Contains('-', StringComparison.Ordinal) ? port : $"{port}-{port}", out var ports))
         {
-            error = $"\"{text}\" has no valid port: give a host and a port, such as {Examples}";
+            error = $"\"{text}\" has no valid port: specify a host and a port, such as {Examples}";
             return null;
         }
 
@@ -78,13 +78,13 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
         var lacksBrackets = bare == host && host.Contains(':', StringComparison.Ordinal);
         if (lacksBrackets || !IpNetworks.TryParse(bare, out var network, out error))
         {
-            error = "this is no address or network: give one such as 10.2.0.0/24:443, and IPv6 in brackets, such as [fd00::/64]:443";
+            error = "not a valid address or network: use a form such as 10.2.0.0/24:443, with IPv6 in brackets, such as [fd00::/64]:443";
             return null;
         }
 
         var rule = new AllowRule(null, network, ports);
         if (!rule.IsOneAddress && GuardedAddresses.Covers(network))
-            error ??= "loopback and link-local addresses need a rule each, such as 127.0.0.1:5432";
+            error ??= "loopback and link-local addresses each need their own rule, such as 127.0.0.1:5432";
         return rule;
     }
 
@@ -94,8 +94,8 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
         var name = Destination.NormalizeName(HostName.ToAscii(host[prefix.Length..]));
         error = name switch
         {
-            null => $"this is no host name, and * may only stand for the labels before a domain: give a rule such as {Examples}",
-            "localhost" => "no name leads to loopback: give the address itself, such as 127.0.0.1:5432",
+            null => $"not a valid host name, and * can only replace the labels before a domain: specify a rule such as {Examples}",
+            "localhost" => "loopback cannot be allowed by name: specify the address itself, such as 127.0.0.1:5432",
             _ => null,
         };
         return error is null ? new AllowRule(prefix + name, null, ports) { IsAbsolute = host.EndsWith('.') } : null;

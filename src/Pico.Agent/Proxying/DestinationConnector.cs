@@ -42,7 +42,7 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
         if (destination.Name is not null)
             _names.RecordVerdict(allow.NameToResolve(destination), isAllowed: allowed.Length > 0);
         if (allowed.Length == 0)
-            throw new ForbiddenDestinationException($"no rule allows port {destination.Port} of {string.Join(" or ", found.AsEnumerable())}");
+            throw new ForbiddenDestinationException($"no rule allows port {destination.Port} on {string.Join(" or ", found.AsEnumerable())}");
 
         var known = Find(destination);
         using var slot = takeSlot is null ? new ConnectSlots.Slot([]) : await takeSlot(known);

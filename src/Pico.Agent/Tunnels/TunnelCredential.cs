@@ -112,7 +112,7 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
         while (!asking.IsCompleted && wasInterrupted);
 
         if (!asking.IsCompleted)
-            GiveUp($"the node did not answer within {AnswerTimeout.TotalSeconds} s");
+            GiveUp($"the server did not respond within {AnswerTimeout.TotalSeconds} s");
         await asking;
     }
 

@@ -205,7 +205,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     {
         await ((Task)tunnel.Completion).WaitAsync(delay, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_isRelayed && !tunnel.Completion.IsCompleted)
-            _displaced.TrySetResult(new TunnelEnd(TunnelError.None, "it was resumed through another node"));
+            _displaced.TrySetResult(new TunnelEnd(TunnelError.None, "it was resumed through another server"));
     }
 
     /// <summary>Dials and returns a new connection, or null if the old connection has recovered meanwhile.</summary>
@@ -230,7 +230,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             return await dialing;
         if (dialing.IsCompletedSuccessfully)
             await (await dialing).Transport.DisposeAsync();
-        return isNeeded && _stopping.Task.IsCompleted ? throw new TunnelException(TunnelError.TransportLost, "no server has answered") : null;
+        return isNeeded && _stopping.Task.IsCompleted ? throw new TunnelException(TunnelError.TransportLost, "no server has responded") : null;
     }
 
     /// <summary>Sends the resume HELLO on the new connection, and returns the node's answer.</summary>
@@ -247,7 +247,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
         }
         catch (OperationCanceledException e) when (!over.IsCancellationRequested)
         {
-            throw new TunnelException(TunnelError.HandshakeTimeout, $"{transport.RemoteAddress} did not answer within {answerTimeout.TotalSeconds:0.#} s", e);
+            throw new TunnelException(TunnelError.HandshakeTimeout, $"{transport.RemoteAddress} did not respond within {answerTimeout.TotalSeconds:0.#} s", e);
         }
     }
 

@@ -181,7 +181,7 @@ internal sealed class TunnelSession : ITunnelHandler
 
     /// <inheritdoc/>
     public void OnRegister(TunnelConnection tunnel, Registration registration) =>
-        tunnel.AnswerRegistration(registration.Id, "an agent takes no registrations");
+        tunnel.AnswerRegistration(registration.Id, "an agent does not accept registrations");
 
     /// <inheritdoc/>
     public void OnDeregister(TunnelConnection tunnel, uint registrationId)

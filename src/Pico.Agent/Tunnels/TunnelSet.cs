@@ -124,7 +124,7 @@ internal sealed partial class TunnelSet(
         if (!_nodes.TryHold(session, acceptsDuplicate || session.Tunnel.Remote.IsAlone))
         {
             await session.DismissAsync();
-            throw new TunnelException(TunnelError.Duplicate, $"a tunnel to node {node} was just opened");
+            throw new TunnelException(TunnelError.Duplicate, $"a tunnel to server {node} was just opened");
         }
 
         if (session.Tunnel.CanResume)

@@ -36,9 +36,9 @@ internal static class AgentCheck
 
         await CheckServicesAsync(endpoints, options, report, time, cancellationToken);
         foreach (var spec in table.Expired)
-            report.Note(CheckStep.Service, $"{spec.Id} is not served with this file: access has ended at {spec.UntilText}");
+            report.Note(CheckStep.Service, $"{spec.Id} is not served with this file: access expired at {spec.UntilText}");
         if (options.CongestionControl == CongestionControl.Default && await LacksBbrAsync(cancellationToken))
-            report.Note(CheckStep.Kernel, "BBR is not available, so a line that loses packets is slower. install loads it, as does: modprobe tcp_bbr");
+            report.Note(CheckStep.Kernel, "BBR is not available, so lossy links are slower. install loads it, or run: modprobe tcp_bbr");
         return report;
     }
 
@@ -91,9 +91,9 @@ internal static class AgentCheck
     private static void Report(EndpointSpec spec, HealthFailure? failure, CheckReport report, DateTimeOffset now)
     {
         if (spec.Allow is { } allow)
-            report.Note(CheckStep.Service, $"{spec.Id} is a proxy, whose destinations are not checked: {string.Join(", ", allow.Rules)}");
+            report.Note(CheckStep.Service, $"{spec.Id} is a proxy; its destinations are not checked: {string.Join(", ", allow.Rules)}");
         else if (failure is null)
-            report.Pass(CheckStep.Service, $"{spec.Id}: {spec.Target} answers");
+            report.Pass(CheckStep.Service, $"{spec.Id}: {spec.Target} is reachable");
         else
             report.Fail(CheckStep.Service, $"{spec.Id}: {spec.Target}: {failure.Text}", Remedies.OfService(failure.Tls));
         // Some services refuse a client certificate only at the first request, or without a TLS alert. So also inspect the certificate locally.

@@ -15,10 +15,10 @@ internal static class CheckAgentVerb
             Name = "check",
             Summary = "Test connectivity to the server and to each service, and report the step that fails.",
             Details =
-                "Takes the options of agent, and checks the server's name, TCP, the proxy, TLS, WebSocket, the credential, each endpoint's permission and "
+                "Accepts the agent's options, and checks the server's name, TCP, the proxy, TLS, WebSocket, the credential, each endpoint's permission and "
                 + "each service. It changes nothing and takes no traffic, so it is safe to run alongside a running agent. It first lists the files and "
-                + "health requests of --config, and at a terminal it asks before it uses those that are not in effect. It exits with 1 if a step fails, "
-                + "or if a running agent's own file has changed since its start.",
+                + "health requests in --config, and on a terminal asks before using any that are not already in effect. It exits with 1 if a step fails, "
+                + "or if a running agent's own file has changed since it started.",
             Examples =
             [
                 ("Before you install a file", $"{program} check --config acme.yaml"),
@@ -69,17 +69,17 @@ internal static class CheckAgentVerb
         if (state is null || (installed is null ? state.Config?.Digest : FileInForce.DigestOf(installed, state)) is not { } digest)
         {
             if (installed is not null)
-                report.Note(CheckStep.InForce, $"not known: {installed.Service} does not run, or only root may ask it");
+                report.Note(CheckStep.InForce, $"unknown: {installed.Service} is not running, or only root can query it");
             return;
         }
 
         var who = installed?.Service ?? "the agent";
         var remedy = installed is null ? "Restart the agent with this file" : FileInForce.HowToApply(installed, file);
         if (digest == ConfigDigest.Of(context.ConfigContent.Span))
-            report.Pass(CheckStep.InForce, $"{who} runs with this file");
+            report.Pass(CheckStep.InForce, $"{who} is running with this file");
         else if (file == (installed?.Config ?? state.Config?.File))
-            report.Fail(CheckStep.InForce, $"{who} still runs with this file as it was at its start, so the lines above may not describe it", remedy);
+            report.Fail(CheckStep.InForce, $"{who} is still using an earlier version of this file, so the lines above may not apply to it", remedy);
         else
-            report.Note(CheckStep.InForce, $"{who} runs with another file. {remedy}");
+            report.Note(CheckStep.InForce, $"{who} is running with a different file. {remedy}");
     }
 }

@@ -15,7 +15,7 @@ namespace Pico.AgentCommands.Checking;
 internal static class CheckConsent
 {
     private const string Unasked =
-        "this file is not in force, and there is no terminal to ask at, so the check does what its first lines say. "
+        "this file is not in effect, and there is no terminal to prompt on, so the check proceeds with the actions listed above. "
         + "For a file that you have not read, use: install FILE --if-wider refuse";
 
     /// <summary>Lists the files and health requests that the check would use, and asks if needed. Returns false if the administrator declines.</summary>
@@ -34,7 +34,7 @@ internal static class CheckConsent
         foreach (var file in files)
             report.Note(CheckStep.File, file.Describe(settings.Agent.Servers));
         foreach (var spec in asked)
-            report.Note(CheckStep.Health, $"{spec.Id}: {ConfigChanges.AddressOf(spec)} gets the request GET {spec.Health!.Path}");
+            report.Note(CheckStep.Health, $"{spec.Id}: {ConfigChanges.AddressOf(spec)} will receive GET {spec.Health!.Path}");
 
         // Output files need no consent, because the check writes nothing.
         AgentConfig[] installed = [.. findInstalled().Select(AgentConfig.InForce)];
@@ -42,7 +42,7 @@ internal static class CheckConsent
         var sendsNewRequest = asked.Select(RequestOf).Except(installed.SelectMany(other => AllEndpoints.Of(other.Settings)).Select(RequestOf)).Any();
         if (!(usesNewFile || sendsNewRequest) || await IsRunningAsync(settings, context))
             return true;
-        return await Question.AskAsync(context, "This file is not in force. May the check do what the lines above say?", Unasked);
+        return await Question.AskAsync(context, "This file is not in effect. Allow the check to perform the actions above?", Unasked);
 
         // Values from flags or environment variables need no consent, because the administrator chose them.
         bool IsFromFile(string option) =>

@@ -24,36 +24,36 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     public const string OfOpenSsl = $"Correct that file, or {OpenSslConfiguration.WayOut}.";
 
     private const string ProxyHint = "If this network needs a proxy, add to the file: http-proxy: http://HOST:PORT";
-    private const string OfFile = "Correct that file, or its path in the agent's file.";
+    private const string OfFile = "Correct that file, or its path in the agent's configuration.";
     private const string OfClientCertificate =
-        "Get a valid client certificate from the server's operator, and give it as server-tls.certificate-file and server-tls.key-file.";
+        "Get a valid client certificate from the server's operator, and set server-tls.certificate-file and server-tls.key-file.";
 
-    private const string WindowsUpdate = "Windows downloads most public roots, and its lists of them, from ctldl.windowsupdate.com, and not through http-proxy";
+    private const string WindowsUpdate = "Windows downloads most public roots, and its lists of them, from ctldl.windowsupdate.com, bypassing http-proxy";
 
     private string OfMtu => isWindows
-        ? "The path may drop large packets. Lower this machine's MTU, or let the router clamp TCP's MSS."
-        : "The path may drop large packets. Lower this machine's MTU, let the router clamp TCP's MSS, or run: sysctl net.ipv4.tcp_mtu_probing=1";
+        ? "The path may drop large packets. Lower this machine's MTU, or enable TCP MSS clamping on the router."
+        : "The path may drop large packets. Lower this machine's MTU, enable TCP MSS clamping on the router, or run: sysctl net.ipv4.tcp_mtu_probing=1";
 
-    private string OfTls => $"Let TLS to {server.Host} pass the firewall unchanged, and check server and server-tls in the file.";
+    private string OfTls => $"Allow TLS to {server.Host} through the firewall unchanged, and check server and server-tls in the file.";
 
-    private string OfWebSocket => $"Let proxies and firewalls pass WebSockets (the header Upgrade) to {server.Host}, and check server in the file.";
+    private string OfWebSocket => $"Allow WebSockets (the Upgrade header) to {server.Host} through proxies and firewalls, and check server in the file.";
 
     /// <summary>The remedy for a failing service. <paramref name="fault"/> is null unless TLS failed.</summary>
     public static string OfService(TlsFault? fault) => fault switch
     {
-        null => "Start the service, let this machine reach it, or correct the endpoint's address.",
+        null => "Start the service, make it reachable from this machine, or correct the endpoint's address.",
         TlsFault.File => OfFile,
         TlsFault.Silence =>
-            "The port takes connections. Check that it speaks TLS, that firewalls let TLS pass unchanged, and that the path drops no large packets (MTU).",
-        TlsFault.ClientCertificate => "Give the endpoint a certificate that the service accepts, as client-certificate and client-key.",
-        _ => "The service runs. Correct the endpoint's settings or the service's TLS, as the line above says.",
+            "The port accepts connections. Check that it speaks TLS, that firewalls pass TLS unchanged, and that the path does not drop large packets (MTU).",
+        TlsFault.ClientCertificate => "Set the endpoint's client-certificate and client-key to a certificate that the service accepts.",
+        _ => "The service is running. Correct the endpoint's settings or the service's TLS configuration, as described above.",
     };
 
     /// <summary>The remedy for a credential that the server refuses.</summary>
     public static string OfRefusal(bool isSuspended, Credential? credential)
     {
         if (isSuspended)
-            return "Nothing is wrong on this machine. Ask the server's operator to end the suspension.";
+            return "Nothing is wrong on this machine. Ask the server's operator to lift the suspension.";
         if (credential is { Subject: var (issuer, name) } && name.StartsWith("system:serviceaccount:", StringComparison.Ordinal))
         {
             return $"This is a ServiceAccount token from the issuer {issuer}. The servers must list this cluster in auth.issuers, "
@@ -61,8 +61,8 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         }
 
         return credential is { Token.Length: > 0 }
-            ? "Ask the server's operator for a new file. If this machine has made the secret, send the operator its hash, which install prints."
-            : "The file has no secret. pico-agent install makes one, and prints the hash that the server's operator needs.";
+            ? "Ask the server's operator for a new file. If this machine generated the secret, send the operator its hash, which install prints."
+            : "The file has no secret. pico-agent install generates one, and prints the hash that the server's operator needs.";
     }
 
     /// <summary>The remedy for <paramref name="step"/> on the way to the server.</summary>
@@ -77,39 +77,40 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
             + "Otherwise correct server or server-tls.server-name in the file, or ask the server's operator.",
         TlsException { Refusal: { Certificate: { } certificate } refusal } => OfCertificate(refusal.Fault, certificate),
         TlsException { Fault: TlsFault.ClientCertificate } => OfClientCertificate,
-        TlsException { Fault: TlsFault.NoTls } => "Check the port of server in the file. If it is right, ask the server's operator.",
+        TlsException { Fault: TlsFault.NoTls } => "Check the server's port in the file. If it is correct, ask the server's operator.",
         OperationCanceledException when step is CheckStep.Tls or CheckStep.WebSocket or CheckStep.Packets => OfSilence(step),
         _ => OfCause(step, DialRefusalException.Of(failure)) ?? OfStep(step, failure),
     };
 
     private string? OfCause(string step, DialCause? cause) => cause switch
     {
-        DialCause.ProxyLogin => "Give the login in the file: http-proxy: http://USER:PASSWORD@HOST:PORT",
-        DialCause.ProxyLoginScheme => $"Give a helper proxy as http-proxy in the file, or let the proxy reach {server.Host} without a login.",
+        DialCause.ProxyLogin => "Add the credentials to the file: http-proxy: http://USER:PASSWORD@HOST:PORT",
+        DialCause.ProxyLoginScheme => $"Set http-proxy in the file to a helper proxy, or have the proxy allow {server.Host} without a login.",
         DialCause.ClientCertificate => OfClientCertificate,
         DialCause.NoAnswer when step == CheckStep.WebSocket && server.Scheme == "wss" =>
-            $"Ask the server's operator whether it requires a client certificate, or refuses yours. If not: {OfWebSocket}",
+            $"Ask the server's operator whether it requires a client certificate, or rejects yours. If not: {OfWebSocket}",
         _ => null,
     };
 
     private string OfStep(string step, Exception failure) => step switch
     {
-        CheckStep.Name or CheckStep.Tcp when proxy is not null => "Correct the proxy's address (http-proxy in the file), and let this machine reach it.",
-        CheckStep.Name => $"Correct server in the file, or let this machine's DNS resolve {server.Host}. {ProxyHint}",
+        CheckStep.Name or CheckStep.Tcp when proxy is not null =>
+            "Correct the proxy's address (http-proxy in the file), and make sure that this machine can reach it.",
+        CheckStep.Name => $"Correct server in the file, or make sure that this machine can resolve {server.Host}. {ProxyHint}",
         CheckStep.Tcp => $"Allow outbound TCP to {server.Host}, port {server.Port}, in the firewall. {ProxyHint}",
-        CheckStep.Proxy => $"Let the proxy allow CONNECT to {server.Host}:{server.Port}, or give another as http-proxy in the file.",
+        CheckStep.Proxy => $"Configure the proxy to allow CONNECT to {server.Host}:{server.Port}, or set a different http-proxy in the file.",
         CheckStep.Tls => OfTls,
-        CheckStep.Credential => "Put the secret or token that the server's operator has sent into that file.",
+        CheckStep.Credential => "Put the secret or token from the server's operator into that file.",
         _ when failure is TunnelException { Error: TunnelError.Draining or TunnelError.TooManyTunnels } =>
-            "The server takes no tunnel now. Try again in a minute, and then tell its operator.",
+            "The server is not accepting tunnels. Try again in a minute, and contact its operator if this persists.",
         CheckStep.WebSocket => OfWebSocket,
-        _ => "Try again, and then send this output to the server's operator.",
+        _ => "Try again. If it still fails, send this output to the server's operator.",
     };
 
     // The MTU advice also applies to the TLS and WebSocket steps, because a certificate or token can fill a packet.
     private string OfSilence(string step) => step switch
     {
-        CheckStep.Tls when isWindows => $"{WindowsUpdate}. It waits if a firewall drops that, so allow or reject that connection. {OfTls} {OfMtu}",
+        CheckStep.Tls when isWindows => $"{WindowsUpdate}. It hangs if a firewall drops that connection, so allow or reject it. {OfTls} {OfMtu}",
         CheckStep.Tls => $"{OfTls} {OfMtu}",
         CheckStep.WebSocket => $"{OfWebSocket} {OfMtu}",
         _ => OfMtu,
@@ -118,15 +119,15 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     private string OfCertificate(CertificateFault fault, X509Certificate2 certificate) => fault switch
     {
         CertificateFault.NotTrusted =>
-            $"The certificate is issued by {certificate.Issuer}. If that is your firewall or proxy, it inspects TLS: exempt {server.Host} from that, "
-            + "or trust its authority with server-tls.ca-file. "
+            $"The certificate is issued by {certificate.Issuer}. If that is your firewall or proxy, it inspects TLS: exempt {server.Host} from inspection, "
+            + "or trust its CA with server-tls.ca-file. "
             + (isWindows && tls.TrustsSystem
-                ? $"If it is a public authority: {WindowsUpdate}. Allow that, or ask the server's operator for a file that includes the root."
+                ? $"If it is a public CA: {WindowsUpdate}. Allow that, or ask the server's operator for a file that includes the root."
                 : "Otherwise ask the server's operator."),
         CertificateFault.IncompleteChain =>
-            "Ask the server's operator to send the whole chain, with the intermediate certificates. "
-            + $"If {certificate.Issuer} is an authority of your own, trust it with server-tls.ca-file.",
-        _ => $"Ask the server's operator to replace the certificate {certificate.Subject}, which is issued by {certificate.Issuer}.",
+            "Ask the server's operator to send the full chain, including the intermediate certificates. "
+            + $"If {certificate.Issuer} is your own CA, trust it with server-tls.ca-file.",
+        _ => $"Ask the server's operator to replace the certificate {certificate.Subject}, issued by {certificate.Issuer}.",
     };
 
     private string OfDates(X509Certificate2 certificate)

@@ -47,7 +47,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             await SecureAsync(await ConnectAsync());
             await using var tunnel = await OpenTunnelAsync();
             await PacketProbe.StartAsync(tunnel, ProbeKilobytes * 1024, Begin(CheckStep.Packets));
-            report.Pass(_step, $"{ProbeKilobytes} KB have passed each way");
+            report.Pass(_step, $"{ProbeKilobytes} KB transferred in each direction");
             await AskPermissionsAsync(tunnel, endpoints);
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or TimeoutException or OperationCanceledException)
@@ -77,11 +77,11 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         var first = _proxy?.Address ?? server;
         var who = _proxy is null ? "" : "the proxy ";
         var addresses = await new ResolvedName(first.IdnHost, TimeSpan.Zero, time).GetAsync(StepTimeout, Begin(CheckStep.Name, timeouts: 2));
-        report.Pass(_step, $"{who}{first.Host} is {string.Join(", ", addresses.AsEnumerable())}");
+        report.Pass(_step, $"{who}{first.Host} resolves to {string.Join(", ", addresses.AsEnumerable())}");
 
         var socket = await TcpConnector.ConnectAsync(addresses, first.Port, StepTimeout, time, Begin(CheckStep.Tcp, addresses.Length + 1));
         _stream = new NetworkStream(socket, ownsSocket: true);
-        report.Pass(_step, $"{who}{socket.RemoteEndPoint} takes connections");
+        report.Pass(_step, $"{who}{socket.RemoteEndPoint} accepts connections");
 
         var cancellationToken = Begin(CheckStep.Proxy);
         var proxyTls = new TlsSettings { CaFile = options.HttpProxy.CaFile };
@@ -89,7 +89,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             _stream = await TlsClient.AuthenticateAsync(_stream, first.IdnHost, proxyTls, TlsAdvice.Proxy, cancellationToken);
         if (_proxy is not null)
             await ProxyConnect.ConnectAsync(_stream, _proxy, server, cancellationToken);
-        report.Pass(_step, _proxy is null ? "none is used" : $"{_proxy} connects to {server.Host}:{server.Port}");
+        report.Pass(_step, _proxy is null ? "not used" : $"{_proxy} connects to {server.Host}:{server.Port}");
         return socket;
     }
 
@@ -125,7 +125,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             report.Note(
                 _step,
                 $"the server's chain is incomplete: it does not send the certificate of {unsent}, which this machine has downloaded or stored. "
-                    + "Tell the server's operator, since the agent may not get it");
+                    + "Tell the server's operator, since the agent may not be able to obtain it");
         }
     }
 
@@ -137,8 +137,8 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         // Some firewalls pass the upgrade and then drop what follows, so the step lasts until the node has answered.
         var transport = new WebSocketTransport(_stream!, isClient: true, server.Authority);
         var tunnel = await DryTunnel.OpenAsync(transport, options.Name, time, Begin(CheckStep.WebSocket));
-        report.Pass(_step, $"node {tunnel.Remote.Id} answers ({tunnel.Remote.Software})");
-        report.Pass(CheckStep.Credential, _credential.Token.Length > 0 ? "the server accepts it" : "the server asks for none");
+        report.Pass(_step, $"server {tunnel.Remote.Id} responded ({tunnel.Remote.Software})");
+        report.Pass(CheckStep.Credential, _credential.Token.Length > 0 ? "the server accepts it" : "the server does not require one");
         return tunnel;
     }
 
@@ -147,7 +147,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         // An older node does not support dry-run registration, and would send real requests to this process. So skip the step.
         if (!tunnel.Remote.KnowsDry)
         {
-            report.Note(CheckStep.Permission, "not checked: the server's version cannot tell without sending traffic here");
+            report.Note(CheckStep.Permission, "not checked: this server version cannot check it without routing traffic here");
             return;
         }
 
@@ -157,14 +157,14 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             if (refusals[i] is { } refusal)
                 report.Fail(_step, $"{endpoints[i].Id}: {refusal}", Remedies.OfPermission);
             else
-                report.Pass(_step, $"{endpoints[i].Id} may be registered");
+                report.Pass(_step, $"{endpoints[i].Id} can be registered");
         }
     }
 
     private void Report(Exception failure)
     {
         var timeout = _step == CheckStep.Tls ? TlsTimeout : StepTimeout;
-        var text = failure is OperationCanceledException ? $"no answer within {timeout.TotalSeconds:0.#} s{_handshake.ToWhat}" : Cause.Of(failure);
+        var text = failure is OperationCanceledException ? $"no response within {timeout.TotalSeconds:0.#} s{_handshake.ToWhat}" : Cause.Of(failure);
         var cause = DialRefusalException.Of(failure);
         if (failure is TunnelException { IsRejection: true })
         {
@@ -175,7 +175,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         }
 
         if (_step == CheckStep.Packets && failure is OperationCanceledException)
-            text = "small messages pass, but " + (_handshake.IsUnderWay ? "the TLS handshake loses its large ones" : $"{ProbeKilobytes} KB got {text}");
+            text = "small messages get through, but " + (_handshake.IsUnderWay ? "large TLS handshake messages are lost" : $"{ProbeKilobytes} KB got {text}");
         var remedies = new Remedies(server, options.ServerTls, _proxy, time.GetUtcNow(), OperatingSystem.IsWindows());
         var remedy = remedies.Of(_step, failure);
         if (failure is not AuthenticationException && _handshake.Advice is { } advice)

@@ -57,7 +57,7 @@ internal static class EndpointFileParser
         }
         catch (YamlException e)
         {
-            errors.Add($"{file}:{e.Start.Line}: this is no YAML: {e.Message}");
+            errors.Add($"{file}:{e.Start.Line}: invalid YAML: {e.Message}");
             return null;
         }
     }
@@ -85,14 +85,14 @@ internal static class EndpointFileParser
                 ReadRoot();
             parser.Consume<DocumentEnd>();
             if (parser.Accept<DocumentStart>(out var second))
-                Report(second, "a second document begins here: give one only");
+                Report(second, "a second document begins here: only one is allowed");
         }
 
         private void ReadRoot()
         {
             if (!parser.TryConsume<MappingStart>(out _))
             {
-                Report(parser.Current!, $"give a mapping with the key endpoints, such as {Example}");
+                Report(parser.Current!, $"expected a mapping with the key endpoints, such as {Example}");
                 parser.SkipThisAndNestedEvents();
                 return;
             }
@@ -102,9 +102,9 @@ internal static class EndpointFileParser
             {
                 var key = parser.Current!;
                 if (ReadKey() is not "endpoints" and var name)
-                    Report(key, $"\"{ConfigurationProblem.QuoteKey(name)}\" is unknown here: give endpoints");
+                    Report(key, $"\"{ConfigurationProblem.QuoteKey(name)}\" is not a known key: expected endpoints");
                 else if (seen)
-                    Report(key, "endpoints is given twice");
+                    Report(key, "endpoints is specified twice");
                 else
                 {
                     seen = true;
@@ -137,7 +137,7 @@ internal static class EndpointFileParser
             }
 
             if (Specs.Count > MaxEndpoints)
-                Report(start, $"{Specs.Count} endpoints are too many: an agent serves at most {MaxEndpoints}");
+                Report(start, $"too many endpoints ({Specs.Count}): an agent serves at most {MaxEndpoints}");
         }
 
         private void ReadText(Scalar text)
@@ -156,7 +156,7 @@ internal static class EndpointFileParser
             if (labels is not null || _lines.TryAdd(spec.Id, where.Start.Line))
                 Specs.Add(spec);
             else
-                Report(where, $"endpoint \"{spec.Id}\" is given twice, first at line {_lines[spec.Id]}: an agent serves an endpoint once");
+                Report(where, $"endpoint \"{spec.Id}\" is defined twice, first at line {_lines[spec.Id]}: IDs must be unique per agent");
         }
 
         private void ReadEndpoint()
@@ -192,7 +192,7 @@ internal static class EndpointFileParser
                 else if (value is null)
                     Report(key, $"{name} must be a single value{(name is "access" or "allow" ? ", or a list of them" : "")}");
                 else if (!values.TryAdd(name, value))
-                    Report(key, $"{name} is given twice");
+                    Report(key, $"{name} is specified twice");
             }
 
             var spec = EndpointMapping.Read(values.ToDictionary(v => v.Key, v => v.Value.Value), (name, error) => Report(values.TryGetValue(name, out var at) ? at : start, error));
@@ -209,7 +209,7 @@ internal static class EndpointFileParser
         private PodSelector? ReadSelector(ParsingEvent key)
         {
             if (labels is null)
-                Report(key, "selector is for a file that pods share: give --pod-labels-file, or leave it out");
+                Report(key, "selector applies only to a file shared by pods: use --pod-labels-file, or remove the selector");
             return PodSelectorReader.Read(parser, Report);
         }
 

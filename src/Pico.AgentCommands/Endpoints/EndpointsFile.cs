@@ -114,7 +114,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
             return;
         _content = content;
         Apply(content.File, content.Labels, errors);
-        _mistakes = [.. errors.Take(MaxProblems).Select(error => $"the endpoints file is not wholly in force: {error}")];
+        _mistakes = [.. errors.Take(MaxProblems).Select(error => $"the endpoints file is not fully applied: {error}")];
     }
 
     /// <summary>
@@ -202,7 +202,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
             if (taken.Add(spec.Id))
                 distinct.Add(spec);
             else
-                errors.Add($"Endpoint \"{spec.Id}\" is given otherwise already, so {path} does not change it: an agent serves an endpoint once.");
+                errors.Add($"Endpoint \"{spec.Id}\" is already defined elsewhere, so {path} does not change it: IDs must be unique per agent.");
         }
 
         return distinct;

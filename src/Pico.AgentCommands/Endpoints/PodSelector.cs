@@ -12,9 +12,9 @@ internal sealed class PodSelector
     public string? Add(string? key, string? @operator, IReadOnlyList<string> values)
     {
         if (string.IsNullOrEmpty(key))
-            return "an expression of the selector has no key";
+            return "a selector expression has no key";
         if (@operator is not ("In" or "NotIn" or "Exists" or "DoesNotExist"))
-            return $"\"{@operator}\" is no operator of a selector: give In, NotIn, Exists or DoesNotExist";
+            return $"\"{@operator}\" is not a valid selector operator: use In, NotIn, Exists or DoesNotExist";
         _requirements.Add(new Requirement(key, @operator, values));
         return null;
     }

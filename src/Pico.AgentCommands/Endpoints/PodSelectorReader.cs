@@ -30,7 +30,7 @@ internal static class PodSelectorReader
                 isGood &= ReadExpressions(parser, selector, report);
             else
             {
-                report(key, $"\"{key.Value}\" does not belong in a selector: give matchLabels or matchExpressions");
+                report(key, $"\"{key.Value}\" is not allowed in a selector: use matchLabels or matchExpressions");
                 parser.SkipThisAndNestedEvents();
                 isGood = false;
             }

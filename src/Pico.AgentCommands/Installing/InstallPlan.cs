@@ -63,9 +63,9 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
     {
         List<string> lines = [.. Overview];
         if (Changes.Count > 0)
-            lines.Add($"This changes for {agent.Service}:");
+            lines.Add($"Changes for {agent.Service}:");
         else if (Overview.Count == 0)
-            lines.Add($"The settings of {agent.Service} stay the same.");
+            lines.Add($"The settings of {agent.Service} are unchanged.");
         lines.AddRange(Changes.OrderByDescending(change => change.Effect).Select(change => $"  {change}"));
         // The notices about loopback services may affect the answer, so print them now. The connectivity check prints them only after the prompt.
         var mayAsk = Widens && ifWider != IfWider.Install;
@@ -73,8 +73,8 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         foreach (var line in lines.Append(""))
             await context.Out.WriteLineAsync(PrintableText.Of(line));
 
-        const string Unasked = "access widens, and there is no terminal to ask at, so it goes on. To stop here, give --if-wider refuse.";
-        return !mayAsk || (ifWider == IfWider.Ask && await Question.AskAsync(context, "Access widens. Install all the same?", Unasked));
+        const string Unasked = "this widens access, but there is no terminal to prompt on, so the install continues. To prevent that, use --if-wider refuse.";
+        return !mayAsk || (ifWider == IfWider.Ask && await Question.AskAsync(context, "This widens access. Install anyway?", Unasked));
     }
 
     private static async Task<InstallPlan> OfUpdateAsync(InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] content, DateTimeOffset now)
@@ -82,15 +82,15 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         // Compare with both the installed file and the copy that the service loaded. They may differ, and no restriction in either may be dropped unnoticed.
         string[] files = Array.FindAll([agent.Config, agent.ConfigInForce], File.Exists);
         var others = Array.FindAll(files, file => FileChanges.WouldReplace(file, content));
-        var unknown = new Change(Effect.Widens, $"{agent.Config} is missing or has a mistake, so any of its limits may be lost");
+        var unknown = new Change(Effect.Widens, $"{agent.Config} is missing or invalid, so any of its limits may be lost");
         List<Change> changes = files.Length == 0 ? [unknown] : [];
         foreach (var installed in others.Select(file => AgentConfig.Read(agent, file)))
             changes = [.. changes.Union(installed.HasMistakes ? [unknown] : ConfigChanges.Compare(installed.Settings, settings, now))];
 
         if (!await setup.IsRunningAsync())
-            changes.Add(new(Effect.Widens, $"{agent.Service} is stopped, and starts again"));
+            changes.Add(new(Effect.Widens, $"{agent.Service} is stopped, and will be started again"));
         else if (!await setup.StartsAtBootAsync())
-            changes.Add(new(Effect.Widens, $"{agent.Service} starts at each boot again"));
+            changes.Add(new(Effect.Widens, $"{agent.Service} will start at boot again"));
         return new(changes, others is [var path, ..] ? await File.ReadAllBytesAsync(path) : null)
         {
             Overview = changes.Contains(unknown) ? [.. ConfigChanges.Describe(agent.Service, settings)] : [],

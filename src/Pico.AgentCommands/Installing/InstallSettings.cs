@@ -23,7 +23,7 @@ internal sealed class InstallSettings
     public static OptionSet<InstallSettings> Definitions { get; } = new OptionSet<InstallSettings>()
         .Add(
             "force", OptionTypes.Switch, s => s.IsForced, (s, v) => s.IsForced = v,
-            "Install even if a step of the check fails, as for a service that starts later. The agent keeps trying.")
+            "Install even if a check fails, for example for a service that starts later. The agent keeps trying.")
         .Add(
             "replace", OptionTypes.Switch, s => s.Replaces, (s, v) => s.Replaces = v,
             "Replace an installed agent of that name even if the file points to another server.")

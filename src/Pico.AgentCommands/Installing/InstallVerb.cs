@@ -35,27 +35,28 @@ internal static class InstallVerb
             Details =
                 "Checks NAME.yaml, copies it and this binary, starts the hardened service pico-agent@NAME without root, and waits until its endpoints "
                 + "are registered. If the file has no secret, it generates one and prints its hash. Run it again with a new file or binary: HTTP requests "
-                + "wait for the restart, and TCP connections end. It shows what changes, asks if access widens, and keeps the previous file. If anything "
-                + "fails, the earlier agent stays. A file with only a secret replaces the installed token, and keeps all other settings. It needs root. "
+                + "wait for the restart, and TCP connections close. It shows what changes, asks if access widens, and keeps the previous file. If anything "
+                + "fails, the previous agent is kept. A file with only a secret replaces the installed token, and keeps all other settings. It needs root. "
                 + "Under systemd, a connected agent is not restarted if nothing has changed. "
                 + "On Windows it needs an administrator, and the service is pico-agent-NAME.",
             Examples =
             [
-                ("Install, or update", $"{program} install acme.yaml"),
+                ("Install or update", $"{program} install acme.yaml"),
                 ("In a script that must not undo your limits", $"{program} install acme.yaml --if-wider refuse"),
-                ("Take the vendor's new secret", $"{program} install acme.token"),
+                ("Apply the vendor's new secret", $"{program} install acme.token"),
             ],
             Docs = "docs/customers.md",
         },
         () => InstallSettings.Definitions,
         (settings, context) => RunAsync(settings, createSetup, context))
         .Argument(
-            "file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The agent's configuration, or a new secret. Its name becomes the service's.");
+            "file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The agent's configuration, or a new secret. Also names the service.");
 
     private static async Task<int> RunAsync(InstallSettings install, Func<InstalledAgent, IServiceSetup> createSetup, VerbContext context)
     {
         if (InstalledAgent.OfFile(install.File) is not { } agent)
-            return context.Fail($"the file's name becomes the service's, so rename {install.File} to one such as acme.yaml: {EndpointId.Rule}", ExitCode.Usage);
+            return context.Fail(
+                $"the service is named after the file, so rename {install.File} to something like acme.yaml: {EndpointId.Rule}", ExitCode.Usage);
         var setup = createSetup(agent);
         if ((setup.FindObstacle() ?? FindProgramProblem()) is { } problem)
             return context.Fail(problem);
@@ -64,25 +65,25 @@ internal static class InstallVerb
         var config = InputFile.ReadBytes(install.File, YamlText.MaxSize); // (1)
         var secret = NewSecret.Find(config);
         if (secret is not null && !agent.IsInstalled)
-            return context.Fail($"{install.File} is only a secret, for the agent of that name, and {InstalledAgent.Missing(agent.Name)}", ExitCode.Usage);
+            return context.Fail($"{install.File} contains only a secret for the agent of that name, but {InstalledAgent.Missing(agent.Name)}", ExitCode.Usage);
         // Parse and install the same bytes, so that the administrator gets what was shown, whatever happens to the file meanwhile.
         var path = secret is null ? install.File : agent.Config;
         config = secret is null ? config : InputFile.ReadBytes(path, YamlText.MaxSize);
         var settings = OptionsFile.Read(AgentSettings.Definitions, path, out var mistakes, config);
         var problems = mistakes.Count > 0 ? [.. mistakes.Select(mistake => mistake.ToString())] : setup.FindProblems(settings);
         if (problems.Count > 0)
-            return context.Fail($"{install.File} is not installed:\n  {string.Join("\n  ", problems.Select(PrintableText.Of))}", ExitCode.Usage);
+            return context.Fail($"{install.File} was not installed:\n  {string.Join("\n  ", problems.Select(PrintableText.Of))}", ExitCode.Usage);
         if (secret is not null)
         {
             if (NewSecret.FindProblem(secret, settings, config) is { } obstacle)
-                return context.Fail($"{install.File} is not installed: {obstacle}", ExitCode.Usage);
+                return context.Fail($"{install.File} was not installed: {obstacle}", ExitCode.Usage);
             (config, settings.Agent.Token) = (NewSecret.Replace(config, settings.Agent.Token, secret), secret);
         }
 
         if (setup.FindForeignFile(config) is { } foreign)
-            return context.Fail($"{foreign} is in the way, and install replaces only its own files. Move it away, or rename {install.File}.");
+            return context.Fail($"{foreign} already exists, and install replaces only its own files. Move it, or rename {install.File}.");
         if (!install.Replaces && FindOtherServer(agent, settings) is { } other)
-            return context.Fail($"{agent.Service} leads to {other}. For another vendor, rename {install.File}. If the server has moved, give --replace.");
+            return context.Fail($"{agent.Service} connects to {other}. For another vendor, rename {install.File}. If the server has moved, use --replace.");
         try
         {
             var plan = await InstallPlan.CreateAsync(agent, setup, new(path, settings, agent), config, InstalledAgent.All(), TimeProvider.System); // (2)
@@ -91,8 +92,8 @@ internal static class InstallVerb
             if (earlier.Has(token))
             {
                 context.Warn(
-                    $"{install.File} brings back a secret that was replaced before. It may have leaked, or may soon expire and lock the agent out. "
-                    + "Unless you mean to go back, install the newest secret again.");
+                    $"{install.File} restores a secret that was already replaced. It may have leaked, or may soon expire and lock the agent out. "
+                    + "Unless you intend to roll back, install the newest secret again.");
             }
 
             // A new secret must not start an agent that the customer has stopped.
@@ -105,7 +106,7 @@ internal static class InstallVerb
             }
 
             if (!await plan.ConfirmAsync(agent, install.IfWider, context))
-                return context.Fail("access would widen, so nothing was changed. Correct what the lines with WIDENS name, or give --if-wider install.");
+                return context.Fail("this would widen access, so nothing was changed. Correct the items marked WIDENS, or use --if-wider install.");
             return await InstallAsync(agent, setup, settings, config, plan, install.IsForced, RememberAsync, context);
 
             Task RememberAsync() => earlier.After(token) is { } hashes ? setup.WriteSecretAsync(agent.EarlierHashes, hashes) : Task.CompletedTask;
@@ -140,29 +141,30 @@ internal static class InstallVerb
         var awaitsOperator = secret is not null && report.IsCredentialUnknown && report.Failed.All(step => step == CheckStep.Credential);
         if (report.Failed.Count > 0 && !awaitsOperator && !isForced)
         {
-            var hint = ignoresProxy ? " The service does not get the proxy of this shell's variables: give it as http-proxy in the file." : "";
-            return context.Fail($"the step {report.Failed[0]} has failed, so nothing was changed. --force installs all the same.{hint}");
+            var hint = ignoresProxy ? " The service does not inherit this shell's proxy variables: set http-proxy in the file." : "";
+            return context.Fail($"the {report.Failed[0]} step failed, so nothing was changed. Use --force to install anyway.{hint}");
         }
 
         if (secret is not null)
         {
             await setup.WriteSecretAsync(secretFile, Encoding.ASCII.GetBytes(secret + "\n"));
             options.TokenFile = secretFile;
-            await context.Out.WriteLineAsync($"\nThe secret is in {secretFile}, and stays there. The server's operator needs its hash, which is no secret:");
+            await context.Out.WriteLineAsync(
+                $"\nThe secret is in {secretFile}, and stays there. The server's operator needs its hash, which is safe to share:");
             await context.Out.WriteLineAsync($"  sha256: {CustomerSecret.Hash(secret)}");
         }
 
         if (awaitsOperator && !isForced && await agent.AskAsync() is { IsConnected: true })
-            return context.Fail($"{agent.Service} is connected, and stays as it is. Run this again when the operator has added the hash.");
+            return context.Fail($"{agent.Service} is connected, and was left unchanged. Run this again after the operator has added the hash.");
 
         var mustRegister = report.Failed.Count == 0;
         Predicate<AgentState> isStarted = state => state.IsRegistered || !mustRegister;
         var kept = await TryKeepAsync(agent, setup, settings, config, isStarted); // (5)
         var state = kept ?? await setup.InstallAsync(settings, config, plan.Previous, isStarted);
         await onInstalled(); // before any output, which fails if the restart has closed the terminal
-        await context.Out.WriteLineAsync($"\n{agent.Service} runs, and starts at each boot. Its configuration is {agent.Config}.");
+        await context.Out.WriteLineAsync($"\n{agent.Service} is running, and starts at boot. Its configuration is {agent.Config}.");
         if (kept is not null)
-            await context.Out.WriteLineAsync("It was not restarted, because it already runs with this program and these files.");
+            await context.Out.WriteLineAsync("It was not restarted, because it is already running with this binary and these files.");
         if (setup.FindWarning(settings) is { } warning)
             context.Warn(warning);
         if (plan.Previous is not null)
@@ -192,12 +194,12 @@ internal static class InstallVerb
         if (OperatingSystem.IsLinux() && JitInfo.GetCompiledMethodCount() > 0)
         {
             var architecture = RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "x64";
-            return "this build of the program needs .NET's JIT compiler, which the hardened service forbids. "
-                + $"Ask your vendor for pico-agent-VERSION-linux-{architecture}.tar.gz, and run install with the program in it.";
+            return "this build needs .NET's JIT compiler, which the hardened service forbids. "
+                + $"Ask your vendor for pico-agent-VERSION-linux-{architecture}.tar.gz, and run install with the binary from it.";
         }
 
         return File.Exists(Path.Combine(AppContext.BaseDirectory, "pico-agent.dll"))
-            ? "this program needs .NET and other files. Ask your vendor for pico-agent-VERSION-win-x64.zip, and run install with the program in it."
+            ? "this program needs .NET and other files. Ask your vendor for pico-agent-VERSION-win-x64.zip, and run install with the binary from it."
             : null;
     }
 

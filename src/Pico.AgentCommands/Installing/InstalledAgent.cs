@@ -78,7 +78,7 @@ internal abstract class InstalledAgent(string name)
 
     /// <summary>Returns the message for an unknown name, which lists the installed agents.</summary>
     public static string Missing(string name) =>
-        $"no agent {name} is installed; " + (All() is [_, ..] all ? $"there is: {string.Join(", ", all.Select(agent => agent.Name))}" : "there is none");
+        $"no agent {name} is installed; " + (All() is [_, ..] all ? $"found: {string.Join(", ", all.Select(agent => agent.Name))}" : "there are none");
 
     /// <summary>The command that runs <c>pico-agent</c> with <paramref name="arguments"/>, and with the rights to change this agent.</summary>
     public abstract string CommandLine(string arguments);
@@ -103,7 +103,7 @@ internal abstract class InstalledAgent(string name)
     public string DescribeUndo(byte[] config, byte[]? previous) =>
         previous is not null && File.Exists(Config) && File.ReadAllBytes(Config).AsSpan().SequenceEqual(config)
             ? $"{Config} was edited in place, and still has your edits. The agent may stay down until you correct that file and install it again."
-            : "The earlier program and file are in place again.";
+            : "The previous binary and configuration were restored.";
 
     /// <summary>Returns the agent's state, or null if it is not running.</summary>
     public Task<AgentState?> AskAsync() => AgentState.TryAskAsync(StatusSocket, CancellationToken.None);

@@ -53,11 +53,11 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
         return Use switch
         {
             FileUse.Sent => $"{Place}: the content of {Path} is sent to {vendor}",
-            FileUse.Login when Endpoint is not null => $"{Place}: {vendor} is logged in at {ConfigChanges.AddressOf(Endpoint)} with {Path}",
-            FileUse.Login => $"{Place}: the agent logs in at {vendor} with {Path}",
-            FileUse.Obeyed => $"{Place}: {vendor} can reach what {Path} lists, also after that file changes",
+            FileUse.Login when Endpoint is not null => $"{Place}: {vendor} is authenticated to {ConfigChanges.AddressOf(Endpoint)} with {Path}",
+            FileUse.Login => $"{Place}: the agent authenticates to {vendor} with {Path}",
+            FileUse.Obeyed => $"{Place}: {vendor} can reach whatever {Path} lists, even after that file changes",
             FileUse.Written => $"{Place}: the agent writes to {Path}",
-            _ => $"{Place}: Windows logs in as you at the machine that has {Path}",
+            _ => $"{Place}: Windows authenticates as you to the machine that hosts {Path}",
         };
     }
 

@@ -21,7 +21,8 @@ internal static class SecondAgent
     {
         if (installed.Agent is not { } first || FindBond(config, secret, installed) is not { } bond)
             return [];
-        var second = new Change(Effect.Widens, $"a second agent starts beside {first.Service}, which {bond}. Its limits and its stop do not hold for this one");
+        var second = new Change(Effect.Widens,
+            $"a second agent starts alongside {first.Service}, which {bond}. Limiting or stopping that agent does not affect this one");
         var wider =
             from change in installed.HasMistakes ? [] : ConfigChanges.Compare(installed.Settings, config.Settings, now)
             where change.Effect == Effect.Widens

@@ -10,12 +10,12 @@ internal static class StopVerb
         new VerbText
         {
             Name = "stop",
-            Summary = "End all access through an installed agent at once, and keep its files.",
+            Summary = "Immediately cut off all access through an installed agent, but keep its files.",
             Details =
-                "Ends the open connections of the service pico-agent@NAME, stops it, and keeps it from starting at boot. systemctl stop, in contrast, lets "
+                "Closes the open connections of the service pico-agent@NAME, stops it, and keeps it from starting at boot. systemctl stop, in contrast, lets "
                 + "the agent keep serving while requests are running. To restore the vendor's access: systemctl enable --now pico-agent@NAME. It needs "
                 + "root. On Windows it needs an administrator, and prints the command that restores the vendor's access.",
-            Examples = [("End the access that install acme.yaml has opened", $"{program} stop acme")],
+            Examples = [("Cut off the access that install acme.yaml granted", $"{program} stop acme")],
             Docs = "docs/customers.md",
         },
         () => new OptionSet<Settings>(),
@@ -30,8 +30,8 @@ internal static class StopVerb
         if (setup.FindObstacle() is { } problem)
             return context.Fail(problem);
         await setup.EndAccessAsync();
-        await context.Out.WriteLineAsync($"{agent.Service} is stopped, and its connections have ended. It does not start at boot.");
-        await context.Out.WriteLineAsync($"To let the vendor in again: {agent.StartAgain}");
+        await context.Out.WriteLineAsync($"{agent.Service} is stopped, and its connections are closed. It will not start at boot.");
+        await context.Out.WriteLineAsync($"To restore the vendor's access: {agent.StartAgain}");
         return ExitCode.Clean;
     }
 

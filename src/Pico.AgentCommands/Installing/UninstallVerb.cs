@@ -12,9 +12,9 @@ internal static class UninstallVerb
             Name = "uninstall",
             Summary = "Stop an installed agent, and remove it with its configuration and secret.",
             Details =
-                "Ends all access at once, as stop does. Then removes the service pico-agent@NAME, its binary, its configuration and its secret. Its "
+                "Cuts off all access immediately, like stop. Then removes the service pico-agent@NAME, its binary, its configuration and its secret. Its "
                 + "journal entries are kept. It needs root. On Windows it needs an administrator, and removes the agent's whole folder, with its logs.",
-            Examples = [("Remove what install acme.yaml has set up", $"{program} uninstall acme")],
+            Examples = [("Remove what install acme.yaml set up", $"{program} uninstall acme")],
             Docs = "docs/customers.md",
         },
         () => new OptionSet<Settings>(),
@@ -29,7 +29,7 @@ internal static class UninstallVerb
         if (setup.FindObstacle() is { } problem)
             return context.Fail(problem);
         await setup.RemoveAsync();
-        await context.Out.WriteLineAsync($"{agent.Service} is removed. Delete the file that you have installed from too: it may hold the secret.");
+        await context.Out.WriteLineAsync($"{agent.Service} was removed. Also delete the file that you installed from: it may contain the secret.");
         return ExitCode.Clean;
     }
 

@@ -21,17 +21,17 @@ internal sealed class AgentState
         var tunnels = Items(status, "tunnels");
         IsConnected = tunnels.Length > 0 && Text(status, "failure") is null;
         _isDraining = IsTrue(status, "draining");
-        var state = _isDraining ? "stopping" : IsConnected ? "connected" : $"NOT CONNECTED: {Text(status, "failure") ?? "the first try is not over yet"}";
+        var state = _isDraining ? "stopping" : IsConnected ? "connected" : $"NOT CONNECTED: {Text(status, "failure") ?? "the first attempt is pending"}";
         Add("agent", $"{Text(status, "name")} ({Text(status, "version")}), {state}");
         foreach (var tunnel in tunnels)
             Add("tunnel", DescribeTunnel(tunnel));
         foreach (var endpoint in Items(status, "endpoints"))
             AddEndpoint(endpoint, tunnels);
         foreach (var id in Items(status, "expired"))
-            Add("endpoint", $"{id.GetString()}: access has ended");
+            Add("endpoint", $"{id.GetString()}: access has expired");
         var traffic = status.GetProperty("traffic");
         var (open, made, refused) = (Number(traffic, "activeStreams"), Number(traffic, "acceptedStreams"), Number(traffic, "refusedStreams"));
-        Add("traffic", $"connections: {open} open, {made} made since the start, {refused} refused");
+        Add("traffic", $"connections: {open} open, {made} since startup, {refused} refused");
         Add("", $"bytes: {Number(traffic, "bytesToServices")} to services, {Number(traffic, "bytesFromServices")} from them");
         if (Number(status, "maxBitsPerSecond") is > 0 and var limit)
             Add("", $"limit: {Bandwidth.Format((long)limit)} in each direction");
@@ -70,7 +70,7 @@ internal sealed class AgentState
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {
-            throw new IOException($"what answers at {address} is no agent", e);
+            throw new IOException($"the process at {address} is not a Pico agent", e);
         }
     }
 
@@ -127,7 +127,7 @@ internal sealed class AgentState
         var state = isRegistered ? "registered"
             : refusal is not null ? $"REFUSED: {refusal}"
             : isHealthy ? "NOT REGISTERED"
-            : "WITHDRAWN: its health check fails";
+            : "WITHDRAWN: its health check is failing";
         var until = Text(endpoint, "until") is { } end ? $" until {end}" : "";
         Add("endpoint", $"{id} → {Text(endpoint, "target")}{until}, {state}");
         if (Items(endpoint, "allow") is [_, ..] rules)

@@ -17,8 +17,8 @@ internal static class AgentStatusVerb
             Name = "status",
             Summary = "Show the tunnels, endpoints and traffic of the agents on this host.",
             Details =
-                "Queries each agent that install has set up, which needs root, or another agent at its own port. It exits with 0 if each is connected, its "
-                + "endpoints are registered, their services answer, its files are in effect, and its connection log is written.",
+                "Queries each agent set up by install (requires root), or any other agent through its own port. It exits with 0 if each is connected, its "
+                + "endpoints are registered, their services respond, its files are in effect, and its connection log is being written.",
             Examples =
             [
                 ("All installed agents", $"{program} status"),
@@ -42,14 +42,14 @@ internal static class AgentStatusVerb
         if (agents.Length == 0)
         {
             return context.Fail(
-                settings.Name is "" ? "no agent is installed; for another, give its --status-socket or --bind-addr" : InstalledAgent.Missing(settings.Name));
+                settings.Name is "" ? "no agent is installed; to query another, use --status-socket or --bind-addr" : InstalledAgent.Missing(settings.Name));
         }
 
         if (!Environment.IsPrivilegedProcess)
         {
             return context.Fail(OperatingSystem.IsWindows()
-                ? "only an administrator may ask an installed agent: start PowerShell with \"Run as administrator\""
-                : $"only root may ask an installed agent: run {agents[0].CommandLine("status")}");
+                ? "only an administrator can query an installed agent: start PowerShell with \"Run as administrator\""
+                : $"only root can query an installed agent: run {agents[0].CommandLine("status")}");
         }
 
         var exitCode = ExitCode.Clean;
@@ -84,7 +84,7 @@ internal static class AgentStatusVerb
         }
         catch (IOException e)
         {
-            return context.Fail(agent is null ? e.Message : $"{e.Message}. It does not seem to run: see {agent.Inspect}");
+            return context.Fail(agent is null ? e.Message : $"{e.Message}. It does not appear to be running: see {agent.Inspect}");
         }
     }
 }

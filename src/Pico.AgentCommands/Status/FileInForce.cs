@@ -21,7 +21,7 @@ internal static class FileInForce
         var (file, digest) = agent is null ? (state.Config?.File, state.Config?.Digest) : (agent.Config, DigestOf(agent, state));
         if (file is null || digest is null || ReadDigest(file) is not { } current || current == digest)
             return null;
-        return $"{file} has changed since the agent's start, and is NOT IN FORCE. {(agent is null ? "Restart the agent" : HowToApply(agent, file))}";
+        return $"{file} has changed since the agent started, and is NOT IN EFFECT. {(agent is null ? "Restart the agent" : HowToApply(agent, file))}";
     }
 
     /// <summary>Returns the instruction for applying <paramref name="file"/> to an installed agent.</summary>

@@ -12,6 +12,6 @@ internal sealed record EndpointName(string Id)
         ArgumentNullException.ThrowIfNull(endpointId);
         return EndpointId.TryNormalize(endpointId, out var id)
             ? id
-            : throw new ArgumentException($"\"{endpointId}\" is no endpoint ID: give {EndpointId.Rule}.", nameof(endpointId));
+            : throw new ArgumentException($"\"{endpointId}\" is not a valid endpoint ID: use {EndpointId.Rule}.", nameof(endpointId));
     }
 }

@@ -99,7 +99,7 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         foreach (var (key, value) in options.Settings)
         {
             if (Array.Find(SettingNames, name => name.Equals(key, StringComparison.OrdinalIgnoreCase)) is not { } known)
-                problems.Add($"\"{key}\" is no setting: give {string.Join(", ", SettingNames)}.");
+                problems.Add($"\"{key}\" is not a known setting: expected {string.Join(", ", SettingNames)}.");
             else if (!policy.TrySet(known, value ?? "", out policy, out var problem))
                 problems.Add($"{problem}.");
         }
@@ -112,7 +112,7 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         var agent = ToAgentOptions();
         if (agent.Servers.Count == 0)
         {
-            yield return "No server is given: set Pico:Server, or Server in this endpoint's ListenOnPico, to a URL such as wss://tunnel.example.com.";
+            yield return "No server is configured: set Pico:Server, or Server in this endpoint's ListenOnPico, to a URL such as wss://tunnel.example.com.";
             agent.Servers = new AgentOptions().Servers; // keeps Validate from reporting the same problem
         }
         else if (HasUnusedTls && !Options.HasServerOverride)
@@ -126,14 +126,14 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         if (Spec.PolicyProblem is { } misfit)
             yield return $"{misfit}.";
         if (new[] { agent.Token.Length > 0, agent.TokenFile.Length > 0, Options.TokenProvider is not null }.Count(isGiven => isGiven) > 1)
-            yield return "Give only one of Token, TokenFile and TokenProvider.";
+            yield return "Set only one of Token, TokenFile and TokenProvider.";
         if (!TokenSource.IsToken(agent.Token))
-            yield return "Token must be visible ASCII without spaces, and without the word Bearer.";
+            yield return "Token must be printable ASCII without spaces, and without the word Bearer.";
         if (File.Exists(agent.Token))
-            yield return "Token is the path of a file. Give that to TokenFile.";
+            yield return "Token is a file path. Use TokenFile instead.";
         if (!Enum.IsDefined(Options.Protocol))
-            yield return $"Protocol is {Options.Protocol}: give Http or H2C.";
+            yield return $"Protocol is {Options.Protocol}: use Http or H2C.";
         foreach (var prefix in Options.PathPrefixes.Where(prefix => !OptionsBinder.IsPathPrefix(prefix)))
-            yield return $"\"{prefix}\" is no path prefix: give a path such as /api, without wildcards.";
+            yield return $"\"{prefix}\" is not a valid path prefix: specify a path such as /api, without wildcards.";
     }
 }

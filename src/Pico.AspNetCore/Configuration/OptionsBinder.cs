@@ -62,7 +62,7 @@ internal static class OptionsBinder
             if (Keys.TryGetValue(key.Key, out var set))
                 Report(key.Path, set(options, key));
             else
-                Report(key.Path, $"This is no option: give {string.Join(", ", ListKeys.Concat(Keys.Keys))}.");
+                Report(key.Path, $"This is not a known option: expected {string.Join(", ", ListKeys.Concat(Keys.Keys))}.");
         }
 
         void Report(string path, string? problem)
@@ -75,13 +75,13 @@ internal static class OptionsBinder
     private static string? SetText(IConfigurationSection key, Action<string?> set)
     {
         set(key.Value);
-        return key.GetChildren().Any() ? "Give one value, not a list or an object." : null;
+        return key.GetChildren().Any() ? "Specify a single value, not a list or an object." : null;
     }
 
     private static string? SetSwitch(IConfigurationSection key, Action<bool> set)
     {
         if (!bool.TryParse(key.Value, out var value))
-            return $"\"{key.Value}\" is no switch: give true or false.";
+            return $"\"{key.Value}\" is not a boolean: use true or false.";
         set(value);
         return null;
     }
@@ -89,7 +89,7 @@ internal static class OptionsBinder
     private static string? SetConnections(PicoOptions options, IConfigurationSection key)
     {
         if (!int.TryParse(key.Value, CultureInfo.InvariantCulture, out var count))
-            return $"\"{key.Value}\" is no number.";
+            return $"\"{key.Value}\" is not a number.";
         options.Connections = count;
         return null;
     }
@@ -97,7 +97,7 @@ internal static class OptionsBinder
     private static string? SetProtocol(PicoOptions options, IConfigurationSection key)
     {
         if (!Enum.GetNames<PicoProtocol>().Contains(key.Value, StringComparer.OrdinalIgnoreCase))
-            return $"\"{key.Value}\" is no protocol: give Http or H2C.";
+            return $"\"{key.Value}\" is not a supported protocol: use Http or H2C.";
         options.Protocol = Enum.Parse<PicoProtocol>(key.Value!, ignoreCase: true);
         return null;
     }
@@ -122,13 +122,13 @@ internal static class OptionsBinder
         foreach (var prefix in list.Items)
             options.PathPrefixes.Add(prefix);
         // An empty list would expose every path, so reject it. A deployment template may have left a variable empty by mistake.
-        return options.PathPrefixes.Count == 0 ? "The list is empty: give paths such as /api, or / for all paths." : null;
+        return options.PathPrefixes.Count == 0 ? "The list is empty: specify paths such as /api, or / for all paths." : null;
     }
 
     private static string? SetSettings(PicoOptions options, IConfigurationSection key)
     {
         foreach (var setting in key.GetChildren())
             options.Settings[setting.Key] = setting.Value ?? "";
-        return string.IsNullOrEmpty(key.Value) ? null : $"Give a key for each setting, such as {key.Path}:session.";
+        return string.IsNullOrEmpty(key.Value) ? null : $"Specify a key for each setting, such as {key.Path}:session.";
     }
 }

@@ -71,7 +71,7 @@ internal sealed class HostedAgent
             var refusal = sessions.Select(session => session.Registrar.Refusals.GetValueOrDefault(id)).FirstOrDefault(reason => reason is not null);
             yield return (refusal, failure) switch
             {
-                (not null, _) => $"The server refuses '{id}': {refusal.TrimEnd('.')}.",
+                (not null, _) => $"The server rejected '{id}': {refusal.TrimEnd('.')}.",
                 (_, not null) => $"'{id}' has no tunnel: {failure.TrimEnd('.')}.",
                 _ => $"'{id}' is not registered yet.",
             };

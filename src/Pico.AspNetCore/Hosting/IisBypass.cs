@@ -36,12 +36,12 @@ internal sealed class IisBypass(IStartupFilter iis) : IStartupFilter
             if (filter.GetType().Namespace == InProcess)
             {
                 throw new InvalidOperationException(
-                    "ListenOnPico does not work inside the process of IIS. Set <AspNetCoreHostingModel>OutOfProcess</AspNetCoreHostingModel> "
+                    "ListenOnPico does not work with IIS in-process hosting. Set <AspNetCoreHostingModel>OutOfProcess</AspNetCoreHostingModel> "
                     + "in the project file, or hostingModel=\"outofprocess\" in web.config.");
             }
 
             if (filter.GetType().Namespace == OutOfProcess)
-                throw new InvalidOperationException("IIS's middleware would refuse all requests from Pico. Call ListenOnPico after UseIISIntegration.");
+                throw new InvalidOperationException("The IIS middleware would reject all requests from Pico. Call ListenOnPico after UseIISIntegration.");
         }
     }
 

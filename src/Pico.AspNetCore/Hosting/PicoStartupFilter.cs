@@ -49,7 +49,7 @@ internal sealed class PicoStartupFilter(IServer server, ILoggerFactory loggers) 
         if (!IsChosenByTool(server.GetType()))
         {
             throw new InvalidOperationException(
-                $"The web server {server.GetType().Name} was chosen after ListenOnPico, so no tunnel would open. Call ListenOnPico after UseKestrel.");
+                $"The web server {server.GetType().Name} was configured after ListenOnPico, so no tunnel would open. Call ListenOnPico after UseKestrel.");
         }
 
         Log.RunsOnTestServer(loggers.CreateLogger(Log.Category));

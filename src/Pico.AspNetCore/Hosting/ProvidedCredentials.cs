@@ -91,12 +91,12 @@ internal sealed class ProvidedCredentials(Func<CancellationToken, ValueTask<stri
         catch (Exception e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var reason = timeout.IsCancellationRequested ? $"did not answer within {CallTimeout.TotalSeconds} s" : $"failed: {e.Message}";
+            var reason = timeout.IsCancellationRequested ? $"did not respond within {CallTimeout.TotalSeconds} s" : $"failed: {e.Message}";
             throw new TunnelException(TunnelError.Internal, $"the token provider {reason}", e);
         }
 
         return !string.IsNullOrEmpty(token) && TokenSource.IsToken(token)
             ? token
-            : throw new TunnelException(TunnelError.Internal, "the token provider gave no token, which is visible ASCII without spaces");
+            : throw new TunnelException(TunnelError.Internal, "the token provider did not return a valid token (printable ASCII without spaces)");
     }
 }

@@ -12,7 +12,7 @@ internal sealed class PicoHealthCheck(IPicoListener? listener) : IHealthCheck
         var state = listener?.State ?? new PicoState { Problem = "The application does not call ListenOnPico." };
         var description = state.Problem ?? state.Status switch
         {
-            PicoStatus.Connected => "Each endpoint is registered.",
+            PicoStatus.Connected => "All endpoints are registered.",
             PicoStatus.Stopping => "The tunnels are closing.",
             _ => "The tunnels are stopped.",
         };

@@ -32,12 +32,12 @@ internal static class DemoClient
             try
             {
                 await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"{line}\n"), either.Token);
-                var answer = await answers.ReadLineAsync(either.Token) ?? throw new IOException("The connection to the customer's service has ended.");
+                var answer = await answers.ReadLineAsync(either.Token) ?? throw new IOException("The connection to the customer's service was closed.");
                 await context.Out.WriteLineAsync($"  > {line}\n  < {answer}");
             }
             catch (OperationCanceledException) when (timeout.IsCancellationRequested)
             {
-                throw new IOException($"The customer's service did not answer within {Patience.TotalSeconds} s. --log.level info shows why.");
+                throw new IOException($"The customer's service did not respond within {Patience.TotalSeconds} s. --log.level info shows why.");
             }
         }
     }

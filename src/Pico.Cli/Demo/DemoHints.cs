@@ -14,11 +14,11 @@ internal static class DemoHints
         In another terminal, type lines to the customer's service, or send a request:
           nc {forward.Address} {forward.Port}
           curl -H "x-pico-endpoint: {endpointId}" {Shown(server.ProxyAddress)}{ShowInvitation(customer.InvitationFile)}
-        Expose a service of your own, here on port 4000, and call it:
+        Expose your own service, here on port 4000, and call it:
           {Program()} agent mine/localhost:4000 --server ws://{Shown(server.UpstreamAddress)}
           curl -H "x-pico-endpoint: mine" {Shown(server.ProxyAddress)}
 
-        Ctrl-C ends it.
+        Press Ctrl-C to stop.
         """;
 
     /// <summary>Returns the address at which this machine reaches <paramref name="bound"/>. A wildcard address becomes loopback.</summary>

@@ -6,7 +6,7 @@ namespace Pico.Cli.Invitations;
 /// <summary>The certificate authorities that an invitation holds. Agents never update themselves, so these must last for years.</summary>
 internal static class AuthorityFile
 {
-    private const string Remedy = "add a root that lasts for years (docs/kubernetes.md)";
+    private const string Remedy = "add a root certificate that is valid for years (docs/kubernetes.md)";
 
     /// <summary>The certificates of a file, as PEM text. Throws <see cref="FormatException"/> if it has none, or all have expired.</summary>
     /// <param name="path">The value of <c>--ca-file</c>.</param>
@@ -19,7 +19,7 @@ internal static class AuthorityFile
             var certificates = PemCertificates.Read(InputFile.ReadBytes(path));
             var end = certificates.Max(certificate => new DateTimeOffset(certificate.NotAfter.ToUniversalTime()));
             if (end <= now)
-                throw new FormatException($"its last certificate expired at {Timestamp.Format(end)}, so the agent would trust no server; {Remedy}");
+                throw new FormatException($"its last certificate expired at {Timestamp.Format(end)}, so the agent would not trust any server; {Remedy}");
             if (end < now.AddYears(1))
                 warn($"--ca-file {path}: its last certificate expires at {Timestamp.Format(end)}, and the customer then needs a new file; {Remedy}");
             // Export the certificates again, so that a private key in the same file never reaches the customer.

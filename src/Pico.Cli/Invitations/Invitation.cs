@@ -69,7 +69,7 @@ internal sealed record Invitation(
     {
         null => null,
         { } all when all == TunnelsPerServer * Servers.Count => $"The agent keeps {all} tunnels, two to each of the {Servers.Count} servers.",
-        { } all => $"The agent keeps {all} tunnels, which is its limit. So not each of the {Servers.Count} servers has two.",
+        { } all => $"The agent keeps {all} tunnels, which is its limit, so some of the {Servers.Count} servers get fewer than two.",
     };
 
     /// <summary>The whole file.</summary>
@@ -104,15 +104,15 @@ internal sealed record Invitation(
         [
             $"This file connects {Customer} to whoever runs {string.Join(" and ", Servers.Select(server => server.Host).Distinct())}, through the Pico agent.",
             "",
-            "They, and those whom they let in, can then reach:",
+            "They, and anyone they authorize, can then reach:",
             .. Endpoints.SelectMany(Describe),
             "They can reach nothing else, and only you can change this list. The agent logs each connection.",
             "",
             $"The agent needs no inbound port. It connects out to {string.Join(" and ", Servers.Select(server => $"{server.Host}:{server.Port}"))}"
                 + $" (WebSocket {(isEncrypted ? "over TLS" : "WITHOUT encryption")}).",
-            .. Authorities is null ? [] : (string[])["For that alone, it trusts the certificate authority in this file. This needs pico-agent 0.3.0 or later."],
+            .. Authorities is null ? [] : (string[])["For that connection only, it trusts the CA in this file. This needs pico-agent 0.3.0 or later."],
             .. ConnectionsText is { } connections ? [connections] : (string[])[],
-            Secret is null ? "You make the secret, and send them only its hash." : "Keep this file private: its token is a secret.",
+            Secret is null ? "You generate the secret, and send them only its hash." : "Keep this file private: its token is a secret.",
             "",
             .. FileName == Path.GetFileName(OutPath) ? [] : (string[])[$"Save this file as {FileName}."],
             .. steps,
@@ -160,10 +160,10 @@ internal sealed record Invitation(
     private string[] AgentSteps() =>
     [
         .. Secret is null ? [] : (string[])[$"Check:    sudo ./pico-agent check --config {FileName}"],
-        $"Install:  sudo ./pico-agent install {FileName}{(Secret is null ? "   (makes the secret, and prints the hash to send)" : "")}",
+        $"Install:  sudo ./pico-agent install {FileName}{(Secret is null ? "   (generates the secret, and prints the hash to send)" : "")}",
         $"Status:   sudo {InstalledAgent} status",
         $"Stop:     sudo {InstalledAgent} stop {Path.GetFileNameWithoutExtension(FileName)}",
         $"Remove:   sudo {InstalledAgent} uninstall {Path.GetFileNameWithoutExtension(FileName)}",
-        $@"On Windows (a preview), use PowerShell as administrator, and .\pico-agent.exe with the same words: .\pico-agent.exe install {FileName}",
+        $@"On Windows (a preview), use PowerShell as administrator, and .\pico-agent.exe with the same arguments: .\pico-agent.exe install {FileName}",
     ];
 }

@@ -78,7 +78,7 @@ internal static class KubernetesInvitation
             metadata:
               name: {{{name}}}
             data:
-              # Running agents read this again, within about a minute.
+              # Running agents reload this within about a minute.
               endpoints.yaml: |
                 {{{Indent(Invitation.Yaml(new JsonObject { ["endpoints"] = Invitation.ListOf(invitation.Endpoints) }))}}}
             ---
@@ -89,7 +89,7 @@ internal static class KubernetesInvitation
               labels: {{{{CustomerLabel}}}: "{{{invitation.Customer}}}"}
             spec:
               replicas: 2
-              # An agent is ready only while it is connected. So agents with a wrong setting replace none that work.
+              # An agent is ready only while it is connected, so misconfigured agents never replace working ones.
               strategy:
                 type: RollingUpdate
                 rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
@@ -115,7 +115,7 @@ internal static class KubernetesInvitation
                   containers:
                     - name: agent
                       image: "{{{invitation.Image}}}"
-                      # Each option of the agent is a variable: max-bandwidth is PICO_MAX_BANDWIDTH.
+                      # Each agent option has an environment variable: max-bandwidth is PICO_MAX_BANDWIDTH.
                       env:
                         {{{Indent(Variables(invitation), width: 12)}}}
                       readinessProbe:
@@ -136,7 +136,7 @@ internal static class KubernetesInvitation
                       projected:
                         sources: [{configMap: {name: {{{name}}}}}, {secret: {name: {{{name}}}-token}}]
             ---
-            # A drain takes one working agent at a time, and never waits for one that is not connected. On Kubernetes 1.26 or older, remove this part.
+            # A drain evicts one working agent at a time, and never waits for one that is not connected. On Kubernetes 1.26 or older, remove this part.
             apiVersion: policy/v1
             kind: PodDisruptionBudget
             metadata:

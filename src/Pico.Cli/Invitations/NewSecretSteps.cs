@@ -14,18 +14,18 @@ internal static class NewSecretSteps
         [
             "The customer copies its own limits into the new file, and runs this in the namespace of its agents:",
             $"  {KubernetesInvitation.InstallCommand(invitation)} && kubectl delete secret {invitation.Name} --ignore-not-found",
-            "The last command removes the configuration that files before version 0.5.0 have there.",
+            "The last command removes the configuration left by invitations older than version 0.5.0.",
         ],
-        _ => ["The customer copies its own limits into the new file, and follows the line 'Install:' in it."],
+        _ => ["The customer copies its own limits into the new file, and follows the 'Install:' line in it."],
     };
 
     private static string[] OfSecret(string customer, InvitationForm form) => form switch
     {
         InvitationForm.Compose =>
         [
-            $"The customer makes the line in {customer}.token the value of PICO_TOKEN, in its Compose file or in the env_file that this names. Then it runs:",
+            $"The customer sets PICO_TOKEN to the contents of {customer}.token, in its Compose file or the env_file referenced there, and then runs:",
             $"  docker compose -f {customer}.yaml run --rm pico-agent check && docker compose -f {customer}.yaml up -d",
-            "That restarts the agent, and so ends its open connections.",
+            "That restarts the agent, which closes its open connections.",
         ],
         // Find the Deployment by label, because its name depends on the server, which is not in the record.
         InvitationForm.Kubernetes =>
@@ -33,16 +33,16 @@ internal static class NewSecretSteps
             "The customer runs this in the namespace of its agents, which need no restart:",
             $"  agent=$(kubectl get deployment -l {KubernetesInvitation.CustomerLabel}={customer} -o jsonpath='{{.items[*].metadata.name}}')",
             $"  {KubernetesInvitation.ReplaceSecretCommand("${agent:?not found}", customer)}",
-            "Two minutes later, this fails if the new secret is refused:",
+            "Two minutes later, this command fails if the new secret was rejected:",
             "  kubectl exec deployment/$agent -- pico-agent status",
-            "If the customer's own file still ends with the old Secret, it deletes that part. Applying it would bring the old secret back.",
-            "If these steps find no agent or several, the customer follows the line 'Rotate:' of that file.",
-            "Files before version 0.5.0 have no such line. To replace one whole, run this again with the endpoints and --server.",
+            "If the customer's own file still ends with the old Secret, that part must be deleted. Applying it would restore the old secret.",
+            "If these steps find no agent or several, the customer follows the 'Rotate:' line in that file.",
+            "Files older than version 0.5.0 have no such line. To replace the whole file, run this again with the endpoints and --server.",
         ],
         _ =>
         [
-            $"The customer runs: sudo {Invitation.InstalledAgent} install {customer}.token. Or it replaces the token in its own file by hand.",
-            "With Docker Compose or Kubernetes, it follows the line 'Rotate:' of its file instead. --for prints those steps.",
+            $"The customer runs: sudo {Invitation.InstalledAgent} install {customer}.token. Alternatively, it can edit the token in its own file.",
+            "With Docker Compose or Kubernetes, the customer follows the 'Rotate:' line in its file instead. --for prints those steps.",
         ],
     };
 }

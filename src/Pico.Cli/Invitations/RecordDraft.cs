@@ -31,7 +31,7 @@ internal sealed class RecordDraft
             throw new FormatException(mistake);
         var found = CustomerDocuments.Unpack(documents).FirstOrDefault(document => CustomerDocuments.NameOf(document.Value) == customer);
         if (found.Value.ValueKind == JsonValueKind.Undefined)
-            throw new FormatException($"--record has no {CustomerRecord.Kind} with the name {customer}");
+            throw new FormatException($"--record has no {CustomerRecord.Kind} named {customer}");
         CustomerDocuments.Read([found]);
 
         var metadata = JsonObject.Create(found.Value.GetProperty("metadata"))!;
@@ -110,7 +110,7 @@ internal sealed class RecordDraft
         }
         else if (Read().Endpoints.FirstOrDefault(other => other.Name == endpoint.Id) is { Protocol: { } protocol } known && known.IsTcp != isTcp)
         {
-            throw new FormatException($"the record has {endpoint.Id} as {protocol}, which does not fit {endpoint.Target}");
+            throw new FormatException($"the PicoCustomer defines {endpoint.Id} as {protocol}, which does not match {endpoint.Target}");
         }
 
         if (isPublic)
@@ -123,7 +123,7 @@ internal sealed class RecordDraft
     public CustomerRecord Read()
     {
         var record = CustomerRules.Read(_customer, JsonElement.Parse(_spec.ToJsonString()));
-        return record.Problems.Count == 0 ? record : throw new FormatException($"the record would be wrong: {string.Join("; ", record.Problems)}");
+        return record.Problems.Count == 0 ? record : throw new FormatException($"the PicoCustomer would be invalid: {string.Join("; ", record.Problems)}");
     }
 
     /// <summary>Returns the record as YAML. It begins with <c>---</c>, so that it can be appended to a customers file.</summary>

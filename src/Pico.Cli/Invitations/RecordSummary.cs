@@ -23,14 +23,14 @@ internal static class RecordSummary
     {
         if (record.Clients.Count == 0)
             yield break;
-        var clients = record.Clients.Select(item => item is [.., '*'] ? $"every pod of the namespace {item[..^2]}" : $"pods of the ServiceAccount {item}");
-        yield return $"These may use its endpoints: {string.Join(", ", clients)}.";
+        var clients = record.Clients.Select(item => item is [.., '*'] ? $"every pod in namespace {item[..^2]}" : $"pods with the ServiceAccount {item}");
+        yield return $"These clients can use its endpoints: {string.Join(", ", clients)}.";
         if (record.Endpoints.Count == 0)
             yield break;
         var example = named.FirstOrDefault(endpoint => endpoint is { Allow: null, MayLackTcp: false, Port: >= FirstUnprivilegedPort });
         var forward = example is null ? $"PORT={record.Endpoints[0].Id}" : $"{example.Port}={example.Id}";
-        yield return $"Such a pod needs the annotation pico.dev/forward: {forward}";
-        yield return "Workers that serve all customers take pico.dev/forward: 15432=* instead (docs/workers.md).";
+        yield return $"These pods need the annotation pico.dev/forward: {forward}";
+        yield return "Workers that serve all customers use pico.dev/forward: 15432=* instead (docs/workers.md).";
     }
 
     /// <summary>One line for each secret that still admits the customer at <paramref name="now"/>, apart from that of <paramref name="newHash"/>.</summary>
@@ -52,9 +52,9 @@ internal static class RecordSummary
     {
         var access = entry.Policy.Access;
         if (access.Networks is [])
-            return "Its access admits nobody.";
+            return "Its access rule denies all clients.";
         if (access.NeedsToken)
-            return "Its access asks for a token.";
+            return "Its access rule requires a token.";
         var networks = access.Networks is { } admitted ? $" with an address in {string.Join(" or ", admitted)}" : "";
         return entry.HasFrom
             ? $"Clients in {string.Join(" or ", draft.PeersOf(entry))}{networks} can use it WITHOUT A TOKEN."
@@ -63,8 +63,9 @@ internal static class RecordSummary
 
     private static string DescribeProxyPort(CustomerEndpoint entry, bool hasClients) => entry switch
     {
-        { IsPublic: true } => " It is public, so the proxy port and the passthrough port lead to it too, for every client that they and its access admit.",
-        { Port: null } when !hasClients => " At the proxy port, a client needs a token that names it.",
+        { IsPublic: true } =>
+            " It is public, so clients can also reach it through the proxy and passthrough ports, if those ports and its access rule allow them.",
+        { Port: null } when !hasClients => " On the proxy port, a client needs a token that names it.",
         _ => "",
     };
 }

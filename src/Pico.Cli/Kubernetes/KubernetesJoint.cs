@@ -46,7 +46,7 @@ internal static partial class KubernetesJoint
         {
             var option = hasAccounts ? "upstream.auth.issuers" : "proxy.client-audience";
             throw new ServerStartException(
-                $"{option}: the ServiceAccounts of this cluster are known by the Kubernetes API alone, and {e.Message}", e)
+                $"{option}: verifying this cluster's ServiceAccounts requires the Kubernetes API: {e.Message}", e)
             {
                 IsMisconfigured = true,
             };

@@ -56,26 +56,26 @@ internal static class MetricLabels
     [
         ("endpoint", "the endpoint's ID; `other` for those beyond the first 1,000; empty if no endpoint was found"),
         ("status", "the HTTP status; `0` if there was no response"),
-        ("error", "the `x-pico-error` code (requests, relays) or the reason that an open failed (streams); empty on success"),
+        ("error", "the `x-pico-error` code (requests, relays) or the reason for a failure to open (streams); empty on success"),
         ("direction", "`received` or `sent`, as seen by this process"),
         ("state", "upstreams: `open` or `ejected` (temporarily skipped); members: `alive`, `suspect`, `left` or `dead`; "
             + "customers: `connected`, `offline` or `suspended`"),
-        ("customer", "the name of the customer's record; empty for an endpoint without one"),
+        ("customer", "the name of the customer's PicoCustomer; empty for an endpoint without one"),
         ("cause", "warnings: `cloned_agent`, `served_by_token` or `old_agent`; failures: `unreachable`, `limit`, `not_admitted` or `address`; "
             + "cuts: `agent_lost`, `node_lost`, `node_stopped` or `withdrawn`"),
-        ("list", "the option that names its file, or `customers` for records from Kubernetes"),
+        ("list", "the option that names its file, or `customers` for PicoCustomers from Kubernetes"),
         ("subject", "the token's `sub`, else the agent's name"),
         ("reason", "the cause: `ping_timeout`, `token_expired`, …"),
         ("kind", "events: the kind in `/events`, with underscores; reconciliations: `endpoint`, `remote`, `customer`, `namespace`, `pod`, "
             + "`pull_secrets`, `leftovers` or `cluster`; the controller's problems: the kind of problem, as in the runbook"),
-        ("port", "`proxy`, `upstream` or `admin`; of certificates also `ingress`, for the one that agents last saw in front of the node"),
+        ("port", "`proxy`, `upstream` or `admin`; also `ingress`, for the certificate that agents last saw in front of the server"),
         ("limit", "the option that sets the limit"),
         ("result", "`ok` or `error`; syncs: `complete` or `failed`"),
         ("outcome", "`injected`, `skipped` (see `reason`), `not_asked` or `failed` (unreadable review)"),
-        ("node", "a node's ID"),
+        ("node", "a server's ID"),
         ("name", "the agent's name"),
         ("version", "Pico's version"),
-        ("zone", "the node's zone, or empty"),
+        ("zone", "the server's zone, or empty"),
     ];
 
     /// <summary>The instruments with that label.</summary>

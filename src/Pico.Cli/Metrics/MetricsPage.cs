@@ -29,9 +29,9 @@ internal static class MetricsPage
           All unknown IDs share one series, with the cause `unknown_endpoint`. The status names the last 100 clients of each server, with three IDs each.
         * A stopping server has a peer count its interrupted connections (*cuts*). They are lost if that peer stops before a scrape.
           A crash hides the cuts that no other server sees, and a broken link counts at both of its ends.
-          `forward` reports its lost sessions itself, so whoever may use an endpoint can raise that endpoint's count.
-        * `pico_endpoints_offline` also counts the removed endpoints that the status does not list any more.
-        * The metrics `pico_customer_…` have at most 9,000 series per server. Up to 1,000 are for offline customers,
+          `forward` reports its lost sessions itself, so anyone allowed to use an endpoint can raise that endpoint's count.
+        * `pico_endpoints_offline` also counts the removed endpoints that the status no longer lists.
+        * The `pico_customer_…` metrics have at most 9,000 series per server. Up to 1,000 are for offline customers,
           and there are four for each of the 2,000 customers with the most traffic.
         * Histogram buckets end at 1, 2.5, 5, 10, 25, 50, 100, 250 and 500 ms, and 1, 2.5, 5, 10, 30 and 60 s.
           The controller's buckets end at 30 s.

@@ -7,7 +7,7 @@ namespace Pico.Cli.Settings;
 /// <summary>Everything that can be set on <c>pico access-log</c>.</summary>
 internal sealed class AccessLogSwitchSettings
 {
-    public static OptionType<TimeSpan> Durations { get; } = OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromDays(1), zero: "until the server ends");
+    public static OptionType<TimeSpan> Durations { get; } = OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromDays(1), zero: "until the server stops");
 
     public static OptionType<string> Switches { get; } = OptionTypes.Choice<string>(("on", "true"), ("off", "false"), ("default", "default"));
 

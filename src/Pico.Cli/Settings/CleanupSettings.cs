@@ -14,7 +14,7 @@ internal sealed class CleanupSettings
         .Include(ControllerSettings.OfLease(), s => s.Controller.Leadership)
         .Add(
             "controller-deployment", ControllerSettings.Name, s => s.Deployment, (s, v) => s.Deployment = v,
-            "The controller's Deployment. It is scaled to zero first, so that it recreates nothing.", defaultText: "none, it is stopped already")
+            "The controller's Deployment. It is scaled to zero first, so that it cannot recreate objects.", defaultText: "none; assumed to be stopped")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1)), s => s.Timeout, (s, v) => s.Timeout = v,
             "Overall timeout.")

@@ -16,7 +16,7 @@ internal sealed class ControllerSettings
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     internal static readonly OptionType<string> Name = OptionTypes.Matching(
-        "name", "a name in Kubernetes: lower-case letters, digits, '-' and '.'",
+        "name", "a Kubernetes name: lowercase letters, digits, '-' and '.'",
         t => t.Length is > 0 and <= 253 && t.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '.'));
 
     private static readonly OptionType<string> OptionalQuantity =
@@ -44,17 +44,17 @@ internal sealed class ControllerSettings
     public static OptionSet<ControllerOptions> OfCluster() => new OptionSet<ControllerOptions>()
         .Add(
             "namespace", OptionTypes.Matching("name", "a namespace", t => t.Length > 0), o => o.Namespace, (o, v) => o.Namespace = v,
-            "Namespace of the controller, its Lease and its Secret.", defaultText: "that of the pod, or of the kubeconfig's context")
+            "Namespace of the controller, its Lease and its Secret.", defaultText: "the namespace of the pod or kubeconfig context")
         .Add(
             "watch-namespaces", OptionTypes.List(Name), o => o.WatchNamespaces, (o, v) => o.WatchNamespaces = v,
             "Namespaces to watch. If set, Roles in them are sufficient.", defaultText: "all")
         .Add(
             "release", Name, o => o.Release, (o, v) => o.Release = v,
             "The name of this installation, unique in the cluster. The controller puts it in the label pico.dev/release of its objects, and leaves other releases' objects alone.",
-            defaultText: "made of the namespace and the Lease's name")
+            defaultText: "derived from the namespace and the Lease's name")
         .Add(
             "gossip-key.secret-name", Name, o => o.GossipKeySecret, (o, v) => o.GossipKeySecret = v,
-            "The Secret of the servers' gossip key, which the controller creates if it is missing.")
+            "The Secret that holds the servers' gossip key, which the controller creates if it is missing.")
         .Add(
             "copy-pull-secrets", OptionTypes.List(Name), o => o.CopiedPullSecrets, (o, v) => o.CopiedPullSecrets = v,
             "Pull secrets that the controller copies from its own namespace to the namespaces with agents, whose users can then read them.")
@@ -76,7 +76,7 @@ internal sealed class ControllerSettings
             "Address for /health, /ready and /metrics.")
         .Add(
             "controller-deployment", Name, o => o.Deployment, (o, v) => o.Deployment = v,
-            "The controller's own Deployment. It gets conditions and Events about the problems of the installation.")
+            "The controller's own Deployment. It gets conditions and Events about installation problems.")
         .Add(
             "local-servers", OptionTypes.Switch, o => o.HasLocalServers, (o, v) => o.HasLocalServers = v,
             "Whether this installation has its own servers. Without them, pico.dev/forward, PicoCustomers and remote endpoints are unavailable.")
@@ -85,17 +85,17 @@ internal sealed class ControllerSettings
             "Run agents for PicoEndpoints with a serviceRef. Needs permission to create Deployments and ServiceAccounts.")
         .Add(
             "check-agents", OptionTypes.Switch, o => o.CheckAgents, (o, v) => o.CheckAgents = v,
-            "Ask agents whether they are registered and reach their services. Without it a PicoEndpoint is Ready as soon as an agent's container is.")
+            "Ask agents whether they are registered and can reach their services. If disabled, a PicoEndpoint is Ready as soon as an agent's container is.")
         .Add(
-            "gossip-key.entry", OptionTypes.Matching("name", "a key of a Secret: letters, digits, '-', '_' and '.'", t => t.Length > 0 && t.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')),
+            "gossip-key.entry", OptionTypes.Matching("name", "a Secret key: letters, digits, '-', '_' and '.'", t => t.Length > 0 && t.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')),
             o => o.GossipKeyEntry, (o, v) => o.GossipKeyEntry = v, "The data key that holds the gossip key in a Secret that the controller creates.")
         .Add(
             "workers", OptionTypes.Number(1, MaxWorkers), o => o.Workers, (o, v) => o.Workers = v,
             "Maximum concurrent reconciliations.")
         .Add(
             "touch-pods", OptionTypes.Switch, o => o.TouchPods, (o, v) => o.TouchPods = v,
-            "Annotate pods, so that agents follow their readiness and see changed endpoints at once instead of within two minutes. "
-            + "Needs the verb patch on pods.")
+            "Annotate pods, so that agents follow their readiness and see changed endpoints immediately instead of within two minutes. "
+            + "Needs the patch permission on pods.")
         .Add(
             "url-template", OptionTypes.Matching("url", "a URL with {endpoint} in it", t => t.Length > 0), o => o.UrlTemplate, (o, v) => o.UrlTemplate = v,
             "URL shown in a PicoEndpoint's status. {endpoint} stands for the endpoint ID.");
@@ -119,11 +119,11 @@ internal sealed class ControllerSettings
             o => o.SidecarMode, (o, v) => o.SidecarMode = v,
             "How an agent is added to a pod. auto: as a native sidecar if the API server and all kubelets are 1.29 or later. native: if the API server is. container: as a plain container.")
         .Add(
-            "agent.server", OptionTypes.Matching("url", "URLs as for the agent's option server", t => AgentSettings.Definitions.Check("server", t) is null),
+            "agent.server", OptionTypes.Matching("url", "URLs, as for the agent's --server", t => AgentSettings.Definitions.Check("server", t) is null),
             o => o.Server, (o, v) => o.Server = v, "The servers' upstream port.")
         .Add(
             "agent.server-ca", Authorities, o => o.ServerCa, (o, v) => o.ServerCa = v,
-            "CA certificates for wss:// servers, in each agent's namespace. The object can be created or changed later.", defaultText: "the system's authorities")
+            "CA certificates for wss:// servers, in each agent's namespace. The object can be created or changed later.", defaultText: "the system CAs")
         .Add(
             "agent.server-name", HostName, o => o.ServerName, (o, v) => o.ServerName = v,
             "The name that agents expect in the certificate of agent.server.", defaultText: "the host of that URL")
@@ -143,12 +143,12 @@ internal sealed class ControllerSettings
             o => o.ClientAudience, (o, v) => o.ClientAudience = v,
             "Audience of the ServiceAccount tokens for pico.dev/forward. If unset, that annotation adds no sidecar.")
         .Add(
-            "agent.proxy-url", OptionTypes.Matching("url", "a URL as for the option server of forward", t => SharedOptions.Server.TryParse(t, out _)),
+            "agent.proxy-url", OptionTypes.Matching("url", "a URL, as for forward's --server", t => SharedOptions.Server.TryParse(t, out _)),
             o => o.ProxyUrl, (o, v) => o.ProxyUrl = v, "The servers' proxy port, for the sidecars of pico.dev/forward.")
         .Add(
             "agent.proxy-ca", Authorities, o => o.ProxyCa, (o, v) => o.ProxyCa = v,
             "CA certificates for a wss:// agent.proxy-url, in each sidecar's namespace. The object can be created or changed later.",
-            defaultText: "the system's authorities")
+            defaultText: "the system CAs")
         .Add(
             "agent.proxy-name", HostName, o => o.ProxyName, (o, v) => o.ProxyName = v,
             "The name that sidecars expect in the certificate of agent.proxy-url.", defaultText: "the host of that URL")
@@ -179,7 +179,7 @@ internal sealed class ControllerSettings
             "The certificate (PEM) that the servers' admin port must present. If unset, the controller uses plain HTTP.")
         .Add(
             "remote.default-from", NetworkPeers.OptionType, o => o.DefaultFrom, (o, v) => o.DefaultFrom = v,
-            "Who may connect to a remote endpoint's Service that has no from of its own. Applies only while remote.network-policy exists.",
+            "Who may connect to a remote endpoint's Service that does not set from. Applies only while remote.network-policy exists.",
             defaultText: "every pod")
         .Add(
             "remote.network-policy", Name, o => o.NetworkPolicy, (o, v) => o.NetworkPolicy = v,
@@ -188,7 +188,7 @@ internal sealed class ControllerSettings
             "remote.ip-family-policy",
             OptionTypes.Choice(("SingleStack", "SingleStack"), ("PreferDualStack", "PreferDualStack"), ("RequireDualStack", "RequireDualStack")),
             o => o.IpFamilyPolicy, (o, v) => o.IpFamilyPolicy = v,
-            "The ipFamilyPolicy of the Services of remote endpoints, including existing ones.", defaultText: "each Service keeps its own");
+            "The ipFamilyPolicy for remote endpoints' Services, including existing ones.", defaultText: "each Service keeps its own");
 
     private static OptionSet<WebhookOptions> OfWebhook() => new OptionSet<WebhookOptions>()
         .Add(
@@ -205,10 +205,10 @@ internal sealed class ControllerSettings
             "MutatingWebhookConfiguration whose CA bundle the controller maintains.")
         .Add(
             "webhook.certificate-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(1), TimeSpan.FromDays(3650)), o => o.CertificateLifetime,
-            (o, v) => o.CertificateLifetime = v, "Lifetime of generated certificates. They are renewed after two thirds of it.")
+            (o, v) => o.CertificateLifetime = v, "Lifetime of generated certificates. They are renewed after two thirds of their lifetime.")
         .Add(
             "webhook.drain-delay", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromSeconds(20)), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
-            "How long the webhook keeps answering at shutdown, so that no pod misses its agent while the API server switches over.")
+            "How long the webhook keeps serving at shutdown, so that no pod misses its agent while the API server switches over.")
         .Add(
             "webhook.excluded-namespaces", OptionTypes.List(Name), o => o.ExcludedNamespaces, (o, v) => o.ExcludedNamespaces = v,
             "Namespaces excluded from injection, in addition to kube-system.");

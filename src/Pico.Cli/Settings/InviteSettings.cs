@@ -35,10 +35,10 @@ internal sealed class InviteSettings
             "for",
             OptionTypes.Choice<InvitationForm>(("agent", InvitationForm.Agent), ("compose", InvitationForm.Compose), ("kubernetes", InvitationForm.Kubernetes)),
             s => s.Form, (s, v) => s.Form = v,
-            "Write the agent's configuration, a Docker Compose file, or Kubernetes manifests. With --record, it also chooses the customer's steps.")
+            "Write the agent's configuration, a Docker Compose file, or Kubernetes manifests. With --record, it also selects the customer's instructions.")
         .Add(
             "image", OptionTypes.Matching("image", "an image such as registry.example.com/pico-agent:1.2.3", IsImage),
-            s => s.Image, (s, v) => s.Image = v, "The agent's image, for compose and kubernetes.", defaultText: "pico-agent, of this version")
+            s => s.Image, (s, v) => s.Image = v, "The agent's image, for compose and kubernetes.", defaultText: "pico-agent at this version")
         .Add(
             "own-secret", OptionTypes.Switch, s => s.HasOwnSecret, (s, v) => s.HasOwnSecret = v,
             "Do not generate a secret. The customer generates one and sends its hash, which --sha256 then adds.")
@@ -50,15 +50,15 @@ internal sealed class InviteSettings
             "Add to an existing PicoCustomer, read from this file or from - for standard input.")
         .Add(
             "keep-secret", OptionTypes.Switch, s => s.KeepsSecret, (s, v) => s.KeepsSecret = v,
-            "Change only the endpoints and clients of --record. Generate no secret or invitation, and print the lines that the customer adds to its file, "
-            + "so that its limits and its CA stay.")
+            "Change only the endpoints and clients in --record. Generate no secret or invitation, and print the lines that the customer adds to its file, "
+            + "so that its limits and CA are preserved.")
         .Add(
             "new-secret", OptionTypes.Switch, s => s.ReplacesSecret, (s, v) => s.ReplacesSecret = v,
-            "Replace the secrets of --record: the earlier ones expire after --overlap. Without endpoints, the file holds only the secret, "
-            + "so the customer's limits stay.")
+            "Rotate the secrets in --record: the old ones expire after --overlap. Without endpoints, the invitation has only the secret, "
+            + "so the customer's limits are preserved.")
         .Add(
             "overlap", OptionTypes.Duration(TimeSpan.Zero, Longest), s => s.Overlap, (s, v) => s.Overlap = v,
-            "How long the earlier secrets still work after --new-secret. 0 removes them, as for one that has leaked.")
+            "How long the old secrets stay valid after --new-secret. 0 removes them, for example after a leak.")
         .Add(
             "ca-file", OptionTypes.ExistingFile, s => s.CaFile, (s, v) => s.CaFile = v,
             "CA certificates (PEM) of a server with a private certificate. They are embedded in the invitation.")
@@ -71,7 +71,7 @@ internal sealed class InviteSettings
             + "annotation pico.dev/forward. With this option, new endpoints get no Service.", defaultText: "none")
         .Add(
             "no-services", OptionTypes.Switch, s => s.HasNoServices, (s, v) => s.HasNoServices = v,
-            "Give new endpoints no port, and so no Service. Clients reach them through the proxy port, with a token that names the endpoint.")
+            "Create new endpoints without a port or Service. Clients reach them through the proxy port, with a token that names the endpoint.")
         .Add(
             "from", OptionTypes.List(OptionTypes.Matching("peer", PeerSpec.Rule, text => PeerSpec.Parse(text) is not null)), s => s.From, (s, v) => s.From = v,
             "Who may connect to the Services of the named endpoints: NAMESPACE, NAMESPACE/LABEL=VALUE or a network. Needs networkPolicy.enabled in the chart.",
@@ -79,7 +79,7 @@ internal sealed class InviteSettings
         .Add(
             "output", OptionTypes.Matching("format", "yaml or json", _ => true), s => s.Output, (s, v) => s.Output = v,
             "yaml prints the PicoCustomer. json prints the PicoCustomer, the secret and the invitation, and writes that file only with --out. Only the "
-            + "flag counts, so that a variable meant for other commands prints no secret.")
+            + "flag is honored, so that a variable meant for other commands cannot print a secret.")
         .Add(
             "expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v,
             "The secret's lifetime. By default, it never expires.")
@@ -173,42 +173,42 @@ internal sealed class InviteSettings
     private IEnumerable<(string Name, string Problem)> Problems()
     {
         if (Endpoints.Count == 0 && (Record.Length == 0 || HasOwnSecret || (KeepsSecret && Clients.Count == 0)))
-            yield return ("endpoints", "none; name the customer's services, such as db/tcp://10.0.0.5:5432");
+            yield return ("endpoints", "none specified; list the customer's services, such as db/tcp://10.0.0.5:5432");
         if (WritesInvitation && Servers.Count == 0)
-            yield return ("server", "is missing; give the upstream port as the customer reaches it, such as wss://agents.example.com");
+            yield return ("server", "is missing; specify the upstream port as the customer reaches it, such as wss://agents.example.com");
         if (Hash.Length > 0 && (HasOwnSecret || Out.Length > 0))
-            yield return ("sha256", "only changes the record; leave out --own-secret and --out");
+            yield return ("sha256", "only changes the PicoCustomer; omit --own-secret and --out");
         if (HasOwnSecret && Lifetime > TimeSpan.Zero)
-            yield return ("expires", "belongs to a secret; give it later, together with --sha256");
+            yield return ("expires", "applies to a secret; specify it later, together with --sha256");
         if (KeepsSecret && Record.Length == 0)
-            yield return ("keep-secret", "changes an existing record; give --record");
+            yield return ("keep-secret", "changes an existing PicoCustomer; add --record");
         if (KeepsSecret && (ReplacesSecret || HasOwnSecret || Hash.Length > 0 || Lifetime > TimeSpan.Zero))
-            yield return ("keep-secret", "leaves the record's secrets as they are; leave out --new-secret, --own-secret, --sha256 and --expires");
+            yield return ("keep-secret", "leaves the existing secrets unchanged; omit --new-secret, --own-secret, --sha256 and --expires");
         if (KeepsSecret && (Out.Length > 0 || CaFile.Length > 0))
-            yield return ("keep-secret", "writes no file, since the customer keeps the one that it has; leave out --out and --ca-file");
+            yield return ("keep-secret", "writes no file, since the customer keeps its current one; omit --out and --ca-file");
         if (ReplacesSecret && Record.Length == 0)
-            yield return ("new-secret", "replaces the secrets of an existing record; give --record");
+            yield return ("new-secret", "replaces the secrets of an existing PicoCustomer; add --record");
         if (ReplacesSecret && HasOwnSecret)
-            yield return ("new-secret", "needs the secret that takes over; give it later, together with --sha256");
+            yield return ("new-secret", "needs the replacement secret; specify it later, together with --sha256");
         if (!ReplacesSecret && Overlap != DefaultOverlap)
-            yield return ("overlap", "belongs to --new-secret");
+            yield return ("overlap", "requires --new-secret");
         if (CaFile.Length > 0 && !KeepsSecret && !(WritesInvitation && Servers.Any(server => server.Scheme == "wss")))
-            yield return ("ca-file", "would not be used; give it with endpoints and a server that begins with wss://");
+            yield return ("ca-file", "would have no effect; use it with endpoints and a server that begins with wss://");
         if (From.Count > 0 && (HasNoServices || Endpoints.Count == 0))
-            yield return ("from", "guards the Services of the endpoints that you name; name some, and leave out --no-services");
+            yield return ("from", "protects the Services of the endpoints that you list; list at least one, and omit --no-services");
         if (From.Count > 0 && Clients.Count > 0)
-            yield return ("from", "guards Services, and with --client new entries get none; leave out one of the two");
+            yield return ("from", "protects Services, but with --client new endpoints get none; omit one of the two");
         if (From.Count > PeerSpec.MaxPeers)
-            yield return ("from", $"has {From.Count} peers; give {PeerSpec.MaxPeers} at the most");
+            yield return ("from", $"has {From.Count} peers; the maximum is {PeerSpec.MaxPeers}");
         if (Out == "-")
-            yield return ("out", "standard output is for the record; give a file");
+            yield return ("out", "standard output is reserved for the PicoCustomer; specify a file");
         if (Public.FirstOrDefault(name => !Endpoints.Any(endpoint => endpoint.Id == name)) is { } stray)
             yield return ("public", $"'{stray}' is not the NAME of one of the endpoints");
         if (Form != InvitationForm.Agent && Endpoints.FirstOrDefault(e => e.Tls is { CaFile.Length: > 0 }) is { } trusting)
-            yield return ("endpoints", $"the container would not have the file of {trusting.Id}'s setting ca; let the customer mount it and add the setting");
+            yield return ("endpoints", $"the container would not have {trusting.Id}'s ca file; have the customer mount it and add the setting");
         if (Form != InvitationForm.Agent && Endpoints.FirstOrDefault(e => e.Tls is { KeyFile.Length: > 0 }) is { } showing)
-            yield return ("endpoints", $"the container would not have {showing.Id}'s client certificate; let the customer mount it and add the settings");
+            yield return ("endpoints", $"the container would not have {showing.Id}'s client certificate; have the customer mount it and add the settings");
         if (Form == InvitationForm.Kubernetes && Endpoints.FirstOrDefault(e => e.HasAddress && new Uri($"http://{e.Authority}").IsLoopback) is { } local)
-            yield return ("endpoints", $"{local.Target} would be the agent's own pod; give the name of a Service, such as {local.Id}.shop:{local.Port}");
+            yield return ("endpoints", $"{local.Target} would be the agent's own pod; specify the name of a Service, such as {local.Id}.shop:{local.Port}");
     }
 }

@@ -9,39 +9,39 @@ internal sealed class KubernetesSettings
     public static OptionSet<KubernetesSettings> Definitions { get; } = new OptionSet<KubernetesSettings>()
         .Add(
             "cluster.kubernetes.selector", OptionTypes.AnyText, s => s.Selector, (s, v) => s.Selector = v,
-            "Discover servers by their pod labels, such as app=pico,component=server. A deleted pod's server is removed at once. Needs the verbs list and "
-            + "watch on pods. Either this or cluster.join is enough to form a cluster.")
+            "Discover servers by pod labels, such as app=pico,component=server. A deleted pod's server is removed immediately. Needs permission to list and "
+            + "watch pods. Either this or cluster.join is enough to form a cluster.")
         .Add(
             "cluster.kubernetes.service", OptionTypes.AnyText, s => s.Service, (s, v) => s.Service = v,
-            "Like cluster.kubernetes.selector, using this Service's selector. Also needs the verb get on services.")
+            "Like cluster.kubernetes.selector, using this Service's selector. Also needs permission to get services.")
         .Add(
             "cluster.kubernetes.namespace", OptionTypes.AnyText, s => s.Namespace, (s, v) => s.Namespace = v,
-            "The namespace of the servers' pods, of remote PicoEndpoints and of PicoCustomers.",
-            defaultText: "that of this pod, or of the kubeconfig's context")
+            "The namespace of the server pods, remote PicoEndpoints and PicoCustomers.",
+            defaultText: "the namespace of the pod or kubeconfig context")
         .Add(
             "cluster.kubernetes.pod-uid", OptionTypes.AnyText, s => s.PodUid, (s, v) => s.PodUid = v,
-            "This pod's metadata.uid (downward API). Lets other servers detect its deletion at once.")
+            "This pod's metadata.uid (downward API). Lets other servers detect its deletion immediately.")
         .Add(
             "cluster.kubernetes.evict-unreachable", OptionTypes.Switch, s => s.EvictsUnreachable, (s, v) => s.EvictsUnreachable = v,
             "Evict a failed server's pod if its Kubernetes node is unreachable, so that Services drop it in seconds instead of a minute. More than half of "
-            + "the server pods must be reachable. Respects PodDisruptionBudgets. Needs the verb create on pods/eviction.")
+            + "the server pods must be reachable. Respects PodDisruptionBudgets. Needs the create permission on pods/eviction.")
         .Add(
             "cluster.kubernetes.claim-namespaces", OptionTypes.List(OptionTypes.AnyText), s => s.ClaimNamespaces, (s, v) => s.ClaimNamespaces = v,
-            "Namespaces whose PicoEndpoints decide endpoint ownership; use the controller's watch-namespaces. Needs the verbs list and "
-            + "watch on picoendpoints there.", defaultText: "all")
+            "Namespaces whose PicoEndpoints decide endpoint ownership; use the controller's watch-namespaces. Needs permission to list and "
+            + "watch picoendpoints there.", defaultText: "all")
         .Add(
             "cluster.kubernetes.revoked-folder", OptionTypes.AnyText, s => s.RevokedFolder, (s, v) => s.RevokedFolder = v,
-            "Where a ConfigMap with the keys agents, clients and operators is mounted. They are the default revoked files of the upstream, proxy and admin "
+            "Where a ConfigMap with the keys agents, clients and operators is mounted. They are the default revocation files for the upstream, proxy and admin "
             + "ports.")
         .Add(
             "cluster.kubernetes.revoked-config-map", OptionTypes.AnyText, s => s.RevokedConfigMap, (s, v) => s.RevokedConfigMap = v,
             "The name of that ConfigMap. The server watches it, so that a revocation applies immediately, before the kubelet updates the files. Needs the "
-            + "verbs list and watch on it.")
+            + "list and watch permissions on it.")
         .Add(
             "kube-config", OptionTypes.ExistingFile, s => s.ConfigFile, (s, v) => s.ConfigFile = v,
             "Kubeconfig file. If unset, only the pod's ServiceAccount is used.")
-        .Rule("cluster.kubernetes.evict-unreachable", s => s is { EvictsUnreachable: true, IsDiscovering: false } ? "needs cluster.kubernetes.selector or cluster.kubernetes.service, by which it knows the pods" : null)
-        .Rule("cluster.kubernetes.service", s => s is { Selector.Length: > 0, Service.Length: > 0 } ? "is given beside cluster.kubernetes.selector; one of them is enough" : null);
+        .Rule("cluster.kubernetes.evict-unreachable", s => s is { EvictsUnreachable: true, IsDiscovering: false } ? "needs cluster.kubernetes.selector or cluster.kubernetes.service to find the pods" : null)
+        .Rule("cluster.kubernetes.service", s => s is { Selector.Length: > 0, Service.Length: > 0 } ? "cannot be combined with cluster.kubernetes.selector; specify only one" : null);
 
     public string Selector { get; set; } = "";
 

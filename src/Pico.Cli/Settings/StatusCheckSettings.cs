@@ -24,7 +24,7 @@ internal sealed class StatusCheckSettings
             "Path to GET. Choose one without side effects.")
         .Add(
             "destination", OptionTypes.Matching("host:port", ForwardedPort.DestinationForm, ForwardedPort.IsDestination),
-            s => s.Destination, (s, v) => s.Destination = v, "For a proxy:// endpoint: the host and port that its agent is to connect to.");
+            s => s.Destination, (s, v) => s.Destination = v, "For a proxy:// endpoint: the host and port that its agent should connect to.");
 
     /// <summary>The endpoint.</summary>
     public string Id { get; set; } = "";

@@ -13,7 +13,7 @@ internal sealed class TokenKeySettings
             "Signing algorithm. HS creates a shared secret, RS an RSA pair, ES an EC pair.")
         .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Output directory, created if missing.")
         .Add(
-            "name", OptionTypes.Matching("name", "a file name without folder", t => t.Length > 0 && t == Path.GetFileName(t) && t[0] != '.'), s => s.Name, (s, v) => s.Name = v,
+            "name", OptionTypes.Matching("name", "a file name without a directory", t => t.Length > 0 && t == Path.GetFileName(t) && t[0] != '.'), s => s.Name, (s, v) => s.Name = v,
             "Base name of the files: NAME.key (private), NAME.pub and NAME.jwks, or NAME.secret.")
         .Add("kid", OptionTypes.AnyText, s => s.KeyId, (s, v) => s.KeyId = v, "The key's ID in the JSON Web Key Set.", defaultText: "the thumbprint (RFC 7638)")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Overwrite existing files. Tokens signed by the old key are then refused.")

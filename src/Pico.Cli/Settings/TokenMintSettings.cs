@@ -13,11 +13,11 @@ internal sealed class TokenMintSettings
     public static OptionSet<TokenMintSettings> Definitions { get; } = new OptionSet<TokenMintSettings>()
         .Add(
             "key", OptionTypes.ExistingFile, s => s.Key, (s, v) => s.Key = v,
-            "File with the private key (PEM, RSA or EC) or shared secret, as from 'pico token key'.")
-        .Rule("key", s => s.Key.Length == 0 ? "is missing; give a private key or a file with a shared secret, such as 'pico token key' makes" : null)
+            "File with the private key (PEM, RSA or EC) or shared secret, as created by 'pico token key'.")
+        .Rule("key", s => s.Key.Length == 0 ? "is missing; specify a private key or a file with a shared secret, as created by 'pico token key'" : null)
         .Add(
             "algorithm", TokenAuthDefinitions.Algorithm, s => s.Algorithm, (s, v) => s.Algorithm = v,
-            "Signing algorithm.", defaultText: "RS256 for RSA, HS256 for a secret, the curve's for EC")
+            "Signing algorithm.", defaultText: "RS256 for RSA, HS256 for a secret, determined by the curve for EC")
         .Add(
             "endpoints", OptionTypes.List(OptionTypes.Matching("pattern", "an endpoint ID, or a prefix such as team-a-*", TokenRequest.IsEndpointPattern)),
             s => s.Endpoints, (s, v) => s.Endpoints = v,
@@ -27,8 +27,8 @@ internal sealed class TokenMintSettings
             "Token lifetime.")
         .Add(
             "cut-off", OptionTypes.Switch, s => s.CutOff, (s, v) => s.CutOff = v,
-            "End a client's open connections when the token expires (pico.cutOff). Otherwise the expiry only refuses new ones.")
-        .Rule("cut-off", s => s.CutOff && s.Lifetime == TimeSpan.Zero ? "needs a token that expires; give --expires a duration" : null)
+            "Close a client's open connections when the token expires (pico.cutOff). Otherwise only new connections are rejected.")
+        .Rule("cut-off", s => s.CutOff && s.Lifetime == TimeSpan.Zero ? "needs a token that expires; set --expires to a duration" : null)
         .Add(
             "short", OptionTypes.Switch, s => s.IsShort, (s, v) => s.IsShort = v,
             "Create a token that fits a SOCKS5 password: omit typ and iat, which no server reads, and fail if it still has more than 255 bytes. With "
@@ -39,14 +39,14 @@ internal sealed class TokenMintSettings
         .Add("kid", OptionTypes.AnyText, s => s.KeyId, (s, v) => s.KeyId = v, "Key ID in the servers' JSON Web Key Set. If unset, servers try every key.")
         .Add(
             "max-streams", OptionTypes.Number(0, int.MaxValue), s => s.MaxStreams, (s, v) => s.MaxStreams = v,
-            "Maximum concurrent requests and connections: per tunnel for an agent, per server for a client of the SOCKS5 and HTTP proxy or of forward "
+            "Maximum concurrent requests and connections: per tunnel for agents, per server for SOCKS5, HTTP proxy and 'pico forward' clients "
                 + "(pico.maxStreams).",
-            defaultText: "no limit of the token's own")
+            defaultText: "no per-token limit")
         .Add(
             "rate-limit", OptionTypes.Number(0, int.MaxValue), s => s.RateLimit, (s, v) => s.RateLimit = v,
-            "Maximum requests and connections per second: per tunnel for an agent, per server for a client of the SOCKS5 and HTTP proxy or of forward "
+            "Maximum requests and connections per second: per tunnel for agents, per server for SOCKS5, HTTP proxy and 'pico forward' clients "
                 + "(pico.rateLimit).",
-            defaultText: "no limit of the token's own")
+            defaultText: "no per-token limit")
         .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Write the token to this owner-only file instead of standard output.")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")
         .Add("output", TokenTypes.Output, s => s.Json, (s, v) => s.Json = v, "Output format: the bare token, or JSON.");

@@ -116,7 +116,7 @@ internal sealed class AdminClient : IDisposable
                 return response;
             response.Dispose();
             throw new AdminException(
-                $"{Show(path)} cannot be watched: the server is older than this pico. Leave --watch out, or use the server's own version of pico.");
+                $"{Show(path)} cannot be watched: the server is older than this pico. Omit --watch, or use the server's own version of pico.");
         }
         catch (Exception e) when (Explain(e, path, deadline) is { } problem)
         {
@@ -170,7 +170,7 @@ internal sealed class AdminClient : IDisposable
         }
         catch (JsonException e)
         {
-            throw new AdminException($"{Show(path)} gave no status: is it the admin port of a Pico server?", inner: e);
+            throw new AdminException($"{Show(path)} did not return a status: is it the admin port of a Pico server?", inner: e);
         }
     }
 
@@ -193,33 +193,33 @@ internal sealed class AdminClient : IDisposable
         var said = ConsoleText.Printable(problem.Detail ?? "");
         var advice = WrongPort.Explain(path, problem.Code, problem.Detail ?? "") ?? problem switch
         {
-            { Status: 401, Code: "token_expired" } => "the token has expired; give another one with --token-file",
-            { Status: 401 } => $"it wants another token; give --token-file{(said.Length > 0 ? $" ({said})" : "")}",
-            { Code: "client_certificate_required" } => "it wants a client certificate; give --server-tls.certificate-file and --server-tls.key-file",
-            { Code: "unknown_node" } => $"{said} 'pico status nodes' lists the nodes.",
-            { Code: "unknown_endpoint" } => $"{said} 'pico status endpoints' lists what there is, 'pico status check' says what may be wrong.",
+            { Status: 401, Code: "token_expired" } => "the token has expired; pass a new one with --token-file",
+            { Status: 401 } => $"a valid token is required; use --token-file{(said.Length > 0 ? $" ({said})" : "")}",
+            { Code: "client_certificate_required" } => "a client certificate is required; use --server-tls.certificate-file and --server-tls.key-file",
+            { Code: "unknown_node" } => $"{said} 'pico status nodes' lists the servers.",
+            { Code: "unknown_endpoint" } => $"{said} 'pico status endpoints' lists all endpoints, and 'pico status check' diagnoses problems.",
             { Code: "no_cluster" } or { Code.Length: > 0, Status: not 404 } => said,
-            { Status: 404, Code.Length: > 0 } => "the server does not know this path: it is older than this pico. Use the server's own version of pico, for instance in its container.",
+            { Status: 404, Code.Length: > 0 } => "the server does not support this path: it is older than this pico. Use the server's own version of pico, for instance in its container.",
             _ => "is it the admin port of a Pico server?",
         };
-        return new AdminException($"{Show(path)} answered {problem.Status}: {advice}", problem.Code ?? "", mayPass: problem.Status >= 500);
+        return new AdminException($"{Show(path)} returned {problem.Status}: {advice}", problem.Code ?? "", mayPass: problem.Status >= 500);
     }
 
     private AdminException? Explain(Exception exception, string path, Deadline deadline) => exception switch
     {
         OperationCanceledException when deadline.HasPassed =>
-            new($"{Show(path)} did not answer within {_settings.Timeout.TotalSeconds} s. Is the server overloaded, or a firewall between? --timeout lets it take longer.", mayPass: true, inner: exception),
+            new($"{Show(path)} did not respond within {_settings.Timeout.TotalSeconds} s. Is the server overloaded, or blocked by a firewall? Use --timeout to wait longer.", mayPass: true, inner: exception),
         HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
-            new($"{Show(path)} cannot be asked: the name {Address.Host} is not known. Correct --server.", mayPass: true, inner: exception),
+            new($"{Show(path)} cannot be reached: the name {Address.Host} cannot be resolved. Correct --server.", mayPass: true, inner: exception),
         HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } => new(
-            $"{Show(path)} cannot be asked: {(exception.InnerException ?? exception).Message}. "
-            + "Does the server run, and is this its admin port (admin.bind-addr)? In Kubernetes: kubectl -n pico port-forward service/pico-admin 8003",
+            $"{Show(path)} cannot be reached: {(exception.InnerException ?? exception).Message}. "
+            + "Is the server running, and is this its admin port (admin.bind-addr)? In Kubernetes: kubectl -n pico port-forward service/pico-admin 8003",
             mayPass: true, inner: exception),
         HttpRequestException { InnerException: AuthenticationException tls } =>
-            new($"{Show(path)} cannot be asked: {TlsAdvice.HttpPort.Explain(tls, _settings.ServerTls).Message}", inner: exception),
+            new($"{Show(path)} cannot be reached: {TlsAdvice.HttpPort.Explain(tls, _settings.ServerTls).Message}", inner: exception),
         TunnelException => new(exception.Message, inner: exception) { Exit = ExitCode.Usage },
         HttpRequestException or IOException =>
-            new($"{Show(path)} cannot be asked: {(exception.InnerException ?? exception).Message}", mayPass: true, inner: exception),
+            new($"{Show(path)} cannot be reached: {(exception.InnerException ?? exception).Message}", mayPass: true, inner: exception),
         AuthenticationException => new(exception.Message, inner: exception),
         _ => null,
     };

@@ -88,7 +88,7 @@ internal static class FleetColumns
         new("NODE", e => e.Node ?? "") { Least = 12, Rank = 2 },
         new("CUSTOMER", e => e.Customer ?? "") { Least = 16, Rank = 1 },
         new("KIND", e => System.Text.Json.JsonNamingPolicy.CamelCase.ConvertName(e.Kind.ToString())) { IsWide = true },
-        new("MESSAGE", e => e.Suppressed > 0 ? $"{e.Message} (and {e.Suppressed} more of the kind before)" : e.Message) { Least = 60 },
+        new("MESSAGE", e => e.Suppressed > 0 ? $"{e.Message} (and {e.Suppressed} similar earlier events)" : e.Message) { Least = 60 },
     ];
 
     public static IReadOnlyList<Column<EndpointAtNode>> EndpointByNode { get; } =

@@ -58,14 +58,14 @@ internal sealed class StatusQuery(StatusSettings settings)
     public string? Problem()
     {
         if (settings.Section == StatusSection.Endpoint && settings.Id.Length == 0)
-            return "<id>: is missing; which endpoint is it? 'pico status endpoints' lists them";
+            return "<id>: is missing; specify an endpoint. 'pico status endpoints' lists them";
         if (settings.Section == StatusSection.Customer && settings.Id.Length == 0)
-            return "<id>: is missing; which customer is it? 'pico status customers' lists them";
+            return "<id>: is missing; specify a customer. 'pico status customers' lists them";
         if (settings.Section is not (StatusSection.Endpoint or StatusSection.Customer) && settings.Id.Length > 0)
-            return $"<id>: '{ConsoleText.Printable(settings.Id)}' is too much; only 'pico status endpoint' takes an ID, and 'customer' a name";
+            return $"<id>: '{ConsoleText.Printable(settings.Id)}' is unexpected; only 'pico status endpoint' and 'customer' accept an ID or name";
         var (name, _) = Filters.FirstOrDefault(f => f.Value(settings).Length > 0 && !Allowed.Contains(f.Name));
         return name is null ? null
-            : $"--{name} is not for this list; it takes {(Allowed.Length > 0 ? string.Join(", ", Allowed.Select(a => "--" + a)) : "no filter: 'pico status endpoints', 'nodes' and 'tunnels' do")}";
+            : $"--{name} does not apply to this list, which accepts {(Allowed.Length > 0 ? string.Join(", ", Allowed.Select(a => "--" + a)) : "no filters; try 'pico status endpoints', 'nodes' or 'tunnels'")}";
     }
 
     /// <summary>The path with its query.</summary>

@@ -20,7 +20,7 @@ internal sealed partial class StatusTables
     private void Page<T>(IReadOnlyList<Column<T>> columns, StatusPage<T> page, string hint = "")
     {
         List(columns, page.Items);
-        Facts(("incomplete", page.Unanswered is [_, ..] nodes ? $"no answer from {string.Join(", ", nodes)}{hint}" : ""));
+        Facts(("incomplete", page.Unanswered is [_, ..] nodes ? $"no response from {string.Join(", ", nodes)}{hint}" : ""));
     }
 
     private void Problems(ClusterSummary? cluster)
@@ -49,7 +49,7 @@ internal sealed partial class StatusTables
             .. (customer.Warnings ?? []).Select(static warning => ("warning", warning.Reason)),
             ("last seen", customer.Agents.Count == 0 ? Describe(customer.LastSeen) : ""),
             ("last refusal", Describe(customer.LastRefusal)),
-            ("secret ends", ConsoleText.Time(customer.ExpiresAt)),
+            ("secret expiry", ConsoleText.Time(customer.ExpiresAt)),
             ("requests", $"{ConsoleText.Figure(customer.RequestsPerSecond)}/s, {ConsoleText.Figure(customer.ErrorsPerSecond)} errors/s"),
             ("traffic", customer.ReadyEndpoints is null ? "" : DescribeTraffic(customer)),
             .. customer.Problems.Select(static problem => ("record", problem)),

@@ -56,7 +56,7 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
                 Page(FleetColumns.Events, Read(answer, StatusJson.Default.StatusPageServerEvent));
                 break;
             case StatusSection.Connections:
-                Page(ConnectionColumns.At(Now), Read(answer, StatusJson.Default.StatusPageConnectionStatus), " (nodes before 0.4.0 have no such list)");
+                Page(ConnectionColumns.At(Now), Read(answer, StatusJson.Default.StatusPageConnectionStatus), " (servers before 0.4.0 have no such list)");
                 break;
             default:
                 Overview(Read(answer, StatusJson.Default.ServerStatus));
@@ -72,7 +72,7 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
         }
         catch (JsonException e)
         {
-            throw new AdminException($"the server's answer is not one that this pico knows: the versions differ. Use the server's own version of pico, or --output json. ({e.Message})", inner: e);
+            throw new AdminException($"cannot parse the server's response: the versions differ. Use the server's own version of pico, or --output json. ({e.Message})", inner: e);
         }
     }
 
@@ -102,10 +102,10 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             ("customers", cluster is { Customers: > 0 }
                 ? $"{cluster.Customers}, of which {cluster.CustomersOffline} offline, {cluster.CustomersDegraded} degraded"
                 : ""),
-            ("old agents", cluster is { CustomersWithOldAgents: > 0 and var old } ? $"at {old} of them: pico status customers --cause old_agent" : ""),
+            ("old agents", cluster is { CustomersWithOldAgents: > 0 and var old } ? $"used by {old} of them: pico status customers --cause old_agent" : ""),
             ("endpoints", $"{totals.Endpoints}, of which {totals.EndpointsFailing} failing, {totals.EndpointsDegraded} degraded{offline}"),
             ("ports", totals.PortsFailed > 0 ? $"{totals.PortsFailed} cannot be opened: pico status ports" : ""),
-            ("cluster", $"{totals.Nodes} {(totals.Nodes == 1 ? "node" : "nodes")}; tunnels at this one: {totals.Tunnels}"));
+            ("cluster", $"{totals.Nodes} {(totals.Nodes == 1 ? "server" : "servers")}; tunnels on this one: {totals.Tunnels}"));
         screen.Out.WriteLine();
         Nodes(status.Nodes);
         screen.Out.WriteLine();
@@ -159,7 +159,7 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
 
         Upstreams([endpoint]);
         if (endpoint.Nodes is not null && endpoint.Upstreams.Any(upstream => upstream.AgentId.Length == 0))
-            screen.Out.WriteLine($"The agents at other nodes: pico status agents --endpoint {ConsoleText.Printable(endpoint.Id)}");
+            screen.Out.WriteLine($"For agents on other servers: pico status agents --endpoint {ConsoleText.Printable(endpoint.Id)}");
     }
 
     private void Gossip(GossipStatus gossip)
@@ -168,8 +168,8 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             ("address", gossip.Address),
             ("joined", gossip.IsJoined ? "yes" : "no"),
             ("packets", $"{gossip.PacketsReceived} received ({ConsoleText.Size(gossip.BytesReceived)}), {gossip.PacketsSent} sent ({ConsoleText.Size(gossip.BytesSent)})"),
-            ("exchanges", $"{gossip.Syncs}, and {gossip.SyncsFailed} that failed"),
-            ("suspicions", $"{gossip.Suspicions} of others, {gossip.Refutations} of this node refuted"));
+            ("exchanges", $"{gossip.Syncs} completed, {gossip.SyncsFailed} failed"),
+            ("suspicions", $"{gossip.Suspicions} raised about others, {gossip.Refutations} refuted about this server"));
         screen.Out.WriteLine();
         List(StatusColumns.Members(Now), gossip.Members);
     }

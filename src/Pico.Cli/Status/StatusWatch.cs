@@ -40,7 +40,7 @@ internal sealed class StatusWatch(AdminClient client, StatusSettings settings, S
             }
             catch (AdminException e) when (e.MayPass && hasShown)
             {
-                Say($"{e.Message} What is shown above is out of date. Trying again.");
+                Say($"{e.Message} The output above is out of date. Retrying.");
             }
 
             // A third more or less, so that those who watch do not all come back at once.
@@ -62,7 +62,7 @@ internal sealed class StatusWatch(AdminClient client, StatusSettings settings, S
         using var text = new StringWriter();
         new StatusTables(screen with { Out = text }, settings.Output == StatusOutput.Wide, time) { Sort = settings.Sort }.Write(settings.Section, answer);
         if (_query.IsPaged && (string?)answer["continue"] is not null)
-            text.WriteLine($"… and more, of {answer["total"]} in all: filter, or leave --watch out");
+            text.WriteLine($"… and more ({answer["total"]} in total): use a filter, or omit --watch");
         Draw(text.ToString());
     }
 

@@ -29,13 +29,13 @@ internal static class SigningKeyFile
             await using (var file = new FileStream(draft, options))
             {
                 if (!OperatingSystem.IsWindows() && File.Exists(path) && !FileRights.TryCopy(path, file.SafeFileHandle))
-                    warn($"{path} had an owner or a group that only root can keep; check that its readers can still read it");
+                    warn($"{path} had an owner or a group that only root can preserve; check that its readers can still read it");
                 await file.WriteAsync(Encoding.UTF8.GetBytes(text), cancellationToken);
             }
 
             File.Move(draft, path, overwrite: replace);
             if (isSecret && IsPublic(path))
-                warn($"everybody can read {path}, like the file that it replaces; 'chmod o-r' closes it");
+                warn($"{path} is world-readable, like the file that it replaces; restrict it with 'chmod o-r'");
         }
         catch
         {
@@ -57,7 +57,7 @@ internal static class SigningKeyFile
     public static void ThrowIfExists(string path, bool replace)
     {
         if (!replace && Path.Exists(path))
-            throw new IOException($"{path} exists; --force replaces it");
+            throw new IOException($"{path} already exists; use --force to replace it");
     }
 
     private static bool IsPublic(string path) =>

@@ -10,24 +10,24 @@ internal static class TokenText
     {
         if (report.Sha256 is { } hash)
         {
-            Line(output, "valid", "if a customer's record has its hash");
+            Line(output, "valid", "if a PicoCustomer has its hash");
             Line(output, "sha256", hash);
             Line(output, "fingerprint", report.Fingerprint);
             return;
         }
 
-        Line(output, "valid", report.Valid ? (report.SignatureChecked ? "yes" : "as far as can be told without a key") : "no");
+        Line(output, "valid", report.Valid ? (report.SignatureChecked ? "yes" : "as far as can be determined without a key") : "no");
         foreach (var problem in report.Problems)
             Line(output, "", problem);
         Line(output, "signature", Signature(report));
         foreach (var other in report.VerifiedBy is null ? [] : report.NotVerifiedBy)
-            Line(output, "", "not by " + other);
+            Line(output, "", "not verified by " + other);
         if (report.Algorithm is null)
             return;
         Line(output, "algorithm", report.Algorithm);
         Line(output, "key ID", report.KeyId);
         Line(output, "expires", report.Expires is { } end ? $"{ConsoleText.Time(end)} ({Distance(end - now)})" : "never");
-        Line(output, "cut-off", report.CutOff ? "a client's open connections end when it expires" : null);
+        Line(output, "cut-off", report.CutOff ? "a client's open connections are closed when it expires" : null);
         Line(output, "valid from", report.NotBefore is { } begin ? ConsoleText.Time(begin) : null);
         Line(output, "issued", report.IssuedAt is { } issued ? ConsoleText.Time(issued) : null);
         Line(output, "issuer", report.Issuer);
@@ -36,7 +36,7 @@ internal static class TokenText
         Line(output, "token ID", report.TokenId);
         Line(output, "fingerprint", report.Fingerprint);
         Line(output, "permits", report.Permits ?? "nothing: its claims cannot be read");
-        Line(output, "streams", report.MaxStreams is { } streams ? $"at most {streams} at once" : null);
+        Line(output, "streams", report.MaxStreams is { } streams ? $"at most {streams} at a time" : null);
         Line(output, "rate", report.RateLimit is { } rate ? $"at most {rate} requests per second to each endpoint" : null);
         Line(output, "other claims", report.OtherClaims.Count > 0 ? $"{string.Join(", ", report.OtherClaims)} (values not shown)" : null);
         foreach (var warning in report.Warnings)
@@ -44,8 +44,8 @@ internal static class TokenText
     }
 
     private static string Signature(TokenReport report) =>
-        report.VerifiedBy is { } key ? $"good, by {key}"
-        : !report.SignatureChecked ? "not checked; --key names keys to check it with"
+        report.VerifiedBy is { } key ? $"verified by {key}"
+        : !report.SignatureChecked ? "not checked; use --key to verify it"
         : "no key verifies it";
 
     private static string Distance(TimeSpan left)

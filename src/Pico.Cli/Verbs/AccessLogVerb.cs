@@ -12,16 +12,16 @@ internal static class AccessLogVerb
         new VerbText
         {
             Name = "access-log",
-            Summary = "Show or switch the access log of a running server.",
+            Summary = "Show or toggle the access log of a running server.",
             Details =
-                "Shows or switches one server's access log through its admin port. A change lasts until --for expires or the server stops. The server's "
+                "Shows or toggles one server's access log through its admin port. A change lasts until --for expires or the server stops. The server's "
                 + "proxy.access-log.* options set output and content. Changes need an operator's token or, without admin.auth, must come from the "
                 + "server's host.",
             Examples =
             [
-                ("Is the log on, and does it drop entries?", "pico access-log"),
+                ("Is the log on, and is it dropping entries?", "pico access-log"),
                 ("Log all requests for ten minutes", "pico access-log on --for 10m"),
-                ("One request in a hundred, and all that fail or are slow", "pico access-log on --sample 0.01"),
+                ("Log 1% of requests, plus all failed or slow ones", "pico access-log on --sample 0.01"),
             ],
             Docs = StatusVerb.Docs,
         },

@@ -25,7 +25,7 @@ internal static class BenchVerb
             [
                 ("Ten connections for ten seconds at full speed, to the local server", "pico bench my-endpoint"),
                 ("Latency at 500 requests per second", "pico bench my-endpoint --rate 500 --connections 50 --duration 1m"),
-                ("Ten thousand POSTs through TLS with a token, with JSON output", "pico bench my-endpoint --server https://pico.example.com --token-file token --requests 10000 --body-file order.json --header 'Content-Type: application/json' --output json"),
+                ("Ten thousand POSTs over TLS with a token, with JSON output", "pico bench my-endpoint --server https://pico.example.com --token-file token --requests 10000 --body-file order.json --header 'Content-Type: application/json' --output json"),
             ],
             Docs = StatusVerb.Docs,
         },
@@ -43,11 +43,11 @@ internal static class BenchVerb
             while (senders.Count < settings.Connections)
                 senders.Add(new HttpSender(settings, token, body));
             if (new ProxyChoice().For(new Uri(settings.Server)) is { } proxy)
-                context.Warn($"the requests pass the HTTP proxy {proxy}, which the figures include; NO_PROXY avoids it");
+                context.Warn($"the requests go through the HTTP proxy {proxy}, which affects the results; set NO_PROXY to bypass it");
             await context.Error.WriteLineAsync(
-                $"This is real load: {settings.MethodInEffect} {settings.Path} to the endpoint {settings.Endpoint} at {Secrets.HideInUrl(settings.Server)}, "
-                + $"{settings.Connections} at once, "
-                + $"{(settings.Requests > 0 ? $"{settings.Requests} times" : $"for {settings.Duration.TotalSeconds} s")}. Ctrl-C ends it.");
+                $"Sending real load: {settings.MethodInEffect} {settings.Path} to the endpoint {settings.Endpoint} at {Secrets.HideInUrl(settings.Server)}, "
+                + $"{settings.Connections} at a time, "
+                + $"{(settings.Requests > 0 ? $"{settings.Requests} times" : $"for {settings.Duration.TotalSeconds} s")}. Press Ctrl-C to stop.");
             var pace = new Pace(settings.Rate, settings.Requests, settings.Duration, TimeProvider.System);
             var result = await BenchProgress.ShowAsync(new BenchRun(pace, TimeProvider.System).RunAsync(senders, context.Stopping), pace, context.Error);
             if (settings.IsJson)

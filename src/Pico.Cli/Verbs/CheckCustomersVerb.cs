@@ -21,7 +21,7 @@ internal static class CheckCustomersVerb
             Examples =
             [
                 ("Validate an edit, and apply it only if it passes", "pico check-customers customers.new && mv customers.new customers.yaml"),
-                ("Check the file of a commit", "git show main:customers.yaml | pico check-customers -"),
+                ("Check the file in a commit", "git show main:customers.yaml | pico check-customers -"),
             ],
             Docs = "docs/records.md",
         },
@@ -45,16 +45,16 @@ internal static class CheckCustomersVerb
             context.Out.WriteLine(ConsoleText.Printable(line));
         var name = path == "-" ? "the input" : path;
         if (!file.NamesAll)
-            return context.Fail($"a server does not start with {name}, and a running one deletes no record", ExitCode.Usage);
+            return context.Fail($"a server would not start with {name}, and a running one would not delete any PicoCustomer", ExitCode.Usage);
         var warnings = Warnings(file.List, TimeProvider.System.GetUtcNow());
         foreach (var warning in warnings)
             context.Warn(ConsoleText.Printable(warning));
         if (file.Mistakes.Count > 0)
-            return context.Fail($"{name} has mistakes; a server would put the rest in force");
+            return context.Fail($"{name} has errors; a server would apply the rest");
 
         var customers = file.List.All;
         var (suspended, endpoints) = (customers.Count(record => record.IsSuspended), customers.Sum(record => record.Endpoints.Count));
-        var verdict = warnings.Length == 0 ? "is right" : "has no mistake, but see the warnings";
+        var verdict = warnings.Length == 0 ? "is valid" : "has no errors, but see the warnings";
         context.Out.WriteLine($"{name} {verdict}. Customers: {customers.Count}, suspended: {suspended}, endpoints: {endpoints}.");
         return ExitCode.Clean;
     }
@@ -68,8 +68,8 @@ internal static class CheckCustomersVerb
         if (record is { Problems.Count: > 0, IsSuspended: true })
             return [$"{record.Name} would be suspended."];
         if (record is { Problems.Count: > 0, Credentials: [] })
-            return [$"{record.Name} would admit no agent."];
-        return record.WrongIds.Select(id => $"{id} would admit no client.");
+            return [$"{record.Name} would reject all agents."];
+        return record.WrongIds.Select(id => $"{id} would reject all clients.");
     }
 
     private sealed class Settings

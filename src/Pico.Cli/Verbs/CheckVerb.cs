@@ -57,16 +57,16 @@ internal static class CheckVerb
         {
             await SendAllAsync(settings, last, either.Token); // 3.
             foreach (var warning in await AskForWarningsAsync(settings, context.Stopping))
-                context.Warn($"at the server, {warning}");
+                context.Warn($"on the server, {warning}");
             if (last.RefusesClient)
-                return context.Fail($"{proxy} refuses the client. {AdviceOnToken(settings)} Its answer: {last.Text}");
+                return context.Fail($"{proxy} rejected the client. {AdviceOnToken(settings)} Response: {last.Text}");
             await context.Out.WriteLineAsync(
-                $"{settings.Requests} requests to the endpoint {settings.Endpoint} came back through {proxy}: {settings.Server} and {proxy} work.");
+                $"{settings.Requests} requests to the endpoint {settings.Endpoint} succeeded through {proxy}: {settings.Server} and {proxy} work.");
             return ExitCode.Clean;
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
-            return context.Fail($"{proxy} did not pass {settings.Requests} requests in a row to {settings.Endpoint} within {settings.Timeout.TotalSeconds} s. Last: {last.Text}");
+            return context.Fail($"{proxy} did not complete {settings.Requests} consecutive requests to {settings.Endpoint} within {settings.Timeout.TotalSeconds} s. Last: {last.Text}");
         }
         catch (Exception e) when (HttpDoor.IsWrongSetting(e))
         {
@@ -138,7 +138,7 @@ internal static class CheckVerb
         }
         catch (TaskCanceledException e) when (e.InnerException is TimeoutException)
         {
-            last.Text = $"no answer within {RequestTimeout.TotalSeconds} s";
+            last.Text = $"no response within {RequestTimeout.TotalSeconds} s";
         }
 
         return false;
@@ -169,12 +169,12 @@ internal static class CheckVerb
         : [];
 
     private static string AdviceOnToken(CheckSettings settings) =>
-        $"Give --client-token-file with a valid token that permits the endpoint {settings.Endpoint}. "
+        $"Specify --client-token-file with a valid token that permits the endpoint {settings.Endpoint}. "
         + "For helm test, put that token into a Secret under the key pico-token, and name the Secret in the value tests.clientTokenSecret.";
 
     private sealed class LastAnswer
     {
-        public string Text { get; set; } = "no answer yet";
+        public string Text { get; set; } = "no response yet";
 
         /// <summary>True if the client's token was refused. Waiting for the agent does not mend that.</summary>
         public bool RefusesClient { get; set; }

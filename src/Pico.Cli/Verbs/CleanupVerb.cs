@@ -16,8 +16,8 @@ internal static class CleanupVerb
             Details =
                 "Deletes the controller's Deployments, ServiceAccounts, ConfigMaps, Secrets and Lease, "
                 + "and the Services and NetworkPolicies of customers and remote endpoints. These have the label "
-                + "app.kubernetes.io/managed-by=pico-controller. Other releases' objects and all PicoEndpoints and PicoCustomers stay. "
-                + "Stop the controller first, or name its Deployment; otherwise it creates them again. helm uninstall runs this command.",
+                + "app.kubernetes.io/managed-by=pico-controller. Other releases' objects and all PicoEndpoints and PicoCustomers are kept. "
+                + "Stop the controller first, or name its Deployment; otherwise it recreates them. helm uninstall runs this command.",
             Examples =
             [
                 ("Before Pico is uninstalled without Helm", "pico cleanup --namespace pico --controller-deployment pico-controller"),
@@ -52,7 +52,7 @@ internal static class CleanupVerb
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
-            return Fail($"not done within {settings.Timeout.TotalSeconds} s; run it again, or give --timeout");
+            return Fail($"timed out after {settings.Timeout.TotalSeconds} s; run it again, or increase --timeout");
         }
         catch (Exception e) when (e is IOException or HttpRequestException or TimeoutException)
         {

@@ -20,8 +20,8 @@ internal static class ControllerVerb
                 + "injects sidecars into pods that request one. One replica leads; all serve the webhook.",
             Examples =
             [
-                ("In a pod, for all namespaces, agents connecting to the servers' Service", "pico controller --agent.server ws://pico-upstream.pico.svc:8001"),
-                ("Two namespaces only, with permissions in those", "pico controller --watch-namespaces shop,billing"),
+                ("In a pod, for all namespaces; agents connect to the servers' Service", "pico controller --agent.server ws://pico-upstream.pico.svc:8001"),
+                ("Two namespaces only, with permissions limited to them", "pico controller --watch-namespaces shop,billing"),
                 ("On a developer's machine, without the webhook", "pico controller --kube-config ~/.kube/config --namespace pico --webhook.bind-addr ''"),
             ],
             Docs = "docs/chart.md, docs/configuration.md",

@@ -29,8 +29,8 @@ internal static class DemoVerb
             Name = "demo",
             Summary = "Try it out: a server, a small service and a customer on this host.",
             Details =
-                "A client reaches the TCP service of the customer acme through forward, and keeps its connection while the server restarts. "
-                + "A request then reaches the HTTP endpoint demo. All of it runs in one process on loopback, until Ctrl-C.",
+                "A client reaches customer acme's TCP service through 'pico forward' and keeps its connection while the server restarts. "
+                + "A request then reaches the HTTP endpoint 'demo'. Everything runs in one process on loopback until Ctrl-C.",
             Examples =
             [
                 ("On the default ports", "pico demo"),

@@ -38,7 +38,7 @@ internal static class InviteVerb
                 ("A new secret, in acme.token", "kubectl -n pico get pcu acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
                 ("The server has a private certificate", $"{Acme} --server wss://agents.example.com --ca-file ca.pem"),
                 ("The customer generates the secret, and runs Docker Compose", $"{Acme} --server wss://agents.example.com --own-secret --for compose"),
-                ("Add the hash that the customer has sent", "pico invite acme --record acme-record.yaml --sha256 \"$HASH\""),
+                ("Add the hash that the customer sent", "pico invite acme --record acme-record.yaml --sha256 \"$HASH\""),
             ],
             Docs = "docs/remote-services.md",
         },
@@ -104,8 +104,8 @@ internal static class InviteVerb
     // Throws, or just warns if the output goes to a file. A customers file allows a name with a leading digit, and scripts for 0.2.0 rely on that.
     private static void RefuseServiceName(string service, VerbContext context)
     {
-        var problem = $"Kubernetes would refuse the record, since the name of the Service {service} must begin with a letter. "
-            + "Rename the customer, or give --no-services, which changes nothing for a customers file";
+        var problem = $"Kubernetes would reject the PicoCustomer, because the Service name {service} must begin with a letter. "
+            + "Rename the customer, or use --no-services, which has no effect on a customers file";
         if (context.Out != Console.Out || !StandardStreams.IsOutputAFile())
             throw new FormatException(problem);
         context.Warn(problem);
@@ -116,30 +116,30 @@ internal static class InviteVerb
         var secrets = RecordSummary.OfEarlierSecrets(record, newHash, TimeProvider.System.GetUtcNow()).ToList();
         if (secrets.Count == 0 && settings.ReplacesSecret)
             secrets.Add("Only the new secret works.");
-        context.Error.WriteLine("Once the record is applied:");
+        context.Error.WriteLine("Once the PicoCustomer is applied:");
         foreach (var line in RecordSummary.OfEntries(draft, record).Concat(RecordSummary.OfClients(record, settings.AgentEndpoints)).Concat(secrets))
             context.Error.WriteLine($"  {ConsoleText.Printable(line)}");
         if (secrets.Count > 0 && settings.MakesFile && !settings.ReplacesSecret)
-            context.Warn("to end the earlier secrets, give --new-secret; to change only the entries or clients, give --keep-secret");
+            context.Warn("to expire the earlier secrets, use --new-secret; to change only the endpoints or clients, use --keep-secret");
         if (secrets.Count == 0 && settings.KeepsSecret)
-            context.Warn($"{record.Name} has no valid secret, so no agent can connect; make one with --new-secret");
+            context.Warn($"{record.Name} has no valid secret, so no agent can connect; create one with --new-secret");
         if (record.IsSuspended)
-            context.Warn($"{record.Name} is suspended, so no secret admits it for now");
+            context.Warn($"{record.Name} is suspended, so its secrets are currently rejected");
     }
 
     private static void WarnOfEntries(CustomerRecord record, InviteSettings settings, VerbContext context)
     {
         foreach (var entry in record.Endpoints.Where(entry => settings.Clients.Count > 0 && entry.Port is not null))
-            context.Warn($"clients does not guard the Service of {entry.Id}; to remove that Service, delete its port from the record");
+            context.Warn($"the clients list does not protect the Service of {entry.Id}; to remove that Service, delete its port from the PicoCustomer");
 
         var named = settings.Clients.Count > 0 ? [] : settings.AgentEndpoints;
         var withService = named.Where(endpoint => record.Endpoints.Any(entry => entry.Id == endpoint.Id && entry.Port is not null));
         foreach (var endpoint in withService)
         {
             if (settings.HasNoServices)
-                context.Warn($"earlier entries keep their Services; to remove that of {endpoint.Id}, delete its port from the record");
+                context.Warn($"existing endpoints keep their Services; to remove the one for {endpoint.Id}, delete its port from the PicoCustomer");
             else if (endpoint.Allow is not null)
-                context.Warn($"the Service of {endpoint.Id} leads to its whole allow list; with --no-services, a new entry needs a token (docs/door.md)");
+                context.Warn($"the Service of {endpoint.Id} exposes its whole allow list; with --no-services, a new endpoint needs a token (docs/door.md)");
         }
 
         foreach (var notice in settings.AgentEndpoints.Select(endpoint => LoopbackNotice.For(endpoint)).OfType<string>())
@@ -149,14 +149,14 @@ internal static class InviteVerb
 
         var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
         if (settings.WritesInvitation && lacking.Length > 0)
-            context.Warn($"the new file lacks {string.Join(", ", lacking)} of the record; name all endpoints if it is to replace the customer's file");
+            context.Warn($"the new file lacks {string.Join(", ", lacking)}, which the PicoCustomer has; list all endpoints to replace the customer's file");
     }
 
     // The text to add is printed last, so that it is easy to copy.
     private static void TellWhatToAdd(FileAddition addition, IReadOnlyList<CustomerEndpoint> known, InviteSettings settings, VerbContext context)
     {
         foreach (var entry in known.Where(entry => settings.Endpoints.Any(endpoint => endpoint.Id == entry.Name)))
-            context.Error.WriteLine($"If its file has {entry.Id} already, {settings.Customer} changes only what differs there, and keeps its own limits.");
+            context.Error.WriteLine($"If its file already has {entry.Id}, {settings.Customer} should change only what differs, and keep its own limits.");
         context.Error.WriteLine($"Ask {settings.Customer} to add this to its file, {addition.Place}, and to install the file again:");
         context.Error.Write(addition.Text);
     }
@@ -178,11 +178,11 @@ internal static class InviteVerb
             Authorities = settings.CaFile.Length > 0 ? AuthorityFile.Read(settings.CaFile, TimeProvider.System.GetUtcNow(), context.Warn) : null,
         };
         if (settings.Servers.FirstOrDefault(server => server is { Scheme: "ws" or "http", IsLoopback: false }) is { } plain)
-            context.Warn($"{plain} has no TLS, so the secret and all traffic would travel in clear; give wss://");
+            context.Warn($"{plain} has no TLS, so the secret and all traffic would travel unencrypted; use wss://");
         if (!settings.WritesInvitation)
             return new(path, $"{secret}\n", NewSecretSteps.OfSecret(settings.Customer, settings.Form, Path.GetFileName(path)));
         if (settings.Form != InvitationForm.Agent && settings.Image.Length == 0)
-            context.Warn($"the file names the image {invitation.Image}; give --image if the customer pulls it from a registry");
+            context.Warn($"the file references the image {invitation.Image}; use --image if the customer pulls it from a registry");
         if (invitation.ConnectionsText is { } connections)
             context.Error.WriteLine(connections);
         return new(path, invitation.Write(settings.Form), settings.Record.Length > 0 ? NewSecretSteps.OfFile(invitation, settings.Form) : []);
@@ -192,8 +192,8 @@ internal static class InviteVerb
     {
         await SigningKeyFile.WriteAsync(file.Path, file.Content, isSecret: true, settings.Force, context.Warn, context.Stopping);
         context.Error.WriteLine(secret is null
-            ? $"Send {file.Path} to {settings.Customer}. Add the hash that comes back with --record and --sha256."
-            : $"Send {file.Path} to {settings.Customer} privately: it holds a secret, whose fingerprint is {FingerprintOf(secret)}.");
+            ? $"Send {file.Path} to {settings.Customer}. Add the hash from the reply with --record and --sha256."
+            : $"Send {file.Path} to {settings.Customer} privately: it contains a secret with the fingerprint {FingerprintOf(secret)}.");
         foreach (var step in file.Steps)
             context.Error.WriteLine(step);
     }

@@ -11,8 +11,8 @@ internal static class MetricsReferenceVerb
         new VerbText
         {
             Name = "metrics-reference",
-            Summary = "Print the reference of all metrics, in Markdown.",
-            Details = "Prints docs/metrics.md from the instruments of server, controller and agent.",
+            Summary = "Print the metrics reference, in Markdown.",
+            Details = "Prints docs/metrics.md from the instruments of the server, controller and agent.",
             Examples = [("Write the page", "pico metrics-reference > docs/metrics.md")],
             Docs = "docs/metrics.md",
         },

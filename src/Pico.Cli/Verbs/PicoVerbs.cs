@@ -10,7 +10,7 @@ internal static class PicoVerbs
 
     public static PicoProgram CreateProgram() => new(
         Name,
-        "A reverse proxy for services that nobody can dial: each opens an outbound tunnel to a Pico server, and clients reach it there by name.",
+        "A reverse tunnel for services that accept no inbound connections: each connects out to a Pico server, where clients reach it by name.",
         CreateAll());
 
     /// <summary>Its verbs, in the order in which help lists them.</summary>

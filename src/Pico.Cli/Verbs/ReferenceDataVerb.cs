@@ -14,12 +14,12 @@ internal static class ReferenceDataVerb
             Name = "reference-data",
             Summary = "Print all public names, in JSON.",
             Details = "Prints docs/reference.json from the definitions in the programs, the chart and the manifests.",
-            Examples = [("Write the file, from the repository's folder", "pico reference-data > docs/reference.json")],
+            Examples = [("Write the file, from the repository's directory", "pico reference-data > docs/reference.json")],
             Docs = "docs/reference.json",
         },
         () => new OptionSet<Settings>().Add(
-            "repository", OptionTypes.Matching("folder", "the path of a folder that exists", Directory.Exists), s => s.Repository, (s, v) => s.Repository = v,
-            "The folder that has charts/ and manifests/."),
+            "repository", OptionTypes.Matching("folder", "the path to an existing directory", Directory.Exists), s => s.Repository, (s, v) => s.Repository = v,
+            "The directory that contains charts/ and manifests/."),
         async (settings, context) =>
         {
             await context.Out.WriteAsync(await ReferenceData.WriteAsync(verbs(), settings.Repository));

@@ -12,7 +12,7 @@ internal static class ReferenceVerb
         new VerbText
         {
             Name = "reference",
-            Summary = "Print the reference of all options, in Markdown.",
+            Summary = "Print the options reference, in Markdown.",
             Details = "Prints the commands of docs/configuration.md from the definitions of the options.",
             Examples = [("Write them to a file", "pico reference > commands.md")],
             Docs = "docs/configuration.md",

@@ -21,7 +21,7 @@ internal static class ServerVerb
         new VerbText
         {
             Name = "server",
-            Summary = "Run a server: clients send requests to it, agents hold tunnels to it.",
+            Summary = "Run a server: clients send requests to it, and agents open tunnels to it.",
             Details =
                 "Runs one Pico server. Agents open tunnels to the upstream port and register endpoints. Clients send requests to the proxy "
                 + "port and name the endpoint in the x-pico-endpoint header or the first label of Host. The admin port serves health, metrics "

@@ -17,13 +17,13 @@ internal static class StatusCheckVerb
             Name = "check",
             Summary = "Diagnose the request path to an endpoint, step by step.",
             Details =
-                "Checks the proxy address, connection, TLS, node, route and tunnels, then sends a real GET to the service. Reports the "
+                "Checks the proxy address, connection, TLS, server, route and tunnels, then sends a real GET to the service. Reports the "
                 + "failing step and a remedy. For a TCP endpoint, it opens one connection, as forward does. A proxy:// endpoint needs --destination "
                 + "for that. A step that cannot be tried is marked with ?. Exit code: 0 if no step fails, 1 if one does, 2 for invalid usage.",
             Examples =
             [
-                ("Why does my-endpoint not answer? Server on this host", "pico status check my-endpoint"),
-                ("Why does a job not reach a destination?", "pico status check acme-net --destination db.corp:5432 --client-token-file job.token"),
+                ("Why is my-endpoint not responding? (server on this host)", "pico status check my-endpoint"),
+                ("Why can't a job reach a destination?", "pico status check acme-net --destination db.corp:5432 --client-token-file job.token"),
                 ("A remote server, with tokens", "pico status check my-endpoint --proxy https://pico.example.com --server http://localhost:8003 --token-file operator.token --client-token-file client.token"),
             ],
             Docs = StatusVerb.Docs,
@@ -44,7 +44,7 @@ internal static class StatusCheckVerb
             {
                 FindingText.Write(screen, finding);
                 if (finding.Verdict == CheckVerdict.Broken)
-                    return context.Fail($"{settings.Id} cannot be reached: the step '{finding.Step}' fails");
+                    return context.Fail($"{settings.Id} cannot be reached: the '{finding.Step}' step failed");
             }
         }
         catch (AdminException e)
@@ -69,7 +69,7 @@ internal static class StatusCheckVerb
             yield return finding;
         if (settings.Destination.Length > 0 && server.Endpoint?.TakesDestinations == false)
         {
-            var text = $"{settings.Destination} is not tried: {settings.Id} leads to its one service, whatever a client asks for";
+            var text = $"{settings.Destination} was not tried: {settings.Id} always connects to the same service, regardless of the requested destination";
             yield return Finding.Doubtful("route", text, "Only a proxy:// endpoint connects to a destination.");
         }
 

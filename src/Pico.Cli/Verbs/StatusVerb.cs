@@ -18,7 +18,7 @@ internal static class StatusVerb
             Summary = "Show a cluster's problems, customers, agents, endpoints and servers.",
             Details =
                 "Queries a server's admin port and prints an overview, problems first, or one full list. Covers the whole cluster unless you set --node. "
-                + "Exit code: 0 if the server answered (even with problems), 1 otherwise, 2 for invalid usage.",
+                + "Exit code: 0 if the server responded (even with problems), 1 otherwise, 2 for invalid usage.",
             Examples =
             [
                 ("An overview, from the server on this host", "pico status"),
@@ -29,9 +29,9 @@ internal static class StatusVerb
                 ("What went wrong recently, on any server?", "pico status events --level warning"),
                 ("What is broken, and why?", "pico status endpoints --state unhealthy --sort errors"),
                 ("One endpoint with all of its upstreams", "pico status endpoint my-endpoint --server http://pico.example.com:8003"),
-                ("Why does it not answer? Step by step", "pico status check my-endpoint"),
+                ("Why is it not responding? Step by step", "pico status check my-endpoint"),
                 ("The agents that are connected to another server, live", "pico status tunnels --node pico-1 --watch"),
-                ("Through TLS, with a certificate and a token", "pico status --server https://pico.example.com:8003 --server-tls.ca-file ca.pem --server-tls.certificate-file me.pem --server-tls.key-file me.key --token-file token"),
+                ("Over TLS, with a certificate and a token", "pico status --server https://pico.example.com:8003 --server-tls.ca-file ca.pem --server-tls.certificate-file me.pem --server-tls.key-file me.key --token-file token"),
                 ("For scripts", "pico status endpoints --output json | jq '.[].id'"),
             ],
             Docs = Docs,
@@ -99,7 +99,7 @@ internal static class StatusVerb
         {
             StatusDocument.Write(screen.Out, settings.Output, await reader.WholeAsync(cancellationToken), isOneOfMany: false);
             if (reader.Unanswered.Count > 0)
-                await error.WriteLineAsync(ConsoleText.Printable($"The list is incomplete: no answer from {string.Join(", ", reader.Unanswered)}."));
+                await error.WriteLineAsync(ConsoleText.Printable($"The list is incomplete: no response from {string.Join(", ", reader.Unanswered)}."));
             return;
         }
 

@@ -17,10 +17,10 @@ internal static class TokenInspectVerb
         new VerbText
         {
             Name = "inspect",
-            Summary = "Explain a token: its expiry, its permissions and any reason to refuse it.",
+            Summary = "Explain a token: its expiry, its permissions and any reason to reject it.",
             Details =
                 "Shows a token's validity, expiry and permissions and, with --key, the key that verifies it. Never prints the token. Exit "
-                + "code: 0 if the checks pass, 1 if a server would refuse the token, 2 for invalid usage or a wrong key file. "
+                + "code: 0 if the checks pass, 1 if a server would reject the token, 2 for invalid usage or an invalid key file. "
                 + "Other local users can see arguments, so use --file or standard input in production.",
             Examples =
             [
@@ -38,9 +38,10 @@ internal static class TokenInspectVerb
     private static async Task<int> RunAsync(TokenInspectSettings settings, VerbContext context)
     {
         if (settings.Token.Length > 0 == settings.File.Length > 0)
-            return context.Fail("give the token, or - for standard input, or --file, and only one of these", ExitCode.Usage);
+            return context.Fail("specify exactly one of: the token, - for standard input, or --file", ExitCode.Usage);
         if (settings.Token != "-" && File.Exists(settings.Token))
-            return context.Fail($"{settings.Token} is a file, and the argument is the token itself; did you mean --file {settings.Token}?", ExitCode.Usage);
+            return context.Fail(
+                $"{settings.Token} is a file, but the argument must be the token itself; did you mean --file {settings.Token}?", ExitCode.Usage);
         TokenReport report;
         try
         {

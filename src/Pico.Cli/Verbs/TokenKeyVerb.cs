@@ -46,7 +46,7 @@ internal static class TokenKeyVerb
                 SigningKeyFile.ThrowIfExists(file.Path, settings.Force);
             // Before the new key inherits the file's rights: whoever reads it can make any token.
             if (SigningKeyFile.CloseIfPublic(files[0].Path))
-                context.Warn($"everybody could read {files[0].Path}; now only its owner can");
+                context.Warn($"{files[0].Path} was world-readable; now only its owner can read it");
             foreach (var file in files)
                 await SigningKeyFile.WriteAsync(file.Path, file.Text, file.IsSecret, settings.Force, context.Warn, context.Stopping);
         }
@@ -60,8 +60,8 @@ internal static class TokenKeyVerb
         foreach (var file in settings.Json ? [] : files)
             context.Out.WriteLine(file.Path);
         var option = key.IsSecret ? $"auth.secret-files {files[0].Path}" : $"auth.public-key-files {files[1].Path}";
-        context.Error.WriteLine($"Keep {files[0].Path} secret: whoever has it can make tokens.");
-        context.Error.WriteLine($"Give the servers --upstream.{option} if the tokens are for agents, or --proxy.{option} if they are for clients.");
+        context.Error.WriteLine($"Keep {files[0].Path} secret: anyone who has it can create tokens.");
+        context.Error.WriteLine($"Start the servers with --upstream.{option} if the tokens are for agents, or --proxy.{option} if they are for clients.");
         return ExitCode.Clean;
     }
 }

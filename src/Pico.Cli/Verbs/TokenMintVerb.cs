@@ -26,8 +26,8 @@ internal static class TokenMintVerb
                 ("For an agent: one endpoint and a prefix, for a day", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --expires 24h --out agent.token"),
                 ("Renew the token of a running agent", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --out agent.token --force"),
                 ("For a SOCKS5 client", "pico token mint --key keys/clients.key --endpoints acme-net --subject job-42 --expires 1h --short"),
-                ("For an operator, where the admin port asks for tokens", "curl -H \"Authorization: Bearer $(pico token mint --key keys/admin.key --expires 5m)\" localhost:8003/status"),
-                ("For servers that ask for an issuer and an audience", "pico token mint --key keys/pico.key --issuer https://ci.example.com --audience pico --subject ci"),
+                ("For an operator, where the admin port requires tokens", "curl -H \"Authorization: Bearer $(pico token mint --key keys/admin.key --expires 5m)\" localhost:8003/status"),
+                ("For servers that require an issuer and an audience", "pico token mint --key keys/pico.key --issuer https://ci.example.com --audience pico --subject ci"),
             ],
             Docs = TokenVerb.Docs,
         },
@@ -74,17 +74,17 @@ internal static class TokenMintVerb
 
     private static string? FindRefusalAtDoor(IReadOnlyList<string> endpoints)
     {
-        const string Rule = "it admits a token only to the endpoints that --endpoints names in full, such as acme-net";
+        const string Rule = "it only allows endpoints that --endpoints lists by their full ID, such as acme-net";
         var prefixes = endpoints.Where(pattern => pattern.EndsWith('*')).ToArray();
-        return prefixes.Length == endpoints.Count ? $"the door will refuse this token: {Rule}"
-            : prefixes.Length > 0 ? $"{string.Join(", ", prefixes)} opens nothing at the door: {Rule}"
+        return prefixes.Length == endpoints.Count ? $"the SOCKS5 and HTTP proxy will reject this token: {Rule}"
+            : prefixes.Length > 0 ? $"{string.Join(", ", prefixes)} has no effect on the SOCKS5 and HTTP proxy: {Rule}"
             : null;
     }
 
     private static string DoesNotFit(MintedToken minted) =>
-        $"the token would have {minted.Token.Length} bytes, and a SOCKS5 password has at most {MaxPasswordLength}. "
-        + (minted.Algorithm is "ES256" or "HS256" ? "Shorten its subject or other claims" : "Use a key for ES256, whose signature is shorter")
-        + ", or leave out --short and use CONNECT";
+        $"the token would be {minted.Token.Length} bytes, but a SOCKS5 password is limited to {MaxPasswordLength}. "
+        + (minted.Algorithm is "ES256" or "HS256" ? "Shorten its subject or other claims" : "Use an ES256 key, whose signature is shorter")
+        + ", or omit --short and use CONNECT";
 
     private static TokenRequest Request(TokenMintSettings settings) => new()
     {

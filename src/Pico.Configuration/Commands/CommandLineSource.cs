@@ -68,7 +68,7 @@ internal sealed class CommandLineSource(Command command)
                 flag = flag[..2];
             var value = token.Length > flag.Length ? token[(flag.Length + 1)..] : rest.SkipWhile(t => t != token).Skip(1).Take(1).FirstOrDefault(t => !IsFlag(t));
             var hint = FlagHints.For(flag, value is null ? null : Secrets.Hide(value), [.. _flags.Select(f => f.Definition.Flag)]);
-            problems.Add(ConfigurationProblem.UnknownKey(flag, "", hint == flag ? $"{flag} and its value as two words" : hint));
+            problems.Add(ConfigurationProblem.UnknownKey(flag, "", hint == flag ? $"{flag} and its value as separate arguments" : hint));
         }
 
         if (unknown.Length > 0 && unknown.All(t => FollowsSecret(parse, t)))
@@ -85,7 +85,7 @@ internal sealed class CommandLineSource(Command command)
         foreach (var token in surplus)
         {
             if (unknown.Length == 0 && _flags.Count > 0 && Habits.IsYamlFile(token) && Secrets.Hide(token) is var file)
-                problems.Add(new(file, Source, $"unexpected argument; for a file of options, write --config {file}"));
+                problems.Add(new(file, Source, $"unexpected argument; to load options from a file, use --config {file}"));
             // A word without an address in it may be the value of a switch.
             else if (ListArgument is { } list && unknown.Length == 0 && (token.AsSpan().ContainsAny('/', ':') || token.All(char.IsAsciiDigit)))
                 values[list] = new RawValue([.. values.GetValueOrDefault(list).Items ?? [], token], Source);
@@ -110,7 +110,7 @@ internal sealed class CommandLineSource(Command command)
     private ConfigurationProblem? Unexpected(ParseResult parse, string token, bool isCertain)
     {
         if (token.StartsWith("eyJ", StringComparison.Ordinal))
-            return isCertain ? new("a token", Source, "unexpected argument; give it right after its flag, without the word Bearer") : null;
+            return isCertain ? new("a token", Source, "unexpected argument; put it right after its flag, without the word Bearer") : null;
         if (FollowsSecret(parse, token))
             return isCertain ? AfterSecret : null;
         var before = FindSwitch(Before(parse, token).LastOrDefault()?.Value);

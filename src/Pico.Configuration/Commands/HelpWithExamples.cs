@@ -33,7 +33,7 @@ internal sealed class HelpWithExamples(string program, string description, IRead
         page.WriteSection("Usage:", $"{program} [command] [options]");
         page.WriteSection("Options:", [HelpRow, ("--version", "Show version information")]);
         page.WriteSection("Commands:", List(verbs));
-        page.WriteText($"'{program} <verb> --help' explains a verb, with examples. Documentation: README.md and docs/.");
+        page.WriteText($"Run '{program} <command> --help' for details and examples. Documentation: README.md and docs/.");
     }
 
     private void WriteVerb(HelpLayout page, Verb verb, bool showAll)
@@ -51,8 +51,8 @@ internal sealed class HelpWithExamples(string program, string description, IRead
         if (verb.Options.Any())
         {
             page.WriteText(
-                "Every option can also be set by the environment (--log.level is PICO_LOG_LEVEL) or in the --config file (level: under log:). "
-                + "Flags overrule the environment, which overrules the file.");
+                "Every option can also be set in the environment (--log.level is PICO_LOG_LEVEL) or in the --config file (level: under log:). "
+                + "Flags override the environment, which overrides the file.");
             page.WriteWhole();
         }
 

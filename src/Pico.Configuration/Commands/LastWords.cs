@@ -8,7 +8,7 @@ internal static class LastWords
 {
     /// <summary>The message also mentions threads, because the runtime throws <c>OutOfMemoryException</c> if it cannot start a thread.</summary>
     public const string NoMemory =
-        "the system gives no more memory or threads. Raise the limit on memory, on address space (ulimit -v) or on processes (ulimit -u, TasksMax).";
+        "out of memory or threads. Raise the limit on memory, on address space (ulimit -v) or on processes (ulimit -u, TasksMax).";
 
     private const int NoMemoryError = 12; // ENOMEM
 

@@ -9,11 +9,11 @@ internal static class UsageReport
     /// <summary>Everything that is wrong, a line each, and where to read on.</summary>
     public static void Write(TextWriter error, string verb, IReadOnlyList<ConfigurationProblem> problems, IEnumerable<string> args)
     {
-        error.WriteLine(problems.Count == 1 ? $"{verb}: the configuration is not valid:" : $"{verb}: {problems.Count} things in the configuration are not valid:");
+        error.WriteLine(problems.Count == 1 ? $"{verb}: the configuration is not valid:" : $"{verb}: the configuration has {problems.Count} errors:");
         foreach (var problem in problems)
             error.WriteLine("  " + problem);
         WritePasted(error, args.Concat(problems.Select(problem => problem.Key + problem.Message)));
-        error.WriteLine($"'{verb} --help' lists what there is.");
+        error.WriteLine($"Run '{verb} --help' for usage.");
     }
 
     /// <summary>What may be a mistake, a line each.</summary>
@@ -30,15 +30,15 @@ internal static class UsageReport
         words = [.. words.Select(Secrets.Hide)];
         var word = words is [var first, ..] && !first.StartsWith('-') ? first : null;
         var meant = word is null ? null : names.Contains("agent") && Habits.AgentLine(words) is { } line ? $"{program} {line}" : Spelling.Nearest(word, names);
-        error.WriteLine(word is null ? $"{program}: a verb is missing" : $"{program}: no such verb: {word}" + (meant is null ? "" : $"; did you mean {meant}?"));
+        error.WriteLine(word is null ? $"{program}: missing command" : $"{program}: no such command: {word}" + (meant is null ? "" : $"; did you mean {meant}?"));
         WritePasted(error, words);
-        error.WriteLine($"The verbs are {string.Join(", ", names)}.");
-        error.WriteLine($"'{program} --help' explains them.");
+        error.WriteLine($"Available commands: {string.Join(", ", names)}.");
+        error.WriteLine($"Run '{program} --help' for usage.");
     }
 
     private static void WritePasted(TextWriter error, IEnumerable<string> texts)
     {
         foreach (var hint in PastedText.Explain(string.Concat(texts)))
-            error.WriteLine($"Look for a pasted character: {hint}.");
+            error.WriteLine($"Check for a pasted character: {hint}.");
     }
 }

@@ -5,7 +5,7 @@ public static class CompletionScripts
 {
     /// <summary>For bash 4.4 and later. Readline takes <c>=</c> and <c>:</c> for the beginning of a word, so what stands before them in the word is taken off the candidates.</summary>
     public static string Bash(string program) => Fill(program, """
-        # Completion of PROGRAM for bash. In ~/.bashrc:  source <(PROGRAM completion bash)
+        # bash completion for PROGRAM. In ~/.bashrc:  source <(PROGRAM completion bash)
         _FUNCTION() {
             local line=${COMP_LINE:0:COMP_POINT} candidate word begun
             word=${line##*[[:space:]]}
@@ -28,7 +28,7 @@ public static class CompletionScripts
     /// <summary>For zsh: to be sourced, or as a file <c>_PROGRAM</c> in the function path.</summary>
     public static string Zsh(string program) => Fill(program, """
         #compdef PROGRAM
-        # Completion of PROGRAM for zsh. In ~/.zshrc, after compinit:  source <(PROGRAM completion zsh)
+        # zsh completion for PROGRAM. In ~/.zshrc, after compinit:  source <(PROGRAM completion zsh)
         _FUNCTION() {
             local line files
             local -a candidates
@@ -60,7 +60,7 @@ public static class CompletionScripts
 
     /// <summary>For fish 3 and later.</summary>
     public static string Fish(string program) => Fill(program, """
-        # Completion of PROGRAM for fish. In ~/.config/fish/config.fish:  PROGRAM completion fish | source
+        # fish completion for PROGRAM. In ~/.config/fish/config.fish:  PROGRAM completion fish | source
         function __FUNCTION_complete
             set -l words (commandline -opc)
             for candidate in ($words[1] 'REQUEST' (commandline -cp | string collect) 2>/dev/null)

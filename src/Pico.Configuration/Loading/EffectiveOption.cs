@@ -12,7 +12,7 @@ public sealed record EffectiveOption(string Name, string Value, string Source)
     /// <summary>The option for a log, in which a certificate would fill the screen.</summary>
     public override string ToString()
     {
-        var value = Value.Contains("-----BEGIN", StringComparison.Ordinal) ? "(a PEM text)" : Value;
+        var value = Value.Contains("-----BEGIN", StringComparison.Ordinal) ? "(PEM text)" : Value;
         return IsDefault ? $"{Name}={value}" : $"{Name}={value} ({Source})";
     }
 }

@@ -68,9 +68,9 @@ internal sealed class ExpandedYaml : IParser
     {
         // The message omits the alias name, which may really be a secret that begins with *.
         if (!_anchors.TryGetValue(alias.Value, out var node))
-            throw Mistake(alias, "this alias (*) names no anchor (&) above; put quotes around a value that begins with *");
+            throw Mistake(alias, "this alias (*) does not match an earlier anchor (&); put quotes around a value that begins with *");
         _added += node.Size;
-        return _added <= _maxAdded ? node : throw Mistake(alias, $"the aliases (*) stand for more than {_maxAdded / 1024} KiB");
+        return _added <= _maxAdded ? node : throw Mistake(alias, $"the aliases (*) expand to more than {_maxAdded / 1024} KiB");
     }
 
     // A mapping's own keys override merged keys. Among merged mappings, the first wins.

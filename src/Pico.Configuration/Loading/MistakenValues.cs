@@ -11,9 +11,9 @@ internal static class MistakenValues
     public static string? FindError(OptionDefinition option, string text, IEnumerable<OptionDefinition> all)
     {
         if (Secrets.IsHidden(text))
-            return "--print-config has hidden a secret here; give the real value, in this place or in " + option.Variable;
+            return "--print-config redacted this secret; set the real value here or in " + option.Variable;
         return FindFileOption(option, all) is { } twin && !NetworkPath.Is(text) && File.Exists(text)
-            ? $"it is the path of a file, but this option takes the content itself; give the path to {twin}"
+            ? $"this is a file path, but this option expects the content itself; pass the path to {twin}"
             : null;
     }
 
@@ -21,9 +21,9 @@ internal static class MistakenValues
     public static string? FindDoubt(OptionDefinition option, string text, IEnumerable<OptionDefinition> all)
     {
         if (PastedText.IsInCurlyQuotes(text))
-            return "its curly quotes count as a part of the value; type ' or \" instead";
+            return "its curly quotes are treated as part of the value; type ' or \" instead";
         return LooksLikePath(text) && FindFileOption(option, all) is { } twin
-            ? $"it looks like a path, but is taken as the secret itself; give a file to {twin}"
+            ? $"it looks like a path, but is used as the secret itself; for a file, use {twin}"
             : null;
     }
 

@@ -29,7 +29,7 @@ internal static class PastedYaml
     {
         var bare = line.TrimStart(AnySpace);
         if (bare.StartsWith("```", StringComparison.Ordinal))
-            return "``` belongs to Markdown; delete the lines that begin with it";
+            return "``` is Markdown syntax; delete the lines that begin with it";
         var isItem = bare is ['-', var next, ..] && AnySpace.Contains(next);
         var entry = isItem ? bare[1..].TrimStart(AnySpace) : bare;
         if (entry.Split(':', 2) is [var key, var value] && IsKey(key.TrimEnd(AnySpace)) && (value is "" || AnySpace.Contains(value[0])))

@@ -66,7 +66,8 @@ public static partial class YamlDocuments
         var parts = Split(part with { Text = text }, keys.Skip(1).Where(key => key.Value == keys[0].Value).Select(key => key.Index));
         if (parts.Count == 1 || !parts.TrueForAll(one => one.Text.Contains("metadata", StringComparison.Ordinal)))
             return null;
-        var mistakes = parts.Skip(1).Select(second => $"line {second.LinesBefore + 1}: {keys[0].Groups["key"]} stands again; a line --- separates documents");
+        var mistakes = parts.Skip(1).Select(second =>
+            $"line {second.LinesBefore + 1}: {keys[0].Groups["key"]} is repeated; separate documents with a --- line");
         var empty = new YamlDocument(part.LinesBefore + 1, JsonElement.Parse("null"));
         return [.. mistakes.Select(mistake => empty with { Mistake = mistake }), .. parts.SelectMany(one => Parse(one, out _))];
     }
@@ -80,7 +81,7 @@ public static partial class YamlDocuments
         {
             // The scanner treats a zero byte as the end, and would ignore the rest.
             if (part.Text.IndexOf('\0', StringComparison.Ordinal) is >= 0 and var zero)
-                return [Unreadable(part, InputFile.LineOf(part.Text, zero), "a zero byte; save the file as UTF-8")];
+                return [Unreadable(part, InputFile.LineOf(part.Text, zero), "found a NUL byte; save the file as UTF-8")];
 
             var parser = YamlText.Open(part.Text, hasTemplates: false, maxAdded: (long)AliasFactor * part.Text.Length);
             parser.Consume<StreamStart>();

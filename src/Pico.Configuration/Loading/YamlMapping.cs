@@ -25,7 +25,7 @@ public static class YamlMapping
         var isGood = mapping?.HasPlainKeys ?? (parser.TryConsume<Scalar>(out var scalar) && scalar.Value.Length == 0);
         if (isGood && parser.TryConsume<DocumentEnd>(out _) && parser.Accept<StreamEnd>(out _))
             return mapping?.Text ?? Empty;
-        errors.Add("the file must be one mapping ('key: value' on each line), with each key once");
+        errors.Add("the file must be a single mapping ('key: value' on each line), without duplicate keys");
         return Empty;
     }
 }

@@ -52,7 +52,7 @@ internal sealed class YamlSource
         }
         catch (YamlException e)
         {
-            problems.Add(new($"{file}:{e.Start.Line}", "", "this is no YAML: " + e.Message));
+            problems.Add(new($"{file}:{e.Start.Line}", "", "invalid YAML: " + e.Message));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -84,14 +84,14 @@ internal sealed class YamlSource
             if (YamlToJson.Read(parser) is { HasPlainKeys: true } json)
                 _values[path] = new RawValue([json.Text], Position(map));
             else
-                Refuse(path, map, "give each key once; allowed: " + option.Allowed);
+                Refuse(path, map, "keys must be unique; allowed: " + option.Allowed);
             return;
         }
 
         if (parser.TryConsume<MappingStart>(out var mapping))
         {
             if (option is not null)
-                Refuse(path, mapping, "a group of keys is not a value; allowed: " + option.Allowed);
+                Refuse(path, mapping, "expected a value, not a mapping; allowed: " + option.Allowed);
             else if (depth == MaxDepth)
                 Refuse(path, mapping, "nested too deeply");
             if (option is not null || depth == MaxDepth)
@@ -115,7 +115,7 @@ internal sealed class YamlSource
     {
         if (!parser.TryConsume<Scalar>(out var key))
         {
-            Refuse(path, parser.Current!, "a key must be a word");
+            Refuse(path, parser.Current!, "a key must be a string");
             parser.SkipThisAndNestedEvents();
             parser.SkipThisAndNestedEvents();
             return;
@@ -142,7 +142,7 @@ internal sealed class YamlSource
         }
 
         if (!_seen.Add(name))
-            Refuse(name, key, "given more than once");
+            Refuse(name, key, "specified more than once");
         ReadNode(parser, name, depth + 1);
     }
 
@@ -176,11 +176,11 @@ internal sealed class YamlSource
                 if (YamlToJson.Read(parser) is { HasPlainKeys: true } json)
                     items.Add(json.Text);
                 else
-                    Refuse(path, start, "an item of the list has a key that is no word or is given twice; allowed: " + option.Allowed);
+                    Refuse(path, start, "a list item has a duplicate or non-string key; allowed: " + option.Allowed);
                 continue;
             }
 
-            Refuse(path, parser.Current!, "an item of the list is not a plain value; allowed: " + option.Allowed);
+            Refuse(path, parser.Current!, "a list item is not a plain value; allowed: " + option.Allowed);
             parser.SkipThisAndNestedEvents();
         }
 
@@ -200,8 +200,8 @@ internal sealed class YamlSource
             var at = parser.Current!;
             if (parser.TryConsume<Scalar>(out var key) && YamlText.ReadValue(parser) is { } value && values.TryAdd(key.Value, value.Value))
                 continue;
-            var mistake = key is not null && values.ContainsKey(key.Value) ? "is given twice" : "must be a single value, or a list of them";
-            Refuse(path, at, key is null ? "a key must be a word" : $"{ConfigurationProblem.QuoteKey(key.Value)} {mistake}");
+            var mistake = key is not null && values.ContainsKey(key.Value) ? "is specified twice" : "must be a single value, or a list of them";
+            Refuse(path, at, key is null ? "a key must be a string" : $"{ConfigurationProblem.QuoteKey(key.Value)} {mistake}");
             SkipToEnd<MappingEnd>(parser);
             return null;
         }
@@ -218,7 +218,7 @@ internal sealed class YamlSource
         if (option is null && !IsNull(scalar))
             Refuse(path, scalar, YamlText.LacksSpace(scalar.Value) ? YamlText.NoSpace : "keys are expected here, not a value");
         else if (option is not null && IsNull(scalar))
-            Refuse(path, scalar, "has no value (write '' for an empty one); allowed: " + option.Allowed);
+            Refuse(path, scalar, "has no value (use '' for an empty one); allowed: " + option.Allowed);
         else if (option is not null)
             _values[path] = new RawValue([scalar.Value], Position(scalar));
     }

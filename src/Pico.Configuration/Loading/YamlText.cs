@@ -83,7 +83,7 @@ public static class YamlText
                     return (line, character);
                 // The library lets "- : a" pass as a mapping with a value and no key.
                 if (current is MappingEnd && nodes % 2 != 0)
-                    return (line, "a key is missing before a colon, in this line or above");
+                    return (line, "a key is missing before a colon, on this line or above");
                 nodes = current.NestingIncrease < 0 ? outer.Pop() : nodes + 1;
                 if (current.NestingIncrease > 0)
                 {
@@ -98,7 +98,7 @@ public static class YamlText
             }
 
             // The scanner takes a zero for the end of the text.
-            return text.TrimEnd('\0').IndexOf('\0', StringComparison.Ordinal) is >= 0 and var zero ? (InputFile.LineOf(text, zero), "a zero byte; save the file as UTF-8") : null;
+            return text.TrimEnd('\0').IndexOf('\0', StringComparison.Ordinal) is >= 0 and var zero ? (InputFile.LineOf(text, zero), "found a NUL byte; save the file as UTF-8") : null;
         }
         catch (YamlException e)
         {
@@ -106,7 +106,7 @@ public static class YamlText
         }
         catch (Exception e) when (IsUnexplainedMistake(e))
         {
-            return Explain(text, line, line, "look for a bracket or a quote that is not closed");
+            return Explain(text, line, line, "check for an unclosed bracket or quote");
         }
     }
 
@@ -126,11 +126,11 @@ public static class YamlText
                 return (number, character);
             var line = lines[number - 1].TrimStart(' ');
             if (line.StartsWith('\t') && (isOfTab || line.Trim().Length > 0))
-                return (number, "a tab; indent with spaces");
+                return (number, "found a tab; indent with spaces");
             if (!isOfTab && LacksSpace(line.StartsWith("- id:", StringComparison.Ordinal) ? line[2..] : line))
                 return (number, NoSpace);
         }
 
-        return (reported, $"this is no YAML: {message.TrimEnd('.')}");
+        return (reported, $"invalid YAML: {message.TrimEnd('.')}");
     }
 }

@@ -17,8 +17,8 @@ internal static class OptionTable
         ("0 to 9223372036854775807", "size"),
         ("a whole number from ", ""),
         ("a list, each item ", "list: "),
-        ("the path of a file that exists", "existing file"),
-        ("the path of a file", "file"),
+        ("the path to an existing file", "existing file"),
+        ("the path to a file", "file"),
         ("one of ", ""),
         ("any text", "text"),
     ];

@@ -34,17 +34,17 @@ public static class ReferencePage
         | size | `512` (bytes), `64KiB`, `16MiB`, `1GiB`, `10MB` (ten million) |
         | switch | `true`, `yes` or `on`; `false`, `no` or `off`. A flag without a value means `true`. |
         | list | Separate the items with commas, repeat the flag, or write a YAML sequence. |
-        | `[host]:port` | `8000` or `:8000` (all addresses), `localhost:8000`, `[::1]:8000`. With port 0, Pico takes a free port. |
+        | `[host]:port` | `8000` or `:8000` (all addresses), `localhost:8000`, `[::1]:8000`. With port 0, Pico picks a free port. |
         | server | A URL. A bare `host:port` uses TLS only for ports 443 and 8443. On other ports, a token travels in clear text. |
 
         Pico reports all unknown flags, unknown keys and invalid values together, before it starts.
-        An unknown `PICO_…` variable only causes a warning, unless it looks like a misspelt option for tokens, keys or TLS.
+        An unknown `PICO_…` variable only causes a warning, unless it looks like a misspelled option for tokens, keys or TLS.
         A command ignores the variables of other commands, and their keys in the `PICO_CONFIG` file.
         It also ignores `PICO_TEST_…`, and the variables that Kubernetes and Docker set for their services.
 
         The exit code is 0 after a clean stop, 1 after a failure, and 2 for an invalid option or file.
-        SIGINT and SIGTERM make Pico drain. After a second signal, it exits at once with 1.
-        SIGHUP makes it [read its files again](operations.md#reload-files).
+        SIGINT and SIGTERM make Pico drain. After a second signal, it exits immediately with 1.
+        SIGHUP makes it [reload its files](operations.md#reload-files).
 
         For tools, [reference.json](reference.json) lists all options, variables, metrics, error codes, paths, fields, annotations and chart values.
 
@@ -79,7 +79,7 @@ public static class ReferencePage
                 page.Append($"\nArgument `<{argument.Name}>`: {argument.Description}\n");
             var own = verb.Options.Where(o => describedAt.TryAdd(Identity(o), section)).ToList();
             foreach (var shared in verb.Options.Except(own).GroupBy(o => describedAt[Identity(o)]))
-                page.Append($"\nAs for [{shared.Key.Title}](#{shared.Key.Anchor}): ").AppendJoin(", ", shared.Select(o => $"`{o.Flag}`")).Append(".\n");
+                page.Append($"\nSame as for [{shared.Key.Title}](#{shared.Key.Anchor}): ").AppendJoin(", ", shared.Select(o => $"`{o.Flag}`")).Append(".\n");
             foreach (var group in own.GroupBy(o => own.Count > MostInOneTable ? $"\n### {verb.Path}: {GroupOf(o)}\n" : ""))
                 OptionTable.Write(page.Append(group.Key), group);
         }

@@ -142,7 +142,7 @@ internal sealed partial class GossipCore
         }
         else if (Self.Log.Count >= GossipNode.MaxKeys)
         {
-            throw new InvalidOperationException($"A node can have {GossipNode.MaxKeys} gossiped keys.");
+            throw new InvalidOperationException($"A node can have at most {GossipNode.MaxKeys} gossiped keys.");
         }
 
         Self.Log.Set(Self.Log.Version + 1, key, value);

@@ -59,7 +59,7 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
         try
         {
             if (!DialAddress.TryParse(text, out var target))
-                throw new FormatException("neither an address nor a name, with or without a port");
+                throw new FormatException("expected an IP address or hostname, with an optional port");
             var port = target.Port ?? _defaultPort;
             using var limit = new CancellationTokenSource(ResolveTimeout, time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
@@ -75,7 +75,7 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
             lock (_failing)
             {
                 if (_failing.Add(text))
-                    GossipLog.CannotResolve(logger, text, exception is OperationCanceledException ? "no answer in time" : exception.Message);
+                    GossipLog.CannotResolve(logger, text, exception is OperationCanceledException ? "timed out" : exception.Message);
             }
 
             return [];

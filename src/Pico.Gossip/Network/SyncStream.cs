@@ -67,7 +67,7 @@ internal sealed class SyncStream : IDisposable
         var answer = new byte[AnswerSize];
         await stream.ReadExactlyAsync(answer, cancellation);
         if (!answer.AsSpan().StartsWith(Magic))
-            throw new InvalidDataException("the other side speaks another protocol");
+            throw new InvalidDataException("the peer uses a different protocol");
         var cipher = ring.IsSealing ? Derive(ring.Find(ring.Hint)!, call, answer) : null;
         return new SyncStream(stream, cipher, isCaller: true);
     }
@@ -119,7 +119,7 @@ internal sealed class SyncStream : IDisposable
         var overhead = _cipher is null ? 0 : TagSize;
         var claimed = BinaryPrimitives.ReadUInt32BigEndian(_wire);
         if (claimed > SyncConversation.MaxFrame + overhead || claimed < overhead)
-            throw new InvalidDataException($"a frame of {claimed} bytes; at most {SyncConversation.MaxFrame + overhead} are allowed");
+            throw new InvalidDataException($"a frame of {claimed} bytes exceeds the limit of {SyncConversation.MaxFrame + overhead}");
         var length = (int)claimed - overhead;
         await _stream.ReadExactlyAsync(_wire.AsMemory(0, (int)claimed), cancellation);
         if (_cipher is null)

@@ -117,7 +117,7 @@ internal sealed class Synchronizer(CoreShell shell, Func<KeyRing> ring, TimeProv
         shell.Counters.Streamed(stream.BytesReceived, stream.BytesSent);
         shell.Counters.SyncEnded(conversation.IsComplete);
         if (conversation.IsBroken)
-            GossipLog.SyncFailed(logger, remote, "the other side sent what cannot be, or forgot what was asked for");
+            GossipLog.SyncFailed(logger, remote, "the peer sent invalid data, or the requested data is no longer available");
         return conversation.IsComplete;
     }
 

@@ -62,8 +62,8 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
         if (serving.DistinctBy(p => p.Key.Namespace).Count() < 2)
             return null;
 
-        var warning = $"Pods of another namespace serve the endpoint {id} too, and get a part of its requests. " + (areClaimsEnforced
-            ? $"Claim the ID with a PicoEndpoint, or give another one in {PicoNames.Endpoints}."
+        var warning = $"Pods in another namespace serve the endpoint {id} too, and receive some of its requests. " + (areClaimsEnforced
+            ? $"Claim the ID with a PicoEndpoint, or use a different ID in {PicoNames.Endpoints}."
             : "Use a different ID, or ask the servers' administrator to restrict this one to your namespace.");
         foreach (var pod in annotated)
             events.Warning(EventTarget.Of(pod), nameof(ProblemKind.EndpointShared), warning);
@@ -72,7 +72,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
         var remedy = areClaimsEnforced
             ? "auth.serviceAccounts.policy: prefix prevents this."
             : "To prevent this, narrow the namespaces rules for this cluster in the servers' auth.issuers.";
-        return new(ProblemKind.EndpointShared, $"The namespaces {NamespacesOf(serving)} share the requests of the endpoint {id}. {remedy}");
+        return new(ProblemKind.EndpointShared, $"The namespaces {NamespacesOf(serving)} share the requests for the endpoint {id}. {remedy}");
     }
 
     private AgentPod[] AgentsOf(PicoEndpoint endpoint, string server) => !view.IsOurs(endpoint) ? [] : Array.FindAll(
@@ -88,7 +88,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
         if (view.ReportOf(pod) is { Endpoints: not null } report)
             return report.FaultOf(id) is { Reason: Fault.Refused } fault ? fault.Text : null;
         var isRefused = _usesLocalServers && !pod.HasOwnToken && IsShutOutBy(view.Claims.Owner(id), pod);
-        return isRefused ? $"a PicoEndpoint of another namespace has the endpoint ID {id}" : null;
+        return isRefused ? $"a PicoEndpoint in another namespace owns the endpoint ID {id}" : null;
     }
 
     private bool IsShutOutBy(PicoEndpoint? owner, AgentPod pod) =>

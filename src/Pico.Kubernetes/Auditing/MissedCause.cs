@@ -10,16 +10,16 @@ internal sealed record MissedCause(WebhookOptions Options, bool IsMissing, DateT
 {
     /// <summary>Why no pod at all can get a sidecar now, with the remedy; null if pods can.</summary>
     public string? Lasting => Options.BindAddress.Length == 0
-        ? "The webhook is switched off: set injector.enabled."
+        ? "The webhook is disabled: set injector.enabled."
         : IsMissing ? $"There is no MutatingWebhookConfiguration {Options.ConfigurationName}: install or upgrade the chart, or restore that object." : null;
 
     /// <summary>The cause and the remedy for a pod that was made at <paramref name="created"/>.</summary>
     public string Explain(DateTime created)
     {
         if (Lasting is { } lasting)
-            return $"{lasting} Then make the pod anew.";
+            return $"{lasting} Then recreate the pod.";
         return created < Configured
-            ? $"The MutatingWebhookConfiguration {Options.ConfigurationName} did not exist yet, as can happen in a restore: make the pod anew."
-            : "The webhook was not reached, or the pod was annotated later: make it anew. If that does not help, see the Events of Pico's controller.";
+            ? $"The MutatingWebhookConfiguration {Options.ConfigurationName} did not exist yet, as can happen in a restore: recreate the pod."
+            : "The webhook was unreachable, or the pod was annotated after creation: recreate it. If that does not help, see the Events of Pico's controller.";
     }
 }

@@ -29,7 +29,7 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
     /// <summary>What to do about a pod whose agent's image cannot be pulled.</summary>
     public string AdviceOnImage(AgentPod pod)
     {
-        var what = $"The agent's image {pod.UnpulledImage} of pod {pod.Key} cannot be pulled.";
+        var what = $"The agent image {pod.UnpulledImage} for pod {pod.Key} cannot be pulled.";
         return pod.Agent == PicoNames.Gateway
             ? $"{what} Correct images.agent or images.agentPullSecrets."
             : $"{what} New pods get {options.Agent.Image}, unless they have {PicoNames.Prefix}image. A pod keeps its image and pull secrets, so once images.agent and "
@@ -51,8 +51,8 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         var target = EventTarget.Of(pod);
         if (pod.Problems.Length > 0)
         {
-            var effect = ForwardAnnotation.IsIn(pod.Problems) ? "Not followed" : "Not followed, defaults stand instead";
-            events.Warning(target, "InvalidAnnotation", $"{effect}: {pod.Problems}. Correct it in the pod's template.");
+            var effect = ForwardAnnotation.IsIn(pod.Problems) ? "Ignored" : "Ignored, using defaults";
+            events.Warning(target, "InvalidAnnotation", $"{effect}: {pod.Problems}. Fix it in the pod template.");
         }
 
         if (pod.UnpulledImage.Length > 0)
@@ -60,9 +60,9 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         foreach (var (wish, sidecar) in Wishes(pod))
         {
             if (Obstacle(pod, wish) is { } obstacle)
-                events.Warning(target, "InjectionSkipped", $"The pod asks for {sidecar} and has none: {obstacle}.");
+                events.Warning(target, "InjectionSkipped", $"The pod requests {sidecar} but has none: {obstacle}.");
             else
-                events.Warning(target, "InjectionMissed", $"The pod asks for {sidecar} and was made without one. {WhyMissed(pod)}");
+                events.Warning(target, "InjectionMissed", $"The pod requests {sidecar} but was created without one. {WhyMissed(pod)}");
         }
 
         foreach (var drift in pod.Drift)
@@ -84,7 +84,7 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
     }
 
     private string WhyMissed(AgentPod pod) =>
-        pod.IsOfOlderInjector ? $"A controller before 0.4.0 did not know {ForwardAnnotation.Name}: make the pod anew." : Cause.Explain(pod.Created);
+        pod.IsOfOlderInjector ? $"Controllers before 0.4.0 did not support {ForwardAnnotation.Name}: recreate the pod." : Cause.Explain(pod.Created);
 
     // A forwarder cannot be asked, since it listens on loopback only. Its probe makes the Event when it cannot connect.
     private void AuditLinks(AgentPod pod, EventTarget target)
@@ -98,7 +98,7 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         }
 
         if (pod.ForwarderCrash.Length > 0)
-            events.Warning(target, "SidecarCrashed", $"The container {SidecarLayout.Forwarder.Container} keeps ending: {pod.ForwarderCrash}");
+            events.Warning(target, "SidecarCrashed", $"The container {SidecarLayout.Forwarder.Container} keeps exiting: {pod.ForwarderCrash}");
     }
 
     /// <summary>The sidecars that a pod asks for and lacks.</summary>

@@ -9,7 +9,7 @@ namespace Pico.Kubernetes.Auditing;
 /// <param name="Ca">The object with the sidecar's CA certificates (<see cref="ServerAuthorities"/>); empty if it has none.</param>
 internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string Ca)
 {
-    private const string Anew = "A pod keeps the settings that it was made with, so make it anew, as kubectl rollout restart does";
+    private const string Anew = "A pod keeps the settings it was created with, so recreate it, for example with kubectl rollout restart";
 
     /// <summary>Reads the settings from the pod; null if it has no such sidecar.</summary>
     public static SidecarLink? Of(V1Pod pod, SidecarLayout layout)
@@ -29,9 +29,9 @@ internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string 
         if (ours.Count == 0 || ours.Exists(pair => HasTls(pair.Had) == HasTls(pair.Now)))
             return null;
         var (url, wanted) = ours[0];
-        var change = HasTls(wanted) ? "without TLS, but the servers now want TLS" : "with TLS, but the servers no longer speak TLS";
-        var remedy = isAnnotated ? $"Write {wanted.OriginalString} into its annotation pico.dev/server, or remove that" : Anew;
-        return $"The container {Layout.Container} connects to {url.OriginalString} {change} there. {remedy}.";
+        var change = HasTls(wanted) ? "without TLS, but the servers now require TLS" : "with TLS, but the servers no longer use TLS";
+        var remedy = isAnnotated ? $"Set its pico.dev/server annotation to {wanted.OriginalString}, or remove the annotation" : Anew;
+        return $"The container {Layout.Container} connects to {url.OriginalString} {change} on that port. {remedy}.";
     }
 
     /// <summary>Describes the sidecar's <paramref name="failure"/> to connect, and adds a remedy for CA errors.</summary>
@@ -43,7 +43,7 @@ internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string 
         var text = $"The container {Layout.Container} cannot connect to a server: {failure.TrimEnd('.')}.";
         var isAboutCa = failure.Contains("CA file", StringComparison.Ordinal) || failure.Contains("not trusted", StringComparison.Ordinal);
         if (isAboutCa && Ca.Length > 0)
-            return $"{text} Its CA is the entry {ServerAuthorities.Key} of {Ca} in the namespace {@namespace}: create or correct it. The pod needs no restart.";
+            return $"{text} Its CA is in the key {ServerAuthorities.Key} of {Ca} in the namespace {@namespace}: create or correct it. No restart is needed.";
         return isAboutCa && caOfNewPods.Length > 0 ? $"{text} New pods get the CA from {caOfNewPods}. {Anew}." : text;
     }
 

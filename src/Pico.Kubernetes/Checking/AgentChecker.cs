@@ -134,14 +134,14 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
             }
             catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.NotFound)
             {
-                return await ReadAsync("status", "its agent is too old to check the service: make the pod anew");
+                return await ReadAsync("status", "its agent is too old to check the service: recreate the pod");
             }
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
             LogSilent(pod.Key, e.Message);
             return new(
-                pod.Uid, null, $"its agent does not answer the controller: let NetworkPolicies and a mesh admit the controller to port {pod.Address!.Port}");
+                pod.Uid, null, $"its agent is not responding: NetworkPolicies and any mesh must allow the controller to reach port {pod.Address!.Port}");
         }
 
         async Task<AgentReport> ReadAsync(string path, string doubt)

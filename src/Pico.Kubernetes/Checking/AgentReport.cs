@@ -67,7 +67,7 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
     public Fault? FaultOf(string endpointId) => Endpoints is null ? null
         : IsCutOff ? Disconnected(Failure)
         : Endpoints.TryGetValue(endpointId, out var fault) ? fault
-        : new(Fault.NotLoaded, "its agent has not read the endpoint yet");
+        : new(Fault.NotLoaded, "its agent has not loaded the endpoint yet");
 
     /// <summary>True if <paramref name="other"/> has no news.</summary>
     public bool SaysTheSameAs(AgentReport other) => PodUid == other.PodUid && Doubt == other.Doubt
@@ -82,16 +82,16 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
             return Disconnected(failure);
         var refusals = Array.ConvertAll(tunnels, t => Text(t.GetProperty("refused"), id));
         if (Array.TrueForAll(refusals, r => r is not null))
-            return new(Fault.Refused, $"the servers refuse the endpoint {id}: {refusals[0]}");
+            return new(Fault.Refused, $"the servers rejected the endpoint {id}: {refusals[0]}");
         if (Text(endpoint, "unreachable") is { } cause)
             return new(Fault.Unreachable, $"its agent cannot connect to {target} ({cause}){(IsOfTls(cause) ? "" : $": {Advise(target)}")}");
         if (!endpoint.GetProperty("healthy").GetBoolean())
-            return new(Fault.Unhealthy, $"the health check of {target} fails; the log of the container pico-agent says how");
+            return new(Fault.Unhealthy, $"the health check of {target} is failing; see the pico-agent container's log");
         return Array.Exists(tunnels, t => t.GetProperty("registered").GetInt32() > 0) ? null : new(Fault.NotLoaded, "its agent is not registered yet");
     }
 
     private static Fault Disconnected(string? failure) =>
-        new(Fault.NotConnected, $"its agent is connected to no server: {failure?.TrimEnd('.') ?? "the log of the container pico-agent says why"}");
+        new(Fault.NotConnected, $"its agent is not connected to any server: {failure?.TrimEnd('.') ?? "see the pico-agent container's log"}");
 
     // A service that fails the handshake does listen.
     private static bool IsOfTls(string cause) => Array.Exists(TlsWords, word => cause.Contains(word, StringComparison.Ordinal));

@@ -31,7 +31,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         if (!programming.IsDone && !(agents.Count > 0 && programming.Reason == Programming.Refused))
             return NotProgrammed(programming, agents.Count);
         if (view.BackendsOf(endpoint) is { HasReady: false })
-            return new("NoEndpoints", $"The Service {endpoint.Spec.ServiceRef!.Name} has no ready pod: check its selector and its pods.", 0, agents.Count);
+            return new("NoEndpoints", $"The Service {endpoint.Spec.ServiceRef!.Name} has no ready pods: check its selector and its pods.", 0, agents.Count);
         if (agents.Count == 0)
             return WithoutAgents(endpoint, view);
 
@@ -60,13 +60,13 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     private static Judged Judge(AgentPod pod, AgentReport? report, PicoEndpoint endpoint, bool asksAgents)
     {
         var endpointId = endpoint.Spec.EndpointId!;
-        var fault = pod.UnpulledImage.Length > 0 ? new("ImageNotPulled", $"the agent's image {pod.UnpulledImage} cannot be pulled") : report?.FaultOf(endpointId);
+        var fault = pod.UnpulledImage.Length > 0 ? new("ImageNotPulled", $"the agent image {pod.UnpulledImage} cannot be pulled") : report?.FaultOf(endpointId);
         if (pod is { ReadyMark: "false", UnreadyContainer: { } container, Address: not null } && fault?.Reason is not (Fault.NotConnected or Fault.Refused))
             fault = new(PodNotReady, $"its container {container} is not ready");
         if (!pod.IsReady)
             fault ??= new("AgentsNotReady", pod.Trouble);
         else if (report is null && asksAgents && pod.Address is not null)
-            fault ??= new(Checking, "its agent has not been asked yet");
+            fault ??= new(Checking, "its agent has not been checked yet");
         if (fault is not null)
             fault = fault with { Text = AgentAdvice.ForResource(fault, endpoint) };
         return new(pod, fault, report?.Doubt ?? "");
@@ -87,7 +87,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     {
         var pods = Array.FindAll(view.Pods.In(endpoint.Key.Namespace), pod => pod.IsSelectedBy(endpoint));
         if (pods.Where(pod => pod.IsLive && pod.Wish.Asks).Select(pod => pod.Key.Name).Min(StringComparer.Ordinal) is { } missed)
-            return $"The pod {missed} asks for an agent, but was created without one. For the cause and the remedy, run: {Describe("Pod", missed)}";
+            return $"The pod {missed} requests an agent, but was created without one. For the cause and the remedy, run: {Describe("Pod", missed)}";
 
         var workload = view.Workloads.SelectMany(store => store.In(endpoint.Key.Namespace)).Where(each => each.IsSelectedBy(endpoint))
             .OrderBy(each => each.HasNoReplicas).ThenBy(each => each.Target.Key.Name, StringComparer.Ordinal).FirstOrDefault();
@@ -95,12 +95,12 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         {
             return workload.HasNoReplicas
                 ? $"The {kind} {name} has 0 replicas: scale it up."
-                : $"The {kind} {name} asks for agents, but has no pod with one yet. If this lasts, run: {Describe(kind, name)}";
+                : $"The {kind} {name} requests agents, but has no pod with one yet. If this persists, run: {Describe(kind, name)}";
         }
 
         return Array.Exists(pods, pod => pod.Serves(endpoint))
             ? "The selected pods that have an agent are terminating or have finished: start another."
-            : "No pod matches spec.selector, or none of them asks for an agent: check spec.selector, "
+            : "No pod matches spec.selector, or none of them requests an agent: check spec.selector, "
                 + $"and create the pods with the label or annotation {PicoNames.Inject}: \"true\".";
 
         string Describe(string type, string objectName) => $"kubectl describe {type.ToLowerInvariant()} {objectName} --namespace {endpoint.Key.Namespace}";

@@ -55,8 +55,8 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
         if (stranger is not null)
         {
             var canHandOver = stranger is { IsRemote: true } && stranger.Key == key;
-            var advice = canHandOver ? $"hand it over with the label {PicoNames.Customer}={customer.Key.Name}" : "delete it";
-            return new(false, Programming.NameTaken, $"The PicoEndpoint {stranger.Key.Name} exists and is not this record's: {advice}, or leave the port out.");
+            var advice = canHandOver ? $"transfer it with the label {PicoNames.Customer}={customer.Key.Name}" : "delete it";
+            return new(false, Programming.NameTaken, $"The PicoEndpoint {stranger.Key.Name} exists but is not this customer's: {advice}, or remove the port.");
         }
 
         return await writer.WriteAsync(ResourceTypes.PicoEndpoints, existing, Build(customer, entry, key), RemoteObjects.Patch, stop);

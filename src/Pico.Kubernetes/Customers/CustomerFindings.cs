@@ -152,7 +152,7 @@ internal sealed record CustomerFindings(
     // A server that cannot watch PicoCustomers misses a suspension and keeps the customer's tunnels. Report that case as Suspended, with a hint.
     private static (string Status, string Reason, string Message) Admission(CustomerHealth health, (string Status, string Reason, string Message) connected) =>
         health.Cause == HealthCause.StillConnected && connected.Status == "True"
-            ? ("False", Suspended, "spec.suspended is true, but an agent is still connected. If that lasts, a server cannot watch PicoCustomers: read its log.")
+            ? ("False", Suspended, "spec.suspended is true, but an agent is still connected. If it persists, a server cannot watch PicoCustomers: see its log.")
             : connected;
 
     private (string Status, string Reason, string Message) Connection(CustomerHealth health, Incident? lastSeen, Incident? lastRefusal)
@@ -166,17 +166,17 @@ internal sealed record CustomerFindings(
             return ("True", "AgentsConnected", $"{agents} {(agents == 1 ? "agent is" : "agents are")} connected.");
         var (reason, message) = health.Cause switch
         {
-            HealthCause.Suspended => (Suspended, "The servers admit no agent while spec.suspended is true."),
+            HealthCause.Suspended => (Suspended, "The servers reject its agents while spec.suspended is true."),
             HealthCause.Registering when !Entries.Any(found => WasMissing(found.Entry.Id)) => (Pending, "Its agent has just connected."),
             HealthCause.Registering or HealthCause.NotRegistered => (NotRegistered, "Its agent is connected, but has registered none of its endpoints."),
             HealthCause.RecordsNotRead =>
-                ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it admits none: check its permissions."),
-            HealthCause.NoCredential => ("NoCredential", "spec.credentials has no secret that is valid now: add one with pico invite."),
+                ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it rejects them: check its permissions."),
+            HealthCause.NoCredential => ("NoCredential", "spec.credentials has no currently valid secret: add one with pico invite."),
             HealthCause.Refused => (Refused, $"A server refused the agent from {lastRefusal!.Address}: {lastRefusal.Reason}"),
             HealthCause.RecordChanged => (NotConnected, health.Reason!),
             HealthCause.Departed =>
-                (NotConnected, string.Create(CultureInfo.InvariantCulture, $"The last agent left at {lastSeen!.At.UtcDateTime:s}Z: {lastSeen.Reason}")),
-            _ => (NotConnected, "No agent has connected with a secret of this record. On the customer's machine, pico-agent check names the step that fails."),
+                (NotConnected, string.Create(CultureInfo.InvariantCulture, $"The last agent disconnected at {lastSeen!.At.UtcDateTime:s}Z: {lastSeen.Reason}")),
+            _ => (NotConnected, "No agent has connected with this customer's secret. Run pico-agent check on the customer's machine to find the cause."),
         };
         return ("False", reason, message);
     }
@@ -207,7 +207,7 @@ internal sealed record CustomerFindings(
         if (health.Cause == HealthCause.Registering && !WasMissing(id))
             return Not(Pending, "Its agent has just connected.");
         if (health.State == EndpointState.Offline)
-            return Not(NotRegistered, "No agent has registered it. The agent's file lacks it, its health check fails, or status.lastRefusal says why.");
+            return Not(NotRegistered, "No agent has registered it. Check the agent's config file, the health check, and status.lastRefusal.");
         if (health.Cause == HealthCause.Unresponsive)
             return Not(NotConnected, RemoteStatus.NoAnswer);
         if (found.Facts.Error.Length > 0)

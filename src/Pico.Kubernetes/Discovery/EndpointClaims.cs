@@ -43,7 +43,7 @@ public sealed partial class EndpointClaims
     private readonly ILogger _logger;
     private readonly TaskCompletionSource _noResource = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _refusals; // in a row, of all informers
-    private volatile string _lastFailure = "The API server has not answered yet.";
+    private volatile string _lastFailure = "The API server has not responded yet.";
 
     /// <summary>Asks nothing yet.</summary>
     /// <param name="access">The API server; it stays the caller's.</param>

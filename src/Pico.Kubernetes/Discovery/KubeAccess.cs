@@ -47,7 +47,7 @@ public sealed class KubeAccess : IDisposable
         }
         catch (KubeApiException e) when (e.IsForbidden)
         {
-            throw new IOException($"it needs the verb get on the nonResourceURL /openid/v1/jwks (ClusterRole system:service-account-issuer-discovery): {e.Message}", e);
+            throw new IOException($"it needs permission to get the nonResourceURL /openid/v1/jwks (ClusterRole system:service-account-issuer-discovery): {e.Message}", e);
         }
     }
 
@@ -67,7 +67,7 @@ public sealed class KubeAccess : IDisposable
         }
         catch (KubeApiException e) when (e.IsForbidden)
         {
-            throw new IOException($"it needs the verb create on pods/eviction in the namespace {@namespace}: {e.Message}", e);
+            throw new IOException($"it needs permission to create pods/eviction in the namespace {@namespace}: {e.Message}", e);
         }
     }
 

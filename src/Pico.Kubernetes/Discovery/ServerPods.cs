@@ -78,11 +78,11 @@ public sealed partial class ServerPods
     {
         var asking = KubeRetries.Asking.Pipeline(_time, (e, _) => LogNoService(
             $"{_query.Namespace}/{_query.Service}",
-            e is KubeApiException { IsForbidden: true } ? $"it needs the verb get on services in the namespace {_query.Namespace}: {e.Message}" : e.Message));
+            e is KubeApiException { IsForbidden: true } ? $"it needs permission to get services in the namespace {_query.Namespace}: {e.Message}" : e.Message));
         return await asking.ExecuteAsync(
             async token =>
             {
-                var service = await _client.GetAsync(ResourceTypes.Services, _query.Namespace, _query.Service, token) ?? throw new InvalidDataException("there is none");
+                var service = await _client.GetAsync(ResourceTypes.Services, _query.Namespace, _query.Service, token) ?? throw new InvalidDataException("not found");
                 return service.Spec?.Selector is { Count: > 0 } selector
                     ? string.Join(',', selector.OrderBy(s => s.Key, StringComparer.Ordinal).Select(s => $"{s.Key}={s.Value}"))
                     : throw new InvalidDataException("it has no selector");
@@ -132,7 +132,7 @@ public sealed partial class ServerPods
     private async Task<bool> IsGoneAsync(ServerPod pod, CancellationToken stop)
     {
         var confirming = KubeRetries.Confirming.Pipeline(_time, (e, _) => LogNotConfirmed(
-            pod.Name, e is KubeApiException { IsForbidden: true } ? $"it needs the verb list on pods: {e.Message}" : e.Message));
+            pod.Name, e is KubeApiException { IsForbidden: true } ? $"it needs permission to list pods: {e.Message}" : e.Message));
         return await confirming.ExecuteAsync(
             async token =>
             {

@@ -32,7 +32,7 @@ internal sealed class AdminHost : IAsyncDisposable
             "/health" => SayAsync(context, StatusCodes.Status200OK, "alive"),
             "/ready" when notReady() is { } reason => SayAsync(context, StatusCodes.Status503ServiceUnavailable, reason),
             "/ready" => SayAsync(context, StatusCodes.Status200OK, "ready"),
-            _ => SayAsync(context, StatusCodes.Status404NotFound, "there are /health, /ready and /metrics"),
+            _ => SayAsync(context, StatusCodes.Status404NotFound, "not found; available paths are /health, /ready and /metrics"),
         });
     }
 

@@ -34,7 +34,7 @@ internal static class HostPort
             kestrel.Limits.RequestHeadersTimeout = HeadTimeout;
             kestrel.Limits.KeepAliveTimeout = KeepAlive;
             if (!BindAddress.TryParse(address, out var bind))
-                throw new FormatException($"'{address}' is no address to listen on; allowed: {BindAddress.Rule}");
+                throw new FormatException($"'{address}' is not a valid listen address; expected {BindAddress.Rule}");
             if (bind.IsAny)
                 kestrel.ListenAnyIP(bind.EndPoint.Port, listen);
             else

@@ -37,7 +37,7 @@ internal static partial class AnnotationAdvice
             : null;
         return found is null
             ? null
-            : $"{found} does not switch injection on: write the annotation {RightLine(annotations ?? new Dictionary<string, string>())}, or {PicoNames.Inject}: \"true\" for a PicoEndpoint";
+            : $"{found} does not enable injection: add the annotation {RightLine(annotations ?? new Dictionary<string, string>())}, or {PicoNames.Inject}: \"true\" for a PicoEndpoint";
     }
 
     /// <summary>As <see cref="FailedAttempt"/>, for a pod without <see cref="ForwardAnnotation.Name"/>.</summary>
@@ -46,7 +46,7 @@ internal static partial class AnnotationAdvice
         var found = annotations?.Keys.FirstOrDefault(MeansForward) is { } annotation ? $"the annotation {annotation}"
             : labels?.Keys.FirstOrDefault(MeansForward) is { } label ? $"the label {label}"
             : null;
-        return found is null ? null : $"{found} forwards no port: write an annotation such as {ForwardAnnotation.Example}";
+        return found is null ? null : $"{found} does not forward a port: add an annotation such as {ForwardAnnotation.Example}";
     }
 
     /// <summary>True for <see cref="ForwardAnnotation.Name"/>, rightly written or not.</summary>

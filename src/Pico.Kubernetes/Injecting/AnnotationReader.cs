@@ -68,9 +68,9 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
     private static string Advice(string key, string value, IDictionary<string, string> annotations) => key switch
     {
         _ when PastedText.Explain(value).FirstOrDefault() is { } pasted => $" ({pasted})",
-        AgentPort.ShortAnnotation => $" (it is the agent's own port: for the service's, write {AnnotationAdvice.RightLine(annotations)})",
-        AnnotationAdvice.Endpoint => $" (write {AnnotationAdvice.RightLine(annotations)})",
-        PicoNames.Endpoints when !value.Contains('/', StringComparison.Ordinal) => $" (write {AnnotationAdvice.RightLine(annotations)})",
+        AgentPort.ShortAnnotation => $" (it is the agent's own port: for the service's, use {AnnotationAdvice.RightLine(annotations)})",
+        AnnotationAdvice.Endpoint => $" (use {AnnotationAdvice.RightLine(annotations)})",
+        PicoNames.Endpoints when !value.Contains('/', StringComparison.Ordinal) => $" (use {AnnotationAdvice.RightLine(annotations)})",
         _ => "",
     };
 
@@ -89,7 +89,7 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
                 return Set(isPort, "a port from 1024 to 65535", ref settings, s => s with { Port = port });
             case "run-as-user":
                 var isUser = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var user);
-                return Set(isUser, "a user ID, or 0 for the image's", ref settings, s => s with { RunAsUser = user });
+                return Set(isUser, "a user ID, or 0 for the image's default user", ref settings, s => s with { RunAsUser = user });
             case "token-secret":
                 return Set(IsName(value), $"the name of a Secret with the key {PicoNames.TokenKey}", ref settings, s => s with { TokenSecret = value });
             case "server-ca":
@@ -113,7 +113,7 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
         string? Set(bool isValid, string allowed, ref SidecarSettings current, Func<SidecarSettings, SidecarSettings> change)
         {
             if (!isValid)
-                return $"\"{value}\" is not allowed: give {allowed}";
+                return $"\"{value}\" is not allowed: expected {allowed}";
             current = change(current);
             return null;
         }
@@ -137,19 +137,19 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
     {
         if (settings.ServerCa.Length > 0 && !ServerAuthorities.AreFor(settings.Options["server"]))
         {
-            problems.Add($"{PicoNames.Prefix}server-ca: no server begins with wss://, so nobody is to be trusted");
+            problems.Add($"{PicoNames.Prefix}server-ca: has no effect without a wss:// server");
             settings = settings with { ServerCa = "" };
         }
 
         if (Quantity.IsMore(settings.CpuRequest, settings.CpuLimit))
         {
-            problems.Add($"{PicoNames.Prefix}cpu-request: {settings.CpuRequest} is more than the limit, {settings.CpuLimit}: give both");
+            problems.Add($"{PicoNames.Prefix}cpu-request: {settings.CpuRequest} exceeds the limit, {settings.CpuLimit}: set both");
             settings = settings with { CpuRequest = template.CpuRequest, CpuLimit = template.CpuLimit };
         }
 
         if (Quantity.IsMore(settings.MemoryRequest, settings.MemoryLimit))
         {
-            problems.Add($"{PicoNames.Prefix}memory-request: {settings.MemoryRequest} is more than the limit, {settings.MemoryLimit}: give both");
+            problems.Add($"{PicoNames.Prefix}memory-request: {settings.MemoryRequest} exceeds the limit, {settings.MemoryLimit}: set both");
             settings = settings with { MemoryRequest = template.MemoryRequest, MemoryLimit = template.MemoryLimit };
         }
 

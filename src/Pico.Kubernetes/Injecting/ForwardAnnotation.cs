@@ -34,10 +34,10 @@ internal static class ForwardAnnotation
         }
 
         if (ports.Count + errors.Count == 0)
-            errors.Add($"it names no port: give {ForwardedPort.Form}");
+            errors.Add($"no port specified: expected {ForwardedPort.Form}");
         if (template.ClientAudience.Length == 0)
         {
-            errors.Insert(0, "this release takes no ServiceAccount as a client: set auth.serviceAccounts.enabled, or the controller's agent.client-audience");
+            errors.Insert(0, "this release accepts no ServiceAccount clients: set auth.serviceAccounts.enabled, or the controller's agent.client-audience");
             ports.Clear();
         }
 
@@ -56,11 +56,11 @@ internal static class ForwardAnnotation
 
     private static string? FindProblem(ForwardedPort port, List<ForwardedPort> earlier, HashSet<int> used, int firstUnprivileged) => port.Listen.Port switch
     {
-        _ when port.Listen is not LocalhostEndPoint => "only the pod itself may use its access, so give the port without an address",
-        var number when number < firstUnprivileged => $"the sidecar is not root, so give a port from {firstUnprivileged} to 65535",
-        var number when used.Contains(number) => $"the pod uses the port {number} itself, so give another",
-        var number when earlier.Exists(other => other.Listen.Port == number) => $"the port {number} is given before, so give another",
-        _ => earlier.Count == MaxPorts ? $"a pod can have {MaxPorts} such ports" : null,
+        _ when port.Listen is not LocalhostEndPoint => "forwarded ports are private to the pod, so specify the port without an address",
+        var number when number < firstUnprivileged => $"the sidecar does not run as root, so use a port from {firstUnprivileged} to 65535",
+        var number when used.Contains(number) => $"the pod already uses port {number}, so choose another",
+        var number when earlier.Exists(other => other.Listen.Port == number) => $"port {number} is listed twice, so choose another",
+        _ => earlier.Count == MaxPorts ? $"a pod can forward at most {MaxPorts} ports" : null,
     };
 
     private static string? FindProblemOfAll(ForwardedPort port, List<ForwardedPort> earlier, V1PodSpec pod)
@@ -70,7 +70,7 @@ internal static class ForwardAnnotation
         if (earlier.Exists(other => other.IsForAll))
             return ForwardedPort.OneForAll;
         return (pod.Volumes ?? []).Any(volume => volume.Name == ForwardTargets.Volume)
-            ? $"the pod's volume {ForwardTargets.Volume} has a name that the sidecar needs, so rename the volume"
+            ? $"the pod's volume {ForwardTargets.Volume} has a name reserved for the sidecar, so rename the volume"
             : null;
     }
 

@@ -27,7 +27,7 @@ internal static class ForwardSidecar
     {
         var settings = annotations.Where(a => AnnotationReader.IsSetting(a.Key)).OrderBy(a => a.Key, StringComparer.Ordinal)
             .ToLookup(a => a.Key[PicoNames.Prefix.Length..] is var name && (OwnSettings.Contains(name) || IsOfLog(name)));
-        problems.AddRange(settings[false].Select(a => $"{a.Key}: the pod has no agent, and the sidecar of {ForwardAnnotation.Name} has no such setting"));
+        problems.AddRange(settings[false].Select(a => $"{a.Key}: the pod has no agent, and the sidecar for {ForwardAnnotation.Name} has no such setting"));
         return settings[true].ToDictionary();
     }
 

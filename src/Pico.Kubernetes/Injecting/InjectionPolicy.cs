@@ -23,8 +23,8 @@ internal sealed class InjectionPolicy(IReadOnlyList<string> excludedNamespaces, 
             return obstacle;
         if (!(isOfJob || wish.RunsToItsEnd) || version.HasNativeSidecars)
             return null;
-        var cause = version == ApiVersion.Oldest ? "native sidecars are not in use" : $"Kubernetes {version} has no sidecar containers ({ServerVersion.NativeSidecars} has)";
-        var effect = isOfJob ? "it is a Job's, and a sidecar beside it would keep the Job" : "it runs to its end, and a sidecar would keep it";
+        var cause = version == ApiVersion.Oldest ? "native sidecars are not in use" : $"Kubernetes {version} lacks sidecar containers (added in {ServerVersion.NativeSidecars})";
+        var effect = isOfJob ? "it belongs to a Job, and a sidecar would prevent the Job" : "it runs to completion, and a sidecar would prevent it";
         return new(SkipReason.Job, $"{effect} from completing: {cause}");
     }
 

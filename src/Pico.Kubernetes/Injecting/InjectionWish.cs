@@ -51,31 +51,31 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
     private static Obstacle? ObstacleOfForwarder(V1Pod pod)
     {
         if (pod.Spec.HostNetwork == true)
-            return new(SkipReason.HostNetwork, "it uses the host's network, where every program of the node could use its forwarded ports");
+            return new(SkipReason.HostNetwork, "it uses the host network, where every process on the node could use its forwarded ports");
         if (IsForWindows(pod.Spec))
             return new(SkipReason.Windows, "it runs on Windows, and the sidecar's image is for Linux");
         return pod.Spec.Volumes?.FirstOrDefault(v => SidecarLayout.Forwarder.HasVolume(v.Name)) is { } volume
-            ? new(SkipReason.NameTaken, $"its volume {volume.Name} has a name that the sidecar needs: rename the volume")
+            ? new(SkipReason.NameTaken, $"its volume {volume.Name} has a name reserved for the sidecar: rename the volume")
             : OfMirror(pod);
     }
 
     private static Obstacle? ObstacleOf(V1Pod pod, string? inject)
     {
         if (inject is not (null or "true" or "false"))
-            return new(SkipReason.UnclearWish, $"{PicoNames.Inject} is \"{inject}\": give \"true\" or \"false\"");
+            return new(SkipReason.UnclearWish, $"{PicoNames.Inject} is \"{inject}\": expected \"true\" or \"false\"");
         if (pod.Spec.HostNetwork == true)
-            return new(SkipReason.HostNetwork, "it uses the host's network, where its agent could be mistaken for another's: expose it by a PicoEndpoint with serviceRef");
+            return new(SkipReason.HostNetwork, "it uses the host network, where its agent could be mistaken for another pod's: expose it through a PicoEndpoint with serviceRef");
         if (IsForWindows(pod.Spec))
-            return new(SkipReason.Windows, "it runs on Windows, and the agent's image is for Linux: expose it by a PicoEndpoint with serviceRef");
+            return new(SkipReason.Windows, "it runs on Windows, and the agent's image is for Linux: expose it through a PicoEndpoint with serviceRef");
         if (pod.Spec.Volumes?.FirstOrDefault(v => PodInjector.IsAgentVolume(v.Name)) is { } volume)
-            return new(SkipReason.NameTaken, $"its volume {volume.Name} has a name that the agent needs: rename the volume");
+            return new(SkipReason.NameTaken, $"its volume {volume.Name} has a name reserved for the agent: rename the volume");
         if (Value(pod.Metadata.Annotations, Skipped) is { } shortage)
             return new(SkipReason.NoRoom, shortage);
         return OfMirror(pod);
     }
 
     private static Obstacle? OfMirror(V1Pod pod) => Value(pod.Metadata.Annotations, "kubernetes.io/config.mirror") is not null
-        ? new(SkipReason.MirrorPod, "it is the mirror of a static pod, which the kubelet makes without asking")
+        ? new(SkipReason.MirrorPod, "it is the mirror of a static pod, which the kubelet creates without admission")
         : null;
 
     private static bool IsForWindows(V1PodSpec pod) =>

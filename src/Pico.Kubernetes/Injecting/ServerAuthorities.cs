@@ -9,7 +9,7 @@ namespace Pico.Kubernetes.Injecting;
 public static class ServerAuthorities
 {
     /// <summary>What is allowed, in words for people.</summary>
-    public const string Rule = "configmap/NAME or secret/NAME, which has the authorities under ca.crt";
+    public const string Rule = "configmap/NAME or secret/NAME, with the CA certificates under ca.crt";
 
     /// <summary>The entry that holds them, which is the file's name.</summary>
     internal const string Key = "ca.crt";

@@ -161,11 +161,11 @@ internal sealed record AgentPod(
     private static string TroubleOf(V1Pod pod, V1ContainerStatus? container)
     {
         if (IsOnLostNode(pod))
-            return "its node does not answer";
+            return "its node is not responding";
         if (container?.State?.Waiting?.Reason is { Length: > 0 } waiting)
             return waiting;
         if (container?.State?.Terminated is { } terminated)
-            return $"its agent has exited with {terminated.ExitCode}";
+            return $"its agent exited with code {terminated.ExitCode}";
         if (container?.State?.Running is not null)
             return "its agent is not registered yet";
         return (pod.Status?.Conditions ?? []).FirstOrDefault(c => c is { Type: "PodScheduled", Status: "False" })?.Reason ?? $"it is {pod.Status?.Phase ?? "Pending"}";

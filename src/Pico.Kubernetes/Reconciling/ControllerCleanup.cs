@@ -51,7 +51,7 @@ public sealed partial class ControllerCleanup : IDisposable
     internal ControllerCleanup(ControllerOptions options, string deployment, KubeClient client, TimeProvider time, ILogger logger) =>
         (_options, _deployment, _client, _time, _logger) = (options, deployment, client, time, logger);
 
-    private Verdict Uninstalled => new(false, "Uninstalled", $"The release {Release.NameOf(_options)} of Pico, which served it, was uninstalled.");
+    private Verdict Uninstalled => new(false, "Uninstalled", $"The Pico release {Release.NameOf(_options)}, which managed this resource, was uninstalled.");
 
     /// <summary>Does it; gives how many objects were removed. Throws <see cref="IOException"/> at the end if the API server refused a step.</summary>
     public async Task<int> RunAsync(CancellationToken cancellationToken)
@@ -61,7 +61,7 @@ public sealed partial class ControllerCleanup : IDisposable
             await TryAsync($"stop the Deployment {_deployment}", () => StopControllersAsync(new ObjectKey(_options.Namespace, _deployment), cancellationToken)); // 1.
         await TryAsync("read the Lease", () => UntilNobodyLeadsAsync(cancellationToken));
         if (_failures.Count > 0)
-            throw new IOException($"nothing was removed at {_client.Address}, since a controller may still be at work: {string.Join("; ", _failures)}");
+            throw new IOException($"nothing was removed at {_client.Address}, since a controller may still be running: {string.Join("; ", _failures)}");
         var own = Release.NameOf(_options);
         var others = new List<Release?>();
         await TryAsync("look for other releases", FindOthersAsync, isOptional: true);
@@ -152,7 +152,7 @@ public sealed partial class ControllerCleanup : IDisposable
         while (await _client.ListAllAsync(ResourceTypes.Leases, query, cancellationToken) is [{ Spec.HolderIdentity.Length: > 0 } lease] && lease.Metadata.ResourceVersion != seen)
         {
             if (_time.GetElapsedTime(start) >= StopTime)
-                throw new IOException($"the controller {lease.Spec.HolderIdentity} is still at work, so nothing was removed; stop it first, or give --controller-deployment");
+                throw new IOException($"the controller {lease.Spec.HolderIdentity} is still running, so nothing was removed; stop it first, or specify --controller-deployment");
             seen = lease.Metadata.ResourceVersion;
             await Task.Delay(RenewTime, _time, cancellationToken);
         }

@@ -81,10 +81,10 @@ internal sealed class EndpointReconciler(
             return options.ServiceRefs ? await gateways.ReconcileAsync(endpoint, stop) : Programming.Disabled;
         var content = NamespaceReconciler.ContentOf(view.ConfigMaps.Get(new ObjectKey(endpoint.Key.Namespace, PicoNames.ConfigMap)));
         if (AgentConfigWriter.IsIn(endpoint, content))
-            return new Programming(true, "Written", $"It is in the ConfigMap {PicoNames.ConfigMap}, which the agents read.");
+            return new Programming(true, "Written", $"The endpoint is in the ConfigMap {PicoNames.ConfigMap}, which the agents read.");
         return content.Length > AgentConfigWriter.MaxSize - 4096
             ? new Programming(false, "TooMany", $"The ConfigMap {PicoNames.ConfigMap} is full: spread the endpoints over several namespaces.")
-            : new Programming(false, Programming.Pending, $"It is not in the ConfigMap {PicoNames.ConfigMap} yet.");
+            : new Programming(false, Programming.Pending, $"The endpoint is not in the ConfigMap {PicoNames.ConfigMap} yet.");
     }
 
     private void Tell(PicoEndpoint endpoint, PicoEndpointStatus status)

@@ -13,18 +13,18 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
     public static Verdict Of(PicoEndpoint endpoint, EndpointIndex index)
     {
         if (endpoint.IsRemote && endpoint.Key.Namespace != index.Home)
-            return new Verdict(false, "WrongNamespace", $"spec.remote opens a way into another network, so it is allowed only in Pico's own namespace, {index.Home}: ask those who run Pico to create it there.");
+            return new Verdict(false, "WrongNamespace", $"spec.remote gives access to another network, so it is allowed only in Pico's own namespace, {index.Home}: ask your Pico administrator to create it there.");
         var problems = PicoEndpointRules.Problems(endpoint.Spec);
         if (problems.Count > 0)
             return new Verdict(false, "Invalid", string.Join("; ", problems) + ".");
         var owner = index.Owner(endpoint.Spec.EndpointId!);
         if (!endpoint.IsRemote && (owner is { IsRemote: true } || index.IsHeld(endpoint.Spec.EndpointId!)))
-            return new(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: give another spec.endpointId.");
+            return new(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: use another spec.endpointId.");
         if (owner is null || owner.Key == endpoint.Key)
-            return new Verdict(true, "Accepted", "The spec is valid and nobody else has the endpoint ID.");
+            return new Verdict(true, "Accepted", "The spec is valid and the endpoint ID has no conflicts.");
         // Another namespace's names are nobody's business here.
         return owner.Key.Namespace == endpoint.Key.Namespace
-            ? new Verdict(false, "Conflict", $"The PicoEndpoint {owner.Key.Name} already has the endpoint ID \"{endpoint.Spec.EndpointId}\": give another spec.endpointId, or delete that one.")
-            : new Verdict(false, "Conflict", $"A PicoEndpoint of another namespace has had the endpoint ID \"{endpoint.Spec.EndpointId}\" for longer: give another spec.endpointId.");
+            ? new Verdict(false, "Conflict", $"The PicoEndpoint {owner.Key.Name} already has the endpoint ID \"{endpoint.Spec.EndpointId}\": use a different spec.endpointId, or delete that one.")
+            : new Verdict(false, "Conflict", $"A PicoEndpoint in another namespace claimed the endpoint ID \"{endpoint.Spec.EndpointId}\" first: use a different spec.endpointId.");
     }
 }

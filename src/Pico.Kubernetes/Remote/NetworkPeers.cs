@@ -11,18 +11,18 @@ public static class NetworkPeers
 {
     /// <summary>A list of peers, as JSON or YAML.</summary>
     public static OptionType<IReadOnlyList<V1NetworkPolicyPeer>> OptionType { get; } = OptionTypes.Objects(
-        "peers", """peers of a NetworkPolicy, such as [{"podSelector": {"matchLabels": {"app": "etl"}}}]""", Read, KubeJson.Serialize);
+        "peers", """NetworkPolicy peers, such as [{"podSelector": {"matchLabels": {"app": "etl"}}}]""", Read, KubeJson.Serialize);
 
     private static V1NetworkPolicyPeer? Read(JsonElement written, ICollection<string> problems)
     {
         var peer = KubeJson.Deserialize<V1NetworkPolicyPeer>(written);
         // Detect keys that deserialization dropped. A misspelt key would leave an empty selector, which admits everybody.
         if (CountValues(written) != CountValues(JsonElement.Parse(KubeJson.Serialize(peer))))
-            problems.Add($"{written.GetRawText()} has a key that the peer of a NetworkPolicy has not");
+            problems.Add($"{written.GetRawText()} has a key that is not valid in a NetworkPolicy peer");
         else if (peer.IpBlock is null == (peer.NamespaceSelector is null && peer.PodSelector is null))
-            problems.Add("a peer needs either ipBlock, or namespaceSelector and podSelector or one of them");
+            problems.Add("a peer needs either ipBlock, or at least one of namespaceSelector and podSelector");
         else if (peer.IpBlock is { } block && !IPNetwork.TryParse(block.Cidr, out _))
-            problems.Add($"ipBlock.cidr is \"{block.Cidr}\": give a network such as 10.0.0.0/8");
+            problems.Add($"ipBlock.cidr is \"{block.Cidr}\": expected a CIDR range such as 10.0.0.0/8");
         return peer;
     }
 

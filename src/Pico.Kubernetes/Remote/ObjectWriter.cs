@@ -33,7 +33,7 @@ internal sealed partial class ObjectWriter(KubeClient client, string release, IL
         }
         catch (KubeApiException e) when (e.IsRefusal)
         {
-            return new(false, Programming.Refused, $"The API server refuses the {type.Kind} {key.Name}: {e.Message}");
+            return new(false, Programming.Refused, $"The API server rejected the {type.Kind} {key.Name}: {e.Message}");
         }
     }
 

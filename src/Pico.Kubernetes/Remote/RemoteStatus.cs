@@ -21,10 +21,10 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
     public const string ServiceUnreachable = "ServiceUnreachable";
 
     /// <summary>The message for <see cref="HealthCause.Unresponsive"/>.</summary>
-    public const string NoAnswer = "Its agents do not answer: their machine, their network or your load balancer is down.";
+    public const string NoAnswer = "Its agents are not responding: their machine, their network or your load balancer is down.";
 
     /// <summary>The message for <see cref="ServiceUnreachable"/>. Once a service has been reached, only a client shows that it is back.</summary>
-    public static string DescribeService(string error) => $"{error.TrimEnd('.')}. This holds until a connection succeeds.";
+    public static string DescribeService(string error) => $"{error.TrimEnd('.')}. This is reported until a connection succeeds.";
 
     /// <summary>The status that the resource should have.</summary>
     public PicoEndpointStatus Write(PicoEndpoint endpoint, Verdict verdict, string urlTemplate, DateTimeOffset now)
@@ -50,13 +50,13 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
         {
             return endpoint.Metadata.OwnerReferences is { Count: > 0 }
                 ? $"{absence}: see the PicoCustomer {customer}."
-                : $"{absence}, and no PicoCustomer {customer} owns this resource: restore that record, or delete this resource.";
+                : $"{absence}, and no PicoCustomer {customer} owns this resource: restore the PicoCustomer, or delete this resource.";
         }
 
         var refused = facts.Refusal is { } last
             ? string.Create(CultureInfo.InvariantCulture, $" At {last.At.UtcDateTime:s}Z a server refused the agent from {last.Address}: {last.Reason}")
             : "";
-        return $"{absence}: start one with a token that names this ID in full.{refused}";
+        return $"{absence}: start one with a token that lists this exact ID.{refused}";
     }
 
     private EndpointReadiness Readiness(RemoteFacts facts, EndpointHealth health, string reason, string message)
@@ -71,6 +71,6 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
             return new(reason, message, 0, 0);
         return Port is null || Port == facts.OpenPort
             ? new("AgentsReady", message, facts.Agents, facts.Agents)
-            : new("PortNotOpen", $"Not every server accepts connections at port {Port} yet.", 0, facts.Agents);
+            : new("PortNotOpen", $"Not every server accepts connections on port {Port} yet.", 0, facts.Agents);
     }
 }

@@ -48,7 +48,7 @@ internal sealed class ServerClient : IDisposable
     /// </summary>
     public async Task FollowAsync(IPEndPoint admin, Action<PortChanges> onAnswer, CancellationToken stop)
     {
-        using var response = await _limit.RunAsync(token => OpenAsync(admin, token), $"no answer within {Patience.TotalSeconds} s", stop);
+        using var response = await _limit.RunAsync(token => OpenAsync(admin, token), $"no response within {Patience.TotalSeconds} s", stop);
         if (response.StatusCode == HttpStatusCode.NotFound)
         {
             onAnswer(new(null, [])); // a version without the route

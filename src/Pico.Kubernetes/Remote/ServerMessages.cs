@@ -50,7 +50,7 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            throw new TimeoutException("it has fallen silent");
+            throw new TimeoutException("it stopped responding");
         }
         finally
         {
@@ -58,7 +58,7 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
         }
 
         if (_answer is null)
-            throw new InvalidDataException("the answer is no stream of ports");
+            throw new InvalidDataException("the response is not a stream of ports");
     }
 
     private static PortChanges Parse(ReadOnlySequence<byte> data)
@@ -67,7 +67,7 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
         var answer = JsonSerializer.Deserialize(ref json, PortChanges.Json);
         var hasPorts = answer?.Items?.All(port => port?.Endpoint is not null) == true;
         var hasCustomers = (answer?.Customers ?? []).All(customer => customer is { Name: not null, Agents: not null });
-        return hasPorts && hasCustomers ? answer! : throw new InvalidDataException("the answer is no list of ports");
+        return hasPorts && hasCustomers ? answer! : throw new InvalidDataException("the response is not a list of ports");
     }
 
     private SequencePosition ReadLines(ReadOnlySequence<byte> buffer, Action<PortChanges> onAnswer)
@@ -82,7 +82,7 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
                 onAnswer(_answer = Apply(Parse(field.UnreadSequence)));
         }
 
-        return lines.Remaining <= MaxLine ? lines.Position : throw new InvalidDataException($"a message has more than {MaxLine} bytes");
+        return lines.Remaining <= MaxLine ? lines.Position : throw new InvalidDataException($"a message exceeds {MaxLine} bytes");
     }
 
     private PortChanges Apply(PortChanges message) =>

@@ -8,7 +8,7 @@ namespace Pico.Kubernetes.Remote;
 internal sealed record ServerReport(RunningServer Server, PortChanges? Answer, string Failure)
 {
     /// <summary>The failure while the first question is under way.</summary>
-    public const string Pending = "no answer yet";
+    public const string Pending = "no response yet";
 }
 
 /// <summary>What holds for all servers.</summary>
@@ -102,9 +102,9 @@ internal sealed class ServerSurvey(TimeProvider time)
         if (ready.Count == 0)
             return Blocked("No server is ready.");
         if (ready.Find(r => r.Answer is { ServicePorts: null }) is { } old)
-            return Blocked($"The server {old.Server.Name} opens no ports for Services: finish the upgrade, and check that it may list PicoEndpoints.");
+            return Blocked($"The server {old.Server.Name} does not open ports for Services: finish the upgrade, and check that it can list PicoEndpoints.");
         if (ready.Find(r => r.Answer is null) is { } silent)
-            return Blocked($"The controller cannot ask the server {silent.Server.Name} ({silent.Failure}): admit the controller to its admin port.");
+            return Blocked($"The controller cannot query the server {silent.Server.Name} ({silent.Failure}): allow the controller to reach its admin port.");
         var ranges = ready.Select(r => r.Answer!.ServicePorts!).Distinct().ToList();
         return ranges is [var text] && PortRange.TryParse(text, out var range)
             ? new(range, "", isReachable)

@@ -29,7 +29,7 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
         var (name, service, isolation) = (endpoint.Key.Name, view.Services.Get(endpoint.Key), view.ServersPolicy); // 1.
         var policy = view.Policies.Get(PolicyKey(endpoint.Key));
         if (name.Length > MaxServiceName || !char.IsAsciiLetter(name[0]) || name.Contains('.', StringComparison.Ordinal))
-            return (new(false, "InvalidName", $"A Service's name begins with a letter, has no dot and at most {MaxServiceName} characters: rename this resource."), null);
+            return (new(false, "InvalidName", $"A Service name must start with a letter, contain no dots and have at most {MaxServiceName} characters: rename this resource."), null);
         if (service?.Metadata is { } found && RemoteObjects.OwnerOf(found) != endpoint.Metadata.Uid && !(RemoteObjects.IsOrphan(found) && Release.MarkOf(found) == release))
             return (Taken($"Service {name}"), null);
         if (isolation is not null && policy is not null && !IsOf(endpoint, policy))
@@ -51,10 +51,10 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
         if (await _writer.WriteAsync(ResourceTypes.Services, service, _objects.Service(endpoint, port), RemoteObjects.Patch, stop) is { } refused) // 4.
             return (refused, open);
         var peers = wish.From is null ? "the chart's networkPolicy.remoteFrom" : "spec.service.from";
-        var who = isRestricted ? $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} admits only {peers}" : "Every pod of the cluster may connect";
+        var who = isRestricted ? $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} allows only {peers}" : "Every pod in the cluster can connect";
         var rule = endpoint.Spec.Setting("access") is null ? "without a token" : "subject to spec.access";
-        var caveat = !isRestricted ? "" : " The proxy port reaches the endpoint too: guard it with networkPolicy.proxyFrom or auth.clients.";
-        return (new(true, "ServiceCreated", $"The Service {name} leads to port {port} of the servers. {who}, {rule}.{caveat}"), port);
+        var caveat = !isRestricted ? "" : " The proxy port reaches the endpoint too: restrict it with networkPolicy.proxyFrom or auth.clients.";
+        return (new(true, "ServiceCreated", $"The Service {name} routes to port {port} on the servers. {who}, {rule}.{caveat}"), port);
     }
 
     /// <summary>Deletes what this release made under the name and no longer needs. True if it has deleted a Service.</summary>
@@ -117,10 +117,10 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
 
     // It may be one of Pico's own, such as pico-proxy, so nobody is advised to remove it.
     private static Programming Taken(string what) =>
-        new(false, Programming.NameTaken, $"The {what} exists and is not this resource's: rename this resource, or the customer's entry that it comes from.");
+        new(false, Programming.NameTaken, $"The {what} exists and is not owned by this resource: rename the resource or its PicoCustomer entry.");
 
     private static Programming NoFreePort(ServersState servers) => new(
-        false, Programming.NoFreePort, $"Every port of {servers.Range} is in use, or was freed within the last {PortLedger.Quarantine.TotalMinutes} minutes: widen server.servicePorts.");
+        false, Programming.NoFreePort, $"Every port in {servers.Range} is in use, or was freed within the last {PortLedger.Quarantine.TotalMinutes} minutes: widen server.servicePorts.");
 
     [LoggerMessage(6594, LogLevel.Warning, "The Service {Key} led to the port of another endpoint. It selects no server until its PicoEndpoint has a port.")]
     private partial void LogDisconnected(ObjectKey key);

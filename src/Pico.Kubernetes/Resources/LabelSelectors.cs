@@ -24,16 +24,16 @@ internal static class LabelSelectors
     public static IEnumerable<string> Problems(V1LabelSelector selector)
     {
         if (selector.MatchLabels is null or { Count: 0 } && selector.MatchExpressions is null or { Count: 0 })
-            yield return "spec.selector is empty: give matchLabels or matchExpressions";
+            yield return "spec.selector is empty: specify matchLabels or matchExpressions";
         foreach (var expression in selector.MatchExpressions ?? [])
         {
             var hasValues = expression.Values is { Count: > 0 };
             if (string.IsNullOrEmpty(expression.Key))
-                yield return "an expression of spec.selector.matchExpressions has no key: give the label's name";
+                yield return "an expression in spec.selector.matchExpressions has no key: specify the label's name";
             else if (expression.OperatorProperty is not ("In" or "NotIn" or "Exists" or "DoesNotExist"))
-                yield return $"spec.selector's operator for {expression.Key} is \"{expression.OperatorProperty}\": give In, NotIn, Exists or DoesNotExist";
+                yield return $"spec.selector's operator for {expression.Key} is \"{expression.OperatorProperty}\": expected In, NotIn, Exists or DoesNotExist";
             else if (expression.OperatorProperty is "In" or "NotIn" != hasValues)
-                yield return $"spec.selector's operator {expression.OperatorProperty} for {expression.Key} {(hasValues ? "takes no values: leave them out" : "has no values: give some")}";
+                yield return $"spec.selector's operator {expression.OperatorProperty} for {expression.Key} {(hasValues ? "does not accept values: remove them" : "has no values: add at least one")}";
         }
     }
 

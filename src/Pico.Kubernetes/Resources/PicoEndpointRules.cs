@@ -19,11 +19,11 @@ internal static partial class PicoEndpointRules
     {
         var problems = new List<string>();
         if (spec.EndpointId is null || !DnsLabel().IsMatch(spec.EndpointId))
-            problems.Add($"spec.endpointId is \"{spec.EndpointId}\": give 1 to 63 of a-z, 0-9 and '-', beginning and ending with a letter or digit");
+            problems.Add($"spec.endpointId is \"{spec.EndpointId}\": use 1 to 63 characters: a-z, 0-9 and '-', starting and ending with an alphanumeric");
         if (spec.Protocol is not (null or "HTTP" or "H2C" or "HTTPS" or "H2" or "TCP"))
-            problems.Add($"spec.protocol is \"{spec.Protocol}\": give HTTP, H2C, HTTPS, H2 or TCP");
+            problems.Add($"spec.protocol is \"{spec.Protocol}\": expected HTTP, H2C, HTTPS, H2 or TCP");
         if (spec.Tls is not null && !spec.UsesTls)
-            problems.Add("spec.tls is for protocol HTTPS or H2: set spec.protocol or leave spec.tls out");
+            problems.Add("spec.tls requires protocol HTTPS or H2: set spec.protocol or remove spec.tls");
         Target(spec, problems);
         Health(spec, problems);
         PicoEndpointPolicy.Check(spec, problems);
@@ -33,37 +33,37 @@ internal static partial class PicoEndpointRules
     private static void Target(PicoEndpointSpec spec, List<string> problems)
     {
         if (spec.Service is not null && spec.Remote is null)
-            problems.Add("spec.service is for spec.remote: leave it out, or name an existing Service in spec.serviceRef");
+            problems.Add("spec.service requires spec.remote: remove it, or name an existing Service in spec.serviceRef");
         if (spec.Remote is not null)
             Remote(spec, problems);
         else if (spec.Selector is not null == spec.ServiceRef is not null)
-            problems.Add("give either spec.selector with spec.port, or spec.serviceRef, or spec.remote");
+            problems.Add("specify exactly one of spec.selector with spec.port, spec.serviceRef, or spec.remote");
         else if (spec.Selector is not null)
         {
             problems.AddRange(LabelSelectors.Problems(spec.Selector));
             if (spec.Port is not (>= 1 and <= 65535))
-                problems.Add($"spec.port is {spec.Port?.ToString() ?? "missing"}: give the port that the pods listen on, 1 to 65535");
+                problems.Add($"spec.port is {spec.Port?.ToString() ?? "missing"}: specify the port that the pods listen on, 1 to 65535");
             if (spec.Server is not null || spec.TokenSecretRef is not null || spec.Replicas is not null)
-                problems.Add("spec.server, spec.tokenSecretRef and spec.replicas are for spec.serviceRef: pods with a sidecar take annotations instead");
+                problems.Add("spec.server, spec.tokenSecretRef and spec.replicas require spec.serviceRef: for pods with a sidecar, use annotations instead");
         }
         else if (spec.ServiceRef is { } service)
         {
             if (spec.Port is not null)
-                problems.Add("spec.port is for spec.selector: give the Service's port as spec.serviceRef.port");
+                problems.Add("spec.port requires spec.selector: specify the Service's port as spec.serviceRef.port");
             if (service.Name is null || !DnsLabel().IsMatch(service.Name))
-                problems.Add($"spec.serviceRef.name is \"{service.Name}\": give the name of a Service");
+                problems.Add($"spec.serviceRef.name is \"{service.Name}\": specify the name of a Service");
             if (service.Port is null || !(int.TryParse(service.Port.Value, out var number) ? number is >= 1 and <= 65535 : DnsLabel().IsMatch(service.Port.Value)))
-                problems.Add($"spec.serviceRef.port is \"{service.Port?.Value}\": give the number or the name of a port of the Service");
+                problems.Add($"spec.serviceRef.port is \"{service.Port?.Value}\": specify a port of the Service by number or name");
             if (spec.Replicas is not (null or (>= 1 and <= MaxReplicas)))
-                problems.Add($"spec.replicas is {spec.Replicas}: give 1 to {MaxReplicas}");
+                problems.Add($"spec.replicas is {spec.Replicas}: expected 1 to {MaxReplicas}");
             if (spec.Server is not null && !(Uri.TryCreate(spec.Server, UriKind.Absolute, out var server)
                 && server.Scheme is "ws" or "wss" or "http" or "https" && server.Host.Length > 0 && server.UserInfo.Length + server.Query.Length + server.Fragment.Length == 0))
             {
-                problems.Add($"spec.server is \"{UrlText.HideSecrets(spec.Server)}\": give the upstream port of a server, such as wss://pico.example.com");
+                problems.Add($"spec.server is \"{UrlText.HideSecrets(spec.Server)}\": specify the upstream port of a server, such as wss://pico.example.com");
             }
 
             if (spec.TokenSecretRef is { } secret && (secret.Name is null || !DnsName().IsMatch(secret.Name)))
-                problems.Add($"spec.tokenSecretRef.name is \"{secret.Name}\": give the name of a Secret");
+                problems.Add($"spec.tokenSecretRef.name is \"{secret.Name}\": specify the name of a Secret");
         }
     }
 
@@ -75,13 +75,13 @@ internal static partial class PicoEndpointRules
             ("tokenSecretRef", spec.TokenSecretRef), ("replicas", spec.Replicas), ("tls", spec.Tls), ("healthCheck", spec.HealthCheck),
         ];
         foreach (var (name, _) in ofAgents.Where(f => f.Value is not null))
-            problems.Add($"spec.{name} is for agents in this cluster: leave it out with spec.remote");
+            problems.Add($"spec.{name} cannot be used with spec.remote: remove it, as it applies only to agents in this cluster");
         if (PicoEndpointPolicy.Of(spec) is { Host: EndpointPolicy.Local } or { Origin: EndpointPolicy.Local })
-            problems.Add("spec.hostHeader and spec.origin cannot be local with spec.remote, since only the agent knows its service's address: give the value, or set it on the agent");
+            problems.Add("spec.hostHeader and spec.origin cannot be local with spec.remote, since only the agent knows its service's address: specify the value, or set it on the agent");
         if (spec.Service is { Port: not (>= 1 and <= 65535) } service)
-            problems.Add($"spec.service.port is {service.Port?.ToString() ?? "missing"}: give the port that clients connect to, 1 to 65535");
+            problems.Add($"spec.service.port is {service.Port?.ToString() ?? "missing"}: specify the port that clients connect to, 1 to 65535");
         if (spec.Service?.From is { Count: 0 })
-            problems.Add("spec.service.from is empty: give peers as in a NetworkPolicy, or leave it out to admit everybody");
+            problems.Add("spec.service.from is empty: specify peers as in a NetworkPolicy, or omit it to allow all clients");
     }
 
     private static void Health(PicoEndpointSpec spec, List<string> problems)
@@ -89,19 +89,19 @@ internal static partial class PicoEndpointRules
         if (spec.HealthCheck is not { } health)
             return;
         if (health.Path is not null && !HealthPath().IsMatch(health.Path))
-            problems.Add($"spec.healthCheck.path is \"{health.Path}\": give an HTTP path that begins with /, or leave it out to check by a connect");
+            problems.Add($"spec.healthCheck.path is \"{health.Path}\": specify an HTTP path that begins with /, or omit it to use a TCP check");
         if (health.Path is not null && spec.Protocol is "TCP" or "H2C" or "H2")
-            problems.Add($"spec.healthCheck.path is for HTTP and HTTPS: leave it out to check a {spec.Protocol} service by a connect");
+            problems.Add($"spec.healthCheck.path requires HTTP or HTTPS: with {spec.Protocol}, omit it to use a TCP check");
         foreach (var (name, value) in new[] { ("interval", health.Interval), ("timeout", health.Timeout) })
         {
             if (value is not null && !(Duration.TryParse(value, out var duration) && duration >= ShortestCheck && duration <= LongestCheck))
-                problems.Add($"spec.healthCheck.{name} is \"{value}\": give a duration such as 500ms, 10s or 1m");
+                problems.Add($"spec.healthCheck.{name} is \"{value}\": expected a duration such as 500ms, 10s or 1m");
         }
 
         foreach (var (name, value) in new[] { ("healthyThreshold", health.HealthyThreshold), ("unhealthyThreshold", health.UnhealthyThreshold) })
         {
             if (value is not (null or (>= 1 and <= 100)))
-                problems.Add($"spec.healthCheck.{name} is {value}: give 1 to 100");
+                problems.Add($"spec.healthCheck.{name} is {value}: expected 1 to 100");
         }
     }
 

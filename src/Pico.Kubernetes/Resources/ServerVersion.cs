@@ -36,6 +36,6 @@ internal readonly record struct ServerVersion(int Major, int Minor) : IComparabl
         var digits = (text ?? "").AsSpan().TrimEnd('+');
         return int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new FormatException($"\"{text}\" is no part of a version of Kubernetes.");
+            : throw new FormatException($"\"{text}\" is not a valid Kubernetes version component.");
     }
 }

@@ -42,7 +42,7 @@ internal sealed class WatchGuard : IDisposable
             var (resource, provedAt) = _proofs.Values.DefaultIfEmpty((Resource: "", At: now)).MinBy(static proof => proof.At);
             var left = Limit - time.GetElapsedTime(Math.Max(provedAt, began), now);
             if (left <= TimeSpan.Zero)
-                return $"its watch of {resource} in the Kubernetes API has failed for {Limit.TotalMinutes:0} minutes";
+                return $"its watch of {resource} in the Kubernetes API has been failing for {Limit.TotalMinutes:0} minutes";
             await Task.Delay(left, time, cancellationToken);
         }
     }

@@ -7,7 +7,7 @@ public static class CustomerClients
     public const int MaxItems = 100;
 
     /// <summary>The required format, for error messages.</summary>
-    public const string Rule = "NAMESPACE/SERVICEACCOUNT or NAMESPACE/*, in lower case, such as jobs/acme-sync";
+    public const string Rule = "NAMESPACE/SERVICEACCOUNT or NAMESPACE/*, in lowercase, such as jobs/acme-sync";
 
     private const int MaxNamespace = 63;
     private const int MaxAccount = 253;

@@ -33,7 +33,7 @@ public static class CustomerDocuments
             else if (name is not null)
                 records[name] = (document.Line, Join(records.GetValueOrDefault(name).Record, ReadRecord(name, document.Value)));
             else if (document.IsFragment && last is not null)
-                records[last] = (document.Line, InDoubt(records[last].Record, "a line --- cuts its document in two: remove that line"));
+                records[last] = (document.Line, InDoubt(records[last].Record, "a --- line splits its document in two: remove that line"));
             else
                 nameless.Add(document);
             last = name;
@@ -80,8 +80,8 @@ public static class CustomerDocuments
     };
 
     private static string ExplainNameless(YamlDocument document) => document.Mistake ?? (NameOf(document.Value) is { } name
-        ? $"line {document.Line}: metadata.name is \"{FieldReader.Hide(name)}\": give {CustomerRules.NameRule}"
-        : $"line {document.Line}: give a document with {Head}");
+        ? $"line {document.Line}: metadata.name is \"{FieldReader.Hide(name)}\": expected {CustomerRules.NameRule}"
+        : $"line {document.Line}: expected a document with {Head}");
 
     // Identifies the customer by its secrets' hashes, so that an edit which revokes access applies even if it breaks the name.
     private static string? FindHolder(JsonElement document, CustomerList known)
@@ -95,7 +95,7 @@ public static class CustomerDocuments
     {
         var record = CustomerRules.Read(name, Member(document, "spec")) with { Labels = LabelsOf(document) };
         if ($"{Member(document, "apiVersion")}" != CustomerRecord.ApiVersion || $"{Member(document, "kind")}" != CustomerRecord.Kind)
-            record = record with { Problems = [.. record.Problems, $"give a document with {Head}"] };
+            record = record with { Problems = [.. record.Problems, $"expected a document with {Head}"] };
 
         return FindDoubts(document).Aggregate(record, InDoubt);
     }
@@ -109,13 +109,13 @@ public static class CustomerDocuments
         foreach (var field in document.EnumerateObject())
         {
             if (field.Name is not ("apiVersion" or "kind" or "metadata" or "spec" or "status"))
-                yield return $"{FieldReader.Hide(field.Name)} is unknown here: indent it under spec";
+                yield return $"{FieldReader.Hide(field.Name)} is not a top-level field: indent it under spec";
             else if (field.Name is "metadata" or "status" && Members(field.Value, "suspended").Any())
                 yield return $"{field.Name}.suspended has no effect there: move it under spec";
         }
 
         if (FindRepeatedKey(document) is { } key)
-            yield return $"{FieldReader.Hide(key)} stands twice: give each key once; a line --- separates documents";
+            yield return $"{FieldReader.Hide(key)} appears twice: specify each key once, and separate documents with a --- line";
     }
 
     private static string? FindRepeatedKey(JsonElement value)
@@ -131,7 +131,7 @@ public static class CustomerDocuments
     // If a customer's two documents differ, the intent is unclear, so suspend the customer.
     private static CustomerRecord Join(CustomerRecord? first, CustomerRecord second)
     {
-        const string Twice = "it stands a second time: give each customer one document";
+        const string Twice = "it is defined twice: use one document per customer";
         if (first is null)
             return second;
         var joined = second with { Problems = [.. first.Problems.Union(second.Problems).Union([Twice])] };

@@ -20,10 +20,10 @@ public static class CustomerRules
     public const int MaxEndpoints = 64;
 
     /// <summary>The required format of a customer's name.</summary>
-    public const string NameRule = "1 to 61 lower-case letters, digits and hyphens, with a letter or digit at each end";
+    public const string NameRule = "1 to 61 lowercase letters, digits and hyphens, starting and ending with a letter or digit";
 
     /// <summary>The required format of an entry's name. Hyphens are forbidden so that two records never produce the same endpoint ID.</summary>
-    public const string EntryNameRule = "lower-case letters and digits, without a hyphen";
+    public const string EntryNameRule = "lowercase letters and digits, without hyphens";
 
     private const int MaxIdLength = 63;
 
@@ -47,7 +47,7 @@ public static class CustomerRules
         var problems = new List<string>();
         var fields = new FieldReader(spec, "spec", problems);
         if (!IsName(name))
-            problems.Add($"metadata.name is \"{FieldReader.Hide(name)}\": give {NameRule}");
+            problems.Add($"metadata.name is \"{FieldReader.Hide(name)}\": expected {NameRule}");
         if (problems.Count > 0 || !fields.Expect(SpecKeys))
             return new(name, [], [], IsSuspended: false) { Problems = problems, HasUnknownIds = true };
 
@@ -87,7 +87,7 @@ public static class CustomerRules
             if (problems.Count > before || (twin is not null && twin != credential))
                 wrong.Add(hash);
             if (twin is not null)
-                problems.Add($"{fields.Path}.sha256 stands twice: remove one");
+                problems.Add($"{fields.Path}.sha256 appears twice: remove one");
             if (problems.Count == before)
                 credentials.Add(credential);
         }
@@ -124,7 +124,7 @@ public static class CustomerRules
             if (problems.Count > before || (twin is not null && twin with { Index = index } != endpoint))
                 wrongIds.Add(endpoint.Id);
             if (twin is not null)
-                problems.Add($"{fields.Path}.name is \"{endpoint.Name}\" a second time: give each entry its own name");
+                problems.Add($"{fields.Path}.name \"{endpoint.Name}\" is a duplicate: give each entry a unique name");
             if (problems.Count == before)
                 endpoints.Add(endpoint);
         }
@@ -141,7 +141,7 @@ public static class CustomerRules
         if (!IsEntryName(name))
             fields.Refuse<string>("name", EntryNameRule);
         else if (id.Length > MaxIdLength)
-            fields.Refuse<string>("name", $"a shorter one, since the endpoint ID {customer}-NAME may have {MaxIdLength} characters");
+            fields.Refuse<string>("name", $"a shorter name, because the endpoint ID {customer}-NAME is limited to {MaxIdLength} characters");
 
         var port = fields.Number("port", ushort.MaxValue);
         var protocol = fields.Text("protocol") ?? (port is null ? null : "HTTP");
@@ -149,7 +149,7 @@ public static class CustomerRules
             fields.Refuse<string>("protocol", $"one of {string.Join(", ", Protocols)}");
         var hasFrom = fields.Find("from") is not null;
         if (hasFrom && fields.Find("port") is null)
-            problems.Add($"{fields.Path}.from guards a Service, and the entry has none: give port too, or leave it out");
+            problems.Add($"{fields.Path}.from applies to a Service, but this entry has none: set port, or remove from");
 
         return new(name, id)
         {
@@ -165,7 +165,7 @@ public static class CustomerRules
     {
         var policy = PolicyFields.Read(fields.Raw, fields.Path, isTcp, problems);
         if (policy.Host == EndpointPolicy.Local || policy.Origin == EndpointPolicy.Local)
-            problems.Add($"{fields.Path}: only the agent knows what local stands for: give hostHeader and origin in full, or set them in the agent's file");
+            problems.Add($"{fields.Path}: only the agent can resolve local: set explicit hostHeader and origin values, or set them in the agent's file");
         if (policy.Check(isHttp: true) is { } problem)
             problems.Add($"{fields.Path}: {problem}");
         return policy;

@@ -6,7 +6,7 @@ namespace Pico.Model.Customers;
 public static class CustomerWarnings
 {
     /// <summary>The warning for a customers file without records.</summary>
-    public const string NoRecord = "The customers file has no record, so it admits no customer. Append one with pico invite.";
+    public const string NoRecord = "The customers file has no PicoCustomer, so all customers are rejected. Append one with pico invite.";
 
     /// <summary>The warning for a record whose secrets have all expired at <paramref name="now"/>; null for any other, and for a suspended one.</summary>
     public static string? OfExpiry(CustomerRecord record, DateTimeOffset now)
@@ -14,8 +14,8 @@ public static class CustomerWarnings
         ArgumentNullException.ThrowIfNull(record);
         if (record.IsSuspended || EndOf(record) is not { } end || end > now)
             return null;
-        return $"The last secret of {record.Name} expired at {Timestamp.Format(end)}, so its record admits no agent. "
-            + "Make a new one with pico invite --new-secret.";
+        return $"The last secret of {record.Name} expired at {Timestamp.Format(end)}, so its agents are rejected. "
+            + "Create a new one with pico invite --new-secret.";
     }
 
     /// <summary>When the last secret of <paramref name="record"/> expires; null if one never does, or if it has none.</summary>

@@ -19,7 +19,7 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
     public const string TargetForm = "ENDPOINT or ENDPOINT/HOST:PORT, such as acme-db or acme-net/db.corp:5432";
 
     /// <summary>The error message for a second <c>PORT=*</c>.</summary>
-    public const string OneForAll = "one port with * leads to all targets, so give * only once";
+    public const string OneForAll = "one port with * serves all targets, so specify * only once";
 
     /// <summary>The URL path at which a forwarder with <c>PORT=*</c> returns a target's loopback address. <c>KEY/TARGET</c> follows it.</summary>
     public const string PagePath = "/ports/";
@@ -41,7 +41,7 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
         foreach (var text in texts.SelectMany(text => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)))
         {
             var port = Read(text);
-            if ((port is null ? $"give {Form}" : port.FindProblem()) is { } problem)
+            if ((port is null ? $"expected {Form}" : port.FindProblem()) is { } problem)
                 errors.Add($"'{PrintableText.Of(Secrets.Hide(text))}' is not allowed: {problem}");
             else
                 ports.Add(port!);
@@ -87,12 +87,12 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
     public string? FindProblem()
     {
         if (IsForAll)
-            return Listen is LocalhostEndPoint { Port: > 0 } ? null : "* chooses its own addresses, so give only a port from 1 to 65535, such as 15432=*";
+            return Listen is LocalhostEndPoint { Port: > 0 } ? null : "* chooses its own addresses, so specify only a port from 1 to 65535, such as 15432=*";
         if (EndpointId.Contains('*', StringComparison.Ordinal))
-            return "* stands alone, as in 15432=*, and each request then names its endpoint and destination";
+            return "* must be used alone, as in 15432=*; each request then names its endpoint and destination";
         if (!IsLabel(EndpointId))
-            return "an endpoint ID has 1 to 63 of a-z, 0-9 and '-', beginning and ending with a letter or digit, and a destination follows it after a slash";
-        return Destination is null || IsDestination(Destination) ? null : $"a destination is {DestinationForm}";
+            return "an endpoint ID has 1 to 63 characters from a-z, 0-9 and '-', beginning and ending with a letter or digit; a destination goes after a slash";
+        return Destination is null || IsDestination(Destination) ? null : $"a destination must be {DestinationForm}";
     }
 
     // Duplicates the endpoint ID rule of Pico.Tunnel, which this project does not reference. A test compares the two.

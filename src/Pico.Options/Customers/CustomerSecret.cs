@@ -17,7 +17,7 @@ public static class CustomerSecret
     public const int Digits = 64;
 
     /// <summary>What is wrong with a token that has the prefix, but is not well-formed.</summary>
-    public const string Damaged = "the secret is damaged: 64 digits from 0 to f must follow its prefix; copy it again";
+    public const string Damaged = "the secret is malformed: 64 hex digits must follow its prefix; copy it again";
 
     /// <summary>The refusal text after a suspended customer's name. Released servers send no error code for it, so the text must not change.</summary>
     public const string Suspended = "is suspended; the server's operator can lift that";

@@ -92,9 +92,9 @@ public sealed record EndpointPolicy
         var changed = value.Length > MaxLength ? null : setting.Set(this, value.Trim());
         policy = changed ?? this;
         error = changed is not null ? null
-            : value.Length > MaxLength ? $"{name} has {value.Length} characters: give at most {MaxLength}"
-            : name == "access" && AccessRule.FindMistypedNetwork(value) is { } doubt ? $"{name} is \"{value}\": {doubt}. The rule takes {setting.Expected}"
-            : $"{name} is \"{value}\": give {setting.Expected}";
+            : value.Length > MaxLength ? $"{name} has {value.Length} characters: the maximum is {MaxLength}"
+            : name == "access" && AccessRule.FindMistypedNetwork(value) is { } doubt ? $"{name} is \"{value}\": {doubt}. The rule accepts {setting.Expected}"
+            : $"{name} is \"{value}\": expected {setting.Expected}";
         return error is null;
     }
 
@@ -130,7 +130,7 @@ public sealed record EndpointPolicy
         if (!isHttp && SettingTable.All.Select(setting => setting.RefuseForTcp(this)).FirstOrDefault(misfit => misfit is not null) is { } first)
             return first;
         return EncodeValues().Length is > MaxLength and var length
-            ? $"the settings have {length} characters together: give at most {MaxLength}, with fewer and wider networks"
+            ? $"the settings total {length} characters: the maximum is {MaxLength}, so use fewer, wider networks"
             : null;
     }
 

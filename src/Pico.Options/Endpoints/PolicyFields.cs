@@ -33,7 +33,7 @@ public static class PolicyFields
                 if (!policy.TrySet(setting.Name, value, out var changed, out var error))
                     found.Add($"{place}{error[setting.Name.Length..]}"); // replace the setting's name, which begins the error, with the field's path
                 else if (isTcp && setting.RefuseForTcp(changed) is not null)
-                    found.Add($"{place} is for HTTP, H2C and HTTPS: leave it out with protocol TCP");
+                    found.Add($"{place} applies only to HTTP, H2C and HTTPS: omit it with protocol TCP");
                 else
                     policy = changed;
             }
@@ -51,7 +51,7 @@ public static class PolicyFields
         if (field.ValueKind is JsonValueKind.String or JsonValueKind.Number)
             return [(path, field.ToString())];
         if (field.ValueKind != JsonValueKind.Null)
-            problems.Add($"{path} is {FieldReader.Hide(field.GetRawText())}: give a text");
+            problems.Add($"{path} is {FieldReader.Hide(field.GetRawText())}: expected a string");
         return [];
     }
 
@@ -64,12 +64,12 @@ public static class PolicyFields
         var (type, name) = (fields.Text("type"), fields.Text("sessionName"));
         var text = (type ?? "Cookie") + (name is null ? "" : $":{name}");
         if (type is not (null or "Cookie" or "Header" or "Address"))
-            problems.Add($"{path}.type is \"{type}\": give Cookie, Header or Address");
+            problems.Add($"{path}.type is \"{type}\": expected Cookie, Header or Address");
         else if (type == "Address" && name is not null)
-            problems.Add($"{path}.sessionName is for Cookie and Header: leave it out with Address");
+            problems.Add($"{path}.sessionName applies only to Cookie and Header: omit it with Address");
         else if (!SessionRule.TryParse(text, out _))
-            problems.Add($"{path}.sessionName is \"{name}\": give "
-                + (type == "Header" ? "a header of the service's own, such as mcp-session-id" : "1 to 128 letters, digits, '-', '_' and '.'"));
+            problems.Add($"{path}.sessionName is \"{name}\": expected "
+                + (type == "Header" ? "a header defined by the service, such as mcp-session-id" : "1 to 128 letters, digits, '-', '_' and '.'"));
         else
             return [(path, text)];
         return [];
@@ -80,7 +80,7 @@ public static class PolicyFields
     {
         if (access.ValueKind != JsonValueKind.Object || access.GetPropertyCount() == 0)
         {
-            problems.Add($"{path} names no rule: give {AccessKeys} in it, or leave it out");
+            problems.Add($"{path} has no rules: set {AccessKeys} in it, or omit it");
             return [];
         }
 
@@ -91,11 +91,11 @@ public static class PolicyFields
             if (field.Name == "networks")
                 parts.AddRange(ReadNetworks(field.Value, place, problems).Select(network => (place, network)));
             else if (field.Name is not ("token" or "basic" or "preflight"))
-                problems.Add($"{place} is unknown: give {AccessKeys}");
+                problems.Add($"{place} is unknown: expected {AccessKeys}");
             else if (field.Value.ValueKind == JsonValueKind.True)
                 parts.Add((place, field.Name));
             else if (field.Value.ValueKind != JsonValueKind.False)
-                problems.Add($"{place} is {field.Value.GetRawText()}: give true or false");
+                problems.Add($"{place} is {field.Value.GetRawText()}: expected true or false");
         }
 
         return parts;
@@ -105,7 +105,7 @@ public static class PolicyFields
     {
         if (list.ValueKind != JsonValueKind.Array || list.GetArrayLength() == 0)
         {
-            problems.Add($"{path} is {list.GetRawText()}: give a list such as [10.0.0.0/8], or leave it out");
+            problems.Add($"{path} is {list.GetRawText()}: specify a list such as [10.0.0.0/8], or omit it");
             return [];
         }
 
@@ -115,7 +115,7 @@ public static class PolicyFields
             if (AccessRule.TryParse(text, out var rule) && rule is { Networks: [_], NeedsToken: false, PassesPreflights: false })
                 networks.Add(text);
             else
-                problems.Add($"{path} has \"{text}\": {AccessRule.FindMistypedNetwork(text) ?? "give an address or a network, such as 10.0.0.0/8"}");
+                problems.Add($"{path} has \"{text}\": {AccessRule.FindMistypedNetwork(text) ?? "specify an address or a network, such as 10.0.0.0/8"}");
         }
 
         return networks;

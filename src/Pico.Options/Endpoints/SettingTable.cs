@@ -82,7 +82,7 @@ internal static class SettingTable
             Merge = (a, b, _) => a with { Session = Either(a.Session, b.Session) },
             Override = (agents, declared) => agents with { Session = declared.Session ?? agents.Session },
             Effect = ChangeRule.Harmless("it only chooses among the endpoint's agents"),
-            RefuseForTcp = p => p.Session is { IsAddress: false } ? $"{ForHttp("this kind of session")}: give session=address" : null,
+            RefuseForTcp = p => p.Session is { IsAddress: false } ? $"{ForHttp("this kind of session")}: use session=address" : null,
             Read = PolicyFields.ReadSession,
         },
         new("response-timeout", "responseTimeout", ExpectedTimeout)
@@ -125,7 +125,7 @@ internal static class SettingTable
         },
     ];
 
-    private static string ForHttp(string what) => $"{what} is for HTTP services only";
+    private static string ForHttp(string what) => $"{what} applies only to HTTP services";
 
     private static bool IsHost(string text) =>
         !text.AsSpan().ContainsAnyExcept(HostChars) && !text.EndsWith(':') && !text.All(char.IsAsciiDigit)

@@ -17,7 +17,7 @@ public sealed record CredentialKind(string Name, string Advice, bool IsPrivate =
     private const byte Integer = 0x02, Bits = 0x03, Octets = 0x04, Identifier = 0x06, Sequence = 0x30, Explicit = 0xA0;
 
     /// <summary>A JSON Web Key, or a set of them.</summary>
-    public static CredentialKind Jwk { get; } = new("a JSON Web Key or a set of them", $"give it to {AnyPort}.jwks-file");
+    public static CredentialKind Jwk { get; } = new("a JSON Web Key or key set", $"pass it to {AnyPort}.jwks-file");
 
     /// <summary>What <paramref name="file"/> is, also under one layer of base64, as Kubernetes and identity providers show keys. Null if it is of no known kind.</summary>
     public static CredentialKind? Of(byte[] file)
@@ -36,8 +36,8 @@ public sealed record CredentialKind(string Name, string Advice, bool IsPrivate =
     /// <summary>What a PEM block with <paramref name="label"/> is, if it has certificates in a form that Pico does not read; else null.</summary>
     public static CredentialKind? OfUnreadBlock(string label) => label switch
     {
-        "TRUSTED CERTIFICATE" or "X509 CERTIFICATE" => new("a certificate in OpenSSL's own form", "convert it with 'openssl x509 -in FILE'"),
-        "PKCS7" => new("a PKCS #7 file of certificates", "convert it with 'openssl pkcs7 -print_certs -in FILE'"),
+        "TRUSTED CERTIFICATE" or "X509 CERTIFICATE" => new("a certificate in OpenSSL's own format", "convert it with 'openssl x509 -in FILE'"),
+        "PKCS7" => new("a PKCS #7 certificate bundle", "convert it with 'openssl pkcs7 -print_certs -in FILE'"),
         _ => null,
     };
 
@@ -66,24 +66,24 @@ public sealed record CredentialKind(string Name, string Advice, bool IsPrivate =
     private static CredentialKind? OfText(string text)
     {
         if (Has("BEGIN OPENSSH PRIVATE KEY") || Has("PuTTY-User-Key-File"))
-            return new("an SSH private key", "convert a copy with 'ssh-keygen -p -m PKCS8 -f COPY', or make a key with 'pico token key'", IsPrivate: true);
+            return new("an SSH private key", "convert a copy with 'ssh-keygen -p -m PKCS8 -f COPY', or create a key with 'pico token key'", IsPrivate: true);
         // The base64 of an SSH key begins with the name of its kind.
         if (Has("AAAAB3NzaC1") || Has("AAAAC3NzaC1") || Has("AAAAE2VjZHNh") || Has("@openssh.com AAAA"))
             return new("an SSH public key", $"convert it with 'ssh-keygen -e -m PKCS8 -f FILE' for {PublicKeyFiles}");
         if (Has("{") && (Has("\"kty\"") || Has("\"keys\"")))
             return Jwk;
         if (Has("{") && Has("\"jwks_uri\""))
-            return new("the discovery document of an issuer", $"give what its jwks_uri names to {AnyPort}.jwks-url");
+            return new("an issuer's discovery document", $"pass its jwks_uri value to {AnyPort}.jwks-url");
         if (Has("PRIVATE KEY-----"))
-            return new("a PEM private key", $"give it to 'pico token mint --key' or a key-file option, and its public half ('openssl pkey -pubout -in FILE') to {PublicKeyFiles}", IsPrivate: true);
+            return new("a PEM private key", $"pass it to 'pico token mint --key' or a key-file option, and its public key ('openssl pkey -pubout -in FILE') to {PublicKeyFiles}", IsPrivate: true);
         if (Has("BEGIN CERTIFICATE REQUEST"))
-            return new("a request for a certificate", "give the certificate that the authority has made of it");
+            return new("a certificate signing request", "use the certificate that the CA issued for it");
         if (Has("BEGIN CERTIFICATE") || Has("END CERTIFICATE"))
-            return new("a PEM certificate", $"give it to {PublicKeyFiles}, or to a certificate-file or ca-file option");
+            return new("a PEM certificate", $"pass it to {PublicKeyFiles}, or to a certificate-file or ca-file option");
         if (Has("BEGIN PUBLIC KEY") || Has("PUBLIC KEY--"))
-            return new("a PEM public key", $"give it to {PublicKeyFiles}");
+            return new("a PEM public key", $"pass it to {PublicKeyFiles}");
         return text.Split("-----BEGIN", 2) is [_, var block]
-            ? OfUnreadBlock(block.Split("-----", 2)[0].Trim()) ?? new("a PEM text of another kind", "give a key or a certificate")
+            ? OfUnreadBlock(block.Split("-----", 2)[0].Trim()) ?? new("an unsupported type of PEM data", "specify a key or a certificate")
             : null;
 
         bool Has(string part) => text.Contains(part, StringComparison.Ordinal);
@@ -94,7 +94,7 @@ public sealed record CredentialKind(string Name, string Advice, bool IsPrivate =
     {
         [Sequence, Bits] or [Integer, Integer] => new("a DER public key", $"convert it with 'openssl pkey -pubin -inform DER -in FILE' for {PublicKeyFiles}"),
         [Sequence, Sequence, Bits] => new("a DER certificate", "convert it with 'openssl x509 -inform DER -in FILE'"),
-        [Identifier, Explicit] => new("a PKCS #7 file of certificates", "convert it with 'openssl pkcs7 -inform DER -print_certs -in FILE'"),
+        [Identifier, Explicit] => new("a PKCS #7 certificate bundle", "convert it with 'openssl pkcs7 -inform DER -print_certs -in FILE'"),
         [Integer, Sequence] or [Integer, Sequence, Sequence] => new("a PFX (PKCS #12) file", "convert it with 'openssl pkcs12 -nodes -in FILE'", IsPrivate: true),
         [Integer, Sequence, Octets, ..] or [Integer, Octets, ..] or [Integer, Integer, Integer, ..] or [Sequence, Octets] =>
             new("a DER private key", "convert it with 'openssl pkey -inform DER -in FILE'", IsPrivate: true),

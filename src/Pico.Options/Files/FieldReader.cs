@@ -21,14 +21,14 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
     {
         if (value.ValueKind != JsonValueKind.Object)
         {
-            problems.Add($"{path} is {Show(value)}: give an object with {string.Join(", ", known)}");
+            problems.Add($"{path} is {Show(value)}: expected an object with {string.Join(", ", known)}");
             return false;
         }
 
         foreach (var field in value.EnumerateObject())
         {
             if (!known.Contains(field.Name))
-                problems.Add($"{path}.{Hide(field.Name)} is unknown: give {string.Join(", ", known)}");
+                problems.Add($"{path}.{Hide(field.Name)} is unknown: expected {string.Join(", ", known)}");
         }
 
         return true;
@@ -59,7 +59,7 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
     public string? Text(string name) =>
         Find(name) is not { } field ? null
         : field.ValueKind is JsonValueKind.String or JsonValueKind.Number ? field.ToString()
-        : Refuse<string>(name, "a text");
+        : Refuse<string>(name, "a string");
 
     /// <summary>Reads an integer from 1 to <paramref name="most"/>, quoted or not. A leading zero is rejected because it could mean octal.</summary>
     public int? Number(string name, int most) =>
@@ -84,7 +84,7 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
         if (field.ValueKind != JsonValueKind.Array)
             return Refuse<FieldReader[]>(name, "a list") ?? [];
         if (field.GetArrayLength() > most)
-            problems.Add($"{path}.{name} has {field.GetArrayLength()} items: give at most {most}");
+            problems.Add($"{path}.{name} has {field.GetArrayLength()} items: the maximum is {most}");
         var (listPath, notes) = ($"{path}.{name}", problems);
         return [.. field.EnumerateArray().Take(most).Select((item, index) => new FieldReader(item, $"{listPath}[{index}]", notes))];
     }
@@ -96,7 +96,7 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
     /// <summary>Reports that the field is not as <paramref name="expected"/>, and returns the default value.</summary>
     public T? Refuse<T>(string name, string expected)
     {
-        problems.Add($"{path}.{name} is {(Find(name) is { } field ? Show(field) : "missing")}: give {expected}");
+        problems.Add($"{path}.{name} is {(Find(name) is { } field ? Show(field) : "missing")}: expected {expected}");
         return default;
     }
 
@@ -107,7 +107,7 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
     {
         if (value.ValueKind == JsonValueKind.String && isRight($"{value}"))
             return $"{value}";
-        problems.Add($"{path} is {Show(value)}: give {expected}");
+        problems.Add($"{path} is {Show(value)}: expected {expected}");
         return null;
     }
 

@@ -56,7 +56,7 @@ public sealed class FileWatcher : IDisposable
         }
         catch (Exception e) when (e is IOException or ArgumentException or UnauthorizedAccessException)
         {
-            return e is ArgumentException ? "no such folder" : Cause.Of(e);
+            return e is ArgumentException ? "no such directory" : Cause.Of(e);
         }
     }
 

@@ -12,7 +12,7 @@ public static class InputFile
     public static byte[] ReadBytes(string path, int maxSize = MaxSize)
     {
         if (Directory.Exists(path))
-            throw new IOException($"{path} is a folder, not a file");
+            throw new IOException($"{path} is a directory, not a file");
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         return ReadBytes(file, path, maxSize);
     }

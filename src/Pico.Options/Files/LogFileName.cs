@@ -10,11 +10,11 @@ public static class LogFileName
         var advice = string.Concat(name.Select(Narrow)).Trim().TrimEnd('.').ToLowerInvariant() switch
         {
             _ when name == LogOutput.StandardOutput => null,
-            "off" or "none" or "false" or "no" or "disabled" or "null" or "0" => $"To switch the log off, {toSwitchOff}",
-            "on" or "true" or "yes" or "enabled" or "1" or "-" or "console" or "stderr" or "stdout" => "For standard output, write stdout",
+            "off" or "none" or "false" or "no" or "disabled" or "null" or "0" => $"To disable the log, {toSwitchOff}",
+            "on" or "true" or "yes" or "enabled" or "1" or "-" or "console" or "stderr" or "stdout" => "For standard output, use stdout",
             _ => null,
         };
-        return advice is null ? null : $"the log goes to a file named '{name}'. {advice}. If you mean that file, write ./{name}";
+        return advice is null ? null : $"the log goes to a file named '{name}'. {advice}. If you mean that file, use ./{name}";
     }
 
     // East Asian keyboards type full-width letters, so convert those to ASCII.

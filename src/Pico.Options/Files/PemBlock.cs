@@ -35,11 +35,11 @@ public sealed record PemBlock(string Label, int Line, byte[] Data)
             var begin = rest.IndexOf(Begin);
             var between = begin < 0 ? rest : rest[..begin];
             if (between.IndexOf(End) is >= 0 and var stray)
-                throw new FormatException($"the PEM block that ends at line {line + rest[..stray].Count('\n')} has no BEGIN line; copy it again, whole");
+                throw new FormatException($"the PEM block that ends at line {line + rest[..stray].Count('\n')} has no BEGIN line; copy the whole block again");
             // A file may be cut within the word, and an editor may have changed the dashes.
             if (between.Contains("--BEG", StringComparison.Ordinal) || between.EndsWith("--B", StringComparison.Ordinal) || between.EndsWith("--BE", StringComparison.Ordinal)
                 || between.Contains("—BEGIN", StringComparison.Ordinal))
-                throw new FormatException($"a BEGIN line after line {line} is damaged; copy the PEM block again, whole");
+                throw new FormatException($"a BEGIN line after line {line} is malformed; copy the whole PEM block again");
             if (begin < 0)
                 return blocks;
             line += between.Count('\n');
@@ -58,8 +58,8 @@ public sealed record PemBlock(string Label, int Line, byte[] Data)
         if (keys.Count > 0)
             return keys;
         throw new FormatException(all.Find(b => b.Label == Encrypted) is { } encrypted
-            ? $"the private key at line {encrypted.Line} is encrypted; decrypt it first, as with 'openssl pkey -in FILE'"
-            : CredentialKind.Explain(file, "there is no private key in it as a PEM block such as -----BEGIN PRIVATE KEY-----"));
+            ? $"the private key at line {encrypted.Line} is encrypted; decrypt it first, for example with 'openssl pkey -in FILE'"
+            : CredentialKind.Explain(file, "it contains no PEM private key block, such as -----BEGIN PRIVATE KEY-----"));
     }
 
     // A # before BEGIN alone takes the whole block out. To refuse that would keep a revoked key in force.
@@ -85,7 +85,7 @@ public sealed record PemBlock(string Label, int Line, byte[] Data)
         var labelLength = rest.IndexOf(Dashes);
         var label = labelLength is > 0 and <= MaxLabel ? rest[..labelLength].ToString() : "";
         if (label.Split(' ').Any(word => word.Length == 0 || !word.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '#' or '-')))
-            throw Broken("has a damaged BEGIN line");
+            throw Broken("has a malformed BEGIN line");
         var last = End + label + Dashes;
         var body = rest[(labelLength + Dashes.Length)..];
         var end = body.IndexOf(last);
@@ -97,9 +97,9 @@ public sealed record PemBlock(string Label, int Line, byte[] Data)
         if (body.Contains("4,ENCRYPTED", StringComparison.Ordinal))
             return new(Encrypted, line, []);
         if (body.Contains(@"\n", StringComparison.Ordinal))
-            throw Broken(@"has \n in the place of line ends");
-        return Base64.IsValid(body) ? new(label, line, Convert.FromBase64String(body.ToString())) : throw Broken("is damaged: it is no base64");
+            throw Broken(@"has \n instead of line breaks");
+        return Base64.IsValid(body) ? new(label, line, Convert.FromBase64String(body.ToString())) : throw Broken("is not valid base64");
 
-        FormatException Broken(string how) => new($"the PEM block that begins at line {line} {how}; copy it again, whole");
+        FormatException Broken(string how) => new($"the PEM block that begins at line {line} {how}; copy the whole block again");
     }
 }

@@ -21,11 +21,11 @@ public static class PemCertificates
             }
             catch (CryptographicException e)
             {
-                throw new FormatException($"{block} is damaged; copy it again, whole", e);
+                throw new FormatException($"{block} is malformed; copy the whole block again", e);
             }
         }
 
-        return certificates.Count > 0 ? certificates : throw new FormatException(CredentialKind.Explain(file, "it has no certificate in PEM form"));
+        return certificates.Count > 0 ? certificates : throw new FormatException(CredentialKind.Explain(file, "it contains no PEM certificate"));
     }
 
     /// <summary>As <see cref="Read"/>, for a file that comes with <paramref name="keyFile"/>. It says so if the two are swapped.</summary>
@@ -37,7 +37,7 @@ public static class PemCertificates
             return Read(file);
         throw new FormatException(InputFile.Decode(keyFile).Contains(Certificate, StringComparison.Ordinal)
             ? "the certificate and its key are swapped; exchange the two files"
-            : "it has no certificate in PEM form: it is a PEM private key; give the certificate that belongs to it");
+            : "it contains no PEM certificate: it is a PEM private key; specify the matching certificate");
     }
 
     /// <summary>
@@ -45,7 +45,7 @@ public static class PemCertificates
     /// A <c>TRUSTED CERTIFICATE</c> is not read because its additions can also say that it must not be trusted.
     /// </summary>
     public static string? FindUnread(byte[] file) => PemBlock.ReadAll(InputFile.Decode(file))
-        .Select(block => CredentialKind.OfUnreadBlock(block.Label) is { } kind ? $"{block} is not read; {kind.Advice}" : null)
+        .Select(block => CredentialKind.OfUnreadBlock(block.Label) is { } kind ? $"{block} is ignored; {kind.Advice}" : null)
         .FirstOrDefault(text => text is not null);
 
     /// <summary>The first certificate of <paramref name="chain"/> with its key, which is any of those in <paramref name="keyFile"/>.</summary>
@@ -61,10 +61,10 @@ public static class PemCertificates
         {
             using var other = Join(chain[i], keys);
             if (other is not null)
-                throw new FormatException($"the key is that of certificate {i + 1} in the chain; put that one first, and its authorities after it");
+                throw new FormatException($"the key matches certificate {i + 1} in the chain; put that one first, followed by its CAs");
         }
 
-        throw new FormatException($"the key at line {keys[0].Line} is not that of the certificate ({chain[0].Subject})");
+        throw new FormatException($"the key at line {keys[0].Line} does not match the certificate ({chain[0].Subject})");
     }
 
     private static X509Certificate2? Join(X509Certificate2 certificate, IReadOnlyList<PemBlock> keys)

@@ -85,7 +85,7 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
             _wasMissing = true;
             if (wasMissing)
                 return [];
-            throw new FileNotFoundException($"'{path}' is not there; if it is not at the next look either, it counts as empty", path, e);
+            throw new FileNotFoundException($"'{path}' does not exist; if it is still missing at the next check, it is treated as empty", path, e);
         }
     }
 }

@@ -22,7 +22,7 @@ public sealed class ChosenWebProxy(ProxyChoice choice) : IWebProxy, ICredentials
     public ICredentials? Credentials
     {
         get => this;
-        set => throw new NotSupportedException("The proxy's URL has its credentials.");
+        set => throw new NotSupportedException("Credentials are taken from the proxy URL.");
     }
 
     /// <inheritdoc/>

@@ -37,9 +37,9 @@ public sealed class HttpProxy
         (proxy, error) = (null, null);
         var (scheme, credentials, location) = UrlText.Split(text.Trim());
         if (!Uri.TryCreate(Known(scheme) + location, UriKind.Absolute, out var url) || !IsProxyScheme(url.Scheme) || url.Host.Length == 0)
-            error = "this is no HTTP proxy: give http://host:port or https://host:port, with user:password@ before the host if it needs that";
+            error = "not a valid HTTP proxy URL: use http://host:port or https://host:port, with user:password@ before the host if required";
         else if (url.AbsolutePath != "/" || url.Query.Length > 0 || url.Fragment.Length > 0)
-            error = "the proxy's URL has a path, query or fragment: give scheme, host and port only. Pico reads no PAC file: give the proxy that it names";
+            error = "the proxy URL has a path, query or fragment: specify scheme, host and port only. A PAC file is not supported: use the proxy that it names";
         else
             proxy = new HttpProxy(url, credentials);
         return proxy is not null;

@@ -9,7 +9,7 @@ namespace Pico.Options.Net;
 public sealed record OpenSslConfiguration(string File, string? Fault, string? Warning)
 {
     /// <summary>Tells the user how to fall back to OpenSSL's defaults.</summary>
-    public const string WayOut = "start Pico without it, with the variable OPENSSL_CONF=/dev/null. For a service of systemd, add that with systemctl edit";
+    public const string WayOut = "start Pico without it by setting OPENSSL_CONF=/dev/null. For a systemd service, add that with systemctl edit";
 
     private static readonly Lazy<OpenSslConfiguration?> Loaded = new(Load);
 
@@ -30,7 +30,7 @@ public sealed record OpenSslConfiguration(string File, string? Fault, string? Wa
         return new(
             file,
             TextOf(fault) is [_, ..] cause ? $"OpenSSL's configuration {file} cannot be used: {cause}" : null,
-            TextOf(passedOver) is [_, ..] lines ? $"OpenSSL's configuration {file} has mistakes, which are passed over: {lines}" : null);
+            TextOf(passedOver) is [_, ..] lines ? $"OpenSSL's configuration {file} has errors, which are ignored: {lines}" : null);
 
         static string TextOf(nint text) => PrintableText.Of(Marshal.PtrToStringUTF8(text) ?? "").Trim();
     }

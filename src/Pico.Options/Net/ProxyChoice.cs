@@ -42,7 +42,7 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
         if (None.Equals(url, StringComparison.OrdinalIgnoreCase))
             return null;
         if (url.Length > 0)
-            return Parse("the proxy that is set", url);
+            return Parse("the configured proxy", url);
         if (target.IsLoopback)
             return null;
         var exceptions = environment("no_proxy") is { Length: > 0 } lower ? lower : environment("NO_PROXY") ?? "";
@@ -54,7 +54,7 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
                 return proxy;
         }
 
-        return OperatingSystem.IsWindows() && _readSystem?.Invoke()?.For(target) is { } system ? Parse("the proxy of netsh winhttp", system) : null;
+        return OperatingSystem.IsWindows() && _readSystem?.Invoke()?.For(target) is { } system ? Parse("the proxy from netsh winhttp", system) : null;
     }
 
     // A door can have many host names and another port than the target, so also recognize it by its password.

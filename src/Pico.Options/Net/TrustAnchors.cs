@@ -50,7 +50,7 @@ public static class TrustAnchors
         options.CertificateChainPolicy = authorities is null ? SystemPolicy() : Policy(authorities);
         options.CertificateChainPolicy.DisableCertificateDownloads = false;
         options.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
-            Decide(FindFault(chain, errors, VerifyUpToRoot), chain, errors, "this system's authorities", onTrusted);
+            Decide(FindFault(chain, errors, VerifyUpToRoot), chain, errors, "this system's trust store", onTrusted);
     }
 
     /// <summary>The framework's own policy, with a bound for downloads. Windows keeps its 15 s, since it also downloads roots that it lacks.</summary>
@@ -78,16 +78,16 @@ public static class TrustAnchors
     public static string Explain(CertificateFault fault, X509Chain? chain, string authorities = "the CA file") => (fault, chain) switch
     {
         (CertificateFault.NotTrusted, { ChainElements: [.., var last] }) =>
-            $"its certificate is not trusted: it comes from \"{last.Certificate.Issuer}\", which is not in {authorities}",
+            $"its certificate is not trusted: it was issued by \"{last.Certificate.Issuer}\", which is not in {authorities}",
         (CertificateFault.IncompleteChain, { ChainElements: [var only] }) =>
-            $"its certificate chain is incomplete: it has not sent the certificate of \"{only.Certificate.Issuer}\", which is not in {authorities}, "
+            $"its certificate chain is incomplete: it did not send the certificate of \"{only.Certificate.Issuer}\", which is not in {authorities}, "
             + $"and cannot be downloaded from {SentChain.AddressOfIssuer(only.Certificate)}",
         (CertificateFault.Expired, _) => RefusedCertificateException.Expired,
-        (CertificateFault.OtherName, _) => "its certificate is for another name",
+        (CertificateFault.OtherName, _) => "its certificate is for a different name",
         (CertificateFault.Invalid, { ChainPolicy.ApplicationPolicy: [var usage] }) when (Flags(chain.ChainStatus) & ~NoRoot) == WrongUsage =>
-            $"its certificate is not valid for this use: it or its issuer lacks the usage {(usage.Value == ClientUsage ? "clientAuth" : "serverAuth")}",
+            $"its certificate is not valid for this use: it or its issuer lacks the {(usage.Value == ClientUsage ? "clientAuth" : "serverAuth")} usage",
         (CertificateFault.Invalid, not null) => $"its certificate is not valid: {Flags(chain.ChainStatus) & ~NoRoot}",
-        _ => "it has shown no certificate",
+        _ => "it presented no certificate",
     };
 
     // Rebuilds the chain with locally known intermediates; false if none is the missing issuer.

@@ -8,7 +8,7 @@ internal sealed class FileType : OptionType<string>
 {
     public override string Name => "file";
 
-    public override string Allowed => "the path of a file that exists";
+    public override string Allowed => "the path to an existing file";
 
     public override bool TryParse(string text, [MaybeNullWhen(false)] out string value)
     {

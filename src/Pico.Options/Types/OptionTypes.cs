@@ -21,7 +21,7 @@ public static class OptionTypes
 
     /// <summary>As <see cref="Address"/>, or empty for nowhere.</summary>
     public static OptionType<string> OptionalAddress { get; } =
-        new TextType("address", Address.Allowed + ", or '' for nowhere", t => t.Length == 0 || BindAddress.TryParse(t, out _));
+        new TextType("address", Address.Allowed + ", or '' to disable", t => t.Length == 0 || BindAddress.TryParse(t, out _));
 
     /// <summary>A network in CIDR notation, or one address.</summary>
     public static OptionType<string> Network { get; } =

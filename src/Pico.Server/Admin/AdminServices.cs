@@ -128,7 +128,7 @@ internal static class AdminServices
         if (!isProbe && tls.EffectiveClientAuth == TlsClientAuth.Require && context.Connection.ClientCertificate is null)
         {
             await Problem.WriteAsync(
-                context, StatusCodes.Status403Forbidden, "client_certificate_required", "This path is for clients with a certificate (admin.tls.client-auth).");
+                context, StatusCodes.Status403Forbidden, "client_certificate_required", "This path requires a client certificate (admin.tls.client-auth).");
             return;
         }
 

@@ -26,7 +26,7 @@ internal static class ControllerAccess
         }
         else
         {
-            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", $"The ServiceAccount {result.Token.Subject} is not the one that admin.controller-account names.");
+            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", $"ServiceAccount {result.Token.Subject} does not match admin.controller-account.");
         }
 
         return true;

@@ -18,14 +18,14 @@ internal static class OperatorGuard
     {
         if (IsFromAPage(context.Request))
         {
-            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", "A page in a browser may not ask for this: use pico or curl.");
+            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", "This request is not allowed from a browser: use pico or curl.");
             return;
         }
 
         if (!context.RequestServices.GetRequiredService<AuthGates>().Admin.IsEnabled && !IsLocal(context.Connection))
         {
             await Problem.WriteAsync(
-                context, StatusCodes.Status403Forbidden, "forbidden", "Without admin.auth this can be asked for on the node's own machine (loopback) only.");
+                context, StatusCodes.Status403Forbidden, "forbidden", "Without admin.auth, this request is allowed only from localhost (loopback).");
             return;
         }
 

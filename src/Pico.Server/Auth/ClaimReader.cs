@@ -41,7 +41,7 @@ internal static class ClaimReader
             reading = NarrowByTopLevel(reading, claim, isLast, exactClaims);
         foreach (var (claim, _) in Members(claims)) // 3
             reading = FindStray(claim, reading) is { } stray ? Warn(reading, stray) : reading;
-        return reading is { CutsOff: true, Expires: null } ? Warn(reading, "'cutOff' ends nothing, since the token has no 'exp'") : reading;
+        return reading is { CutsOff: true, Expires: null } ? Warn(reading, "'cutOff' has no effect, because the token has no 'exp'") : reading;
     }
 
     /// <summary>True if the top-level <paramref name="claim"/> is or contains a spelling of one that Pico obeys.</summary>
@@ -69,11 +69,11 @@ internal static class ClaimReader
         }
 
         if (!TryReadExactLimit(pico, TokenClaims.MaxStreams, out var maxStreams))
-            return reading with { Refusal = "the claim 'pico.maxStreams' is not a positive whole number" };
+            return reading with { Refusal = "the claim 'pico.maxStreams' is not a positive integer" };
         if (!TryReadExactLimit(pico, TokenClaims.RateLimit, out var rateLimit))
-            return reading with { Refusal = "the claim 'pico.rateLimit' is not a positive whole number" };
+            return reading with { Refusal = "the claim 'pico.rateLimit' is not a positive integer" };
         if (pico.TryGetProperty(TokenClaims.CutOff, out var cutOff) && cutOff.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
-            return reading with { Refusal = "the claim 'pico.cutOff' is neither true nor false" };
+            return reading with { Refusal = "the claim 'pico.cutOff' must be true or false" };
         return reading with { MaxStreams = maxStreams, RateLimit = rateLimit, CutsOff = cutOff.ValueKind == JsonValueKind.True };
     }
 
@@ -118,7 +118,7 @@ internal static class ClaimReader
         if (container.Value.ValueKind == JsonValueKind.Null)
             return reading;
         if (ObjectOf(container.Value) is not { } claims)
-            return Warn(reading, $"{Quote(container.Name)} is no object, and restricts nothing: write {Example(TokenClaims.Endpoints)}");
+            return Warn(reading, $"{Quote(container.Name)} is not an object, so it restricts nothing: use {Example(TokenClaims.Endpoints)}");
         foreach (var (claim, isLast) in Members(claims))
         {
             var meant = TokenClaims.Find(Fold(claim.Name));
@@ -147,12 +147,12 @@ internal static class ClaimReader
         };
         var (result, effect) = (narrowed, meant) switch
         {
-            (null, TokenClaims.Endpoints) => (reading with { Endpoints = EndpointPatterns.None }, "cannot be read, so the token permits no endpoint"),
-            (null, _) => (reading, "cannot be read, and restricts nothing"),
-            (_, TokenClaims.Endpoints) => (narrowed, "is another spelling, which only narrows and opens no private endpoint"),
-            _ => (narrowed, "is another spelling"),
+            (null, TokenClaims.Endpoints) => (reading with { Endpoints = EndpointPatterns.None }, "is invalid, so the token permits no endpoints"),
+            (null, _) => (reading, "is invalid, so it restricts nothing"),
+            (_, TokenClaims.Endpoints) => (narrowed, "is a nonstandard spelling, which can only restrict access and grants no private endpoints"),
+            _ => (narrowed, "is a nonstandard spelling"),
         };
-        return Warn(result, $"{written} {effect}: write {Example(meant)}");
+        return Warn(result, $"{written} {effect}: use {Example(meant)}");
     }
 
     private static ClaimReading NarrowByRegistered(ClaimReading reading, string meant, JsonProperty claim, bool isExact)
@@ -165,8 +165,8 @@ internal static class ClaimReader
             : seconds == 0 && !isExact ? reading
             : NarrowByTime(reading, meant, DateTimeOffset.FromUnixTimeSeconds((long)seconds));
         return isExact ? narrowed ?? reading
-            : narrowed is not null ? Warn(narrowed, $"{Quote(claim.Name)} is another spelling: write '{meant}', once")
-            : Warn(reading, $"{Quote(claim.Name)} cannot be read, and has no effect: write '{meant}' with {(isTime ? "seconds since 1970" : "a text")}");
+            : narrowed is not null ? Warn(narrowed, $"{Quote(claim.Name)} is a nonstandard spelling: use a single '{meant}'")
+            : Warn(reading, $"{Quote(claim.Name)} is invalid and has no effect: set '{meant}' to {(isTime ? "seconds since 1970" : "a string")}");
     }
 
     private static ClaimReading AddName(ClaimReading reading, string meant, string name) => reading with
@@ -186,7 +186,7 @@ internal static class ClaimReader
         if (claim.Value.ValueKind == JsonValueKind.Null)
             return null;
         if (WordsForExpiry.Contains(folded) && reading.Expires is null)
-            return $"{Quote(claim.Name)} does not end the token: write 'exp' with a time in seconds since 1970";
+            return $"{Quote(claim.Name)} does not make the token expire: set 'exp' to a time in seconds since 1970";
         var meant = TokenClaims.Find(folded);
         var isLacking = meant switch
         {
@@ -196,7 +196,7 @@ internal static class ClaimReader
             TokenClaims.CutOff => !reading.CutsOff,
             _ => false,
         };
-        return isLacking ? $"{Quote(claim.Name)} restricts nothing outside 'pico': write {Example(meant!)}" : null;
+        return isLacking ? $"{Quote(claim.Name)} restricts nothing outside 'pico': use {Example(meant!)}" : null;
     }
 
     // JSON may have a key twice, and a look-up by name finds the last one.
@@ -261,7 +261,7 @@ internal static class ClaimReader
         reading.Warnings.Count < MaxWarnings ? reading with { Warnings = [.. reading.Warnings, warning] } : reading;
 
     private static string Unknown(string written) =>
-        $"{written} is unknown, and restricts nothing: the keys of 'pico' are {string.Join(", ", TokenClaims.All)}";
+        $"{written} is unknown, so it restricts nothing: the keys of 'pico' are {string.Join(", ", TokenClaims.All)}";
 
     private static string Example(string claim) =>
         $"{{\"pico\": {{\"{claim}\": " + claim switch { TokenClaims.Endpoints => "[\"ID\"]", TokenClaims.CutOff => "true", _ => "NUMBER" } + "}}";

@@ -14,7 +14,7 @@ namespace Pico.Server.Auth;
 internal static class KeyParser
 {
     private const int MinRsaBits = 2048;
-    private const string NoPem = "there is no PEM block such as -----BEGIN PUBLIC KEY-----";
+    private const string NoPem = "found no PEM block such as -----BEGIN PUBLIC KEY-----";
 
     /// <summary>Every public key and certificate in a PEM text, of which there is at least one, and all can be used.</summary>
     public static IReadOnlyList<SecurityKey> Pem(string text)
@@ -40,7 +40,7 @@ internal static class KeyParser
                 "PUBLIC KEY" or "RSA PUBLIC KEY" or "EC PUBLIC KEY" => PublicKey(block),
                 "CERTIFICATE" => Certificate(block),
                 _ => throw new FormatException(CredentialKind.Explain(
-                    Encoding.UTF8.GetBytes(block.ToPem()), $"a server needs PUBLIC KEY or CERTIFICATE blocks only, not {block}")),
+                    Encoding.UTF8.GetBytes(block.ToPem()), $"a server accepts only PUBLIC KEY or CERTIFICATE blocks, not {block}")),
             };
             if (Problem(key) is { } problem)
                 skipped.Add($"{problem} (line {block.Line})");
@@ -69,9 +69,9 @@ internal static class KeyParser
         catch (Exception e) when (e is ArgumentException or JsonException)
         {
             var cause = CredentialKind.Of(Encoding.UTF8.GetBytes(json)) is { } kind && kind != CredentialKind.Jwk ? $"it is {kind.Name}; {kind.Advice}"
-                : e is JsonException at ? $"it is no JSON at line {at.LineNumber + 1}, column {at.BytePositionInLine + 1}; look for a comma or a quote before that"
-                : "an object with an array 'keys' is needed";
-            throw new FormatException($"this is no JSON Web Key Set (RFC 7517): {cause}", e);
+                : e is JsonException at ? $"invalid JSON at line {at.LineNumber + 1}, column {at.BytePositionInLine + 1}; check the commas and quotes before it"
+                : "expected an object with a 'keys' array";
+            throw new FormatException($"this is not a valid JSON Web Key Set (RFC 7517): {cause}", e);
         }
 
         var keys = new List<SecurityKey>();
@@ -84,7 +84,7 @@ internal static class KeyParser
             }
             catch (Exception e) when (e is FormatException or ArgumentException or CryptographicException or NotSupportedException or SecurityTokenException)
             {
-                skipped.Add($"the key '{key.KeyId}' is left out: {(e is FormatException ? e.Message : "it is malformed")}");
+                skipped.Add($"the key '{key.KeyId}' was skipped: {(e is FormatException ? e.Message : "it is malformed")}");
             }
         }
 
@@ -118,13 +118,13 @@ internal static class KeyParser
     private static SecurityKey Key(JsonWebKey key)
     {
         if (!string.IsNullOrEmpty(key.Alg) && !TokenAlgorithm.All.Contains(key.Alg))
-            throw new FormatException($"it is for {TokenVerifier.Cut(key.Alg)}, which is not supported; it may be for {string.Join(", ", TokenAlgorithm.All)}");
+            throw new FormatException($"its algorithm {TokenVerifier.Cut(key.Alg)} is not supported; expected one of {string.Join(", ", TokenAlgorithm.All)}");
         if (key.Kty == "RSA" && (string.IsNullOrEmpty(key.N) || string.IsNullOrEmpty(key.E)))
-            throw new FormatException("it has no n and e; a certificate (x5c) alone belongs into public-key-files, as PEM");
+            throw new FormatException("it lacks n and e; to use only a certificate (x5c), add it to public-key-files as PEM");
         // The library would take the key from a certificate beside it, as another kind. The members of the key itself are there in any case (RFC 7518 section 6.3.1).
         key.X5c.Clear();
         if (!JsonWebKeyConverter.TryConvertToSecurityKey(key, out var converted) || converted is not (RsaSecurityKey or ECDsaSecurityKey or SymmetricSecurityKey))
-            throw new FormatException($"its kind is not supported (kty '{key.Kty}'{(string.IsNullOrEmpty(key.Crv) ? "" : $", crv '{key.Crv}'")}); it may be RSA, EC on P-256, P-384 or P-521, or oct");
+            throw new FormatException($"its key type is not supported (kty '{key.Kty}'{(string.IsNullOrEmpty(key.Crv) ? "" : $", crv '{key.Crv}'")}); expected RSA, EC on P-256, P-384 or P-521, or oct");
         converted.KeyId = key.KeyId;
         return Problem(converted) is { } problem ? throw new FormatException(problem) : converted;
     }
@@ -154,7 +154,7 @@ internal static class KeyParser
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            return IsPublicKey(pem) ? null : throw new FormatException($"{pem} is damaged: it is neither an RSA nor an EC public key", e);
+            return IsPublicKey(pem) ? null : throw new FormatException($"{pem} is corrupt: it is neither an RSA nor an EC public key", e);
         }
     }
 
@@ -184,7 +184,7 @@ internal static class KeyParser
         }
         catch (CryptographicException e)
         {
-            throw new FormatException($"{pem} is damaged; copy it again, whole", e);
+            throw new FormatException($"{pem} is corrupt; copy the whole block again", e);
         }
     }
 
@@ -192,9 +192,9 @@ internal static class KeyParser
     private static string? Problem(SecurityKey? key) => key switch
     {
         null => "a public key or certificate is neither RSA nor EC",
-        RsaSecurityKey { KeySize: < MinRsaBits } => $"an RSA key has {key.KeySize} bits; at least {MinRsaBits} are needed",
-        ECDsaSecurityKey when key.KeySize is not (256 or 384 or 521) => $"an EC key is on a curve of {key.KeySize} bits; P-256, P-384 or P-521 is needed",
-        SymmetricSecurityKey { KeySize: < SharedSecret.MinBytes * 8 } => $"a shared secret has {key.KeySize / 8} bytes; at least {SharedSecret.MinBytes} are needed",
+        RsaSecurityKey { KeySize: < MinRsaBits } => $"an RSA key has {key.KeySize} bits; at least {MinRsaBits} are required",
+        ECDsaSecurityKey when key.KeySize is not (256 or 384 or 521) => $"an EC key uses a {key.KeySize}-bit curve; P-256, P-384 or P-521 is required",
+        SymmetricSecurityKey { KeySize: < SharedSecret.MinBytes * 8 } => $"a shared secret has {key.KeySize / 8} bytes; at least {SharedSecret.MinBytes} are required",
         _ => null,
     };
 }

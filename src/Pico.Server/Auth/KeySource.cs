@@ -121,7 +121,7 @@ internal sealed class RemoteKeySource(string name, Func<CancellationToken, Task<
 
     protected override async Task<IReadOnlyList<SecurityKey>?> ReadAsync(ICollection<string> skipped, CancellationToken cancellationToken)
     {
-        var content = await _limit.RunAsync(fetch, $"there was no answer within {FetchTimeout.TotalSeconds} s", cancellationToken);
+        var content = await _limit.RunAsync(fetch, $"no response within {FetchTimeout.TotalSeconds} s", cancellationToken);
         if (content == _content)
             return null;
         var keys = KeyParser.Jwks(content, skipped);

@@ -51,9 +51,9 @@ internal readonly partial record struct RevokedLine(string[] Names, string? Doub
 
     private static string? FindDoubt(string line) =>
         NearHash().IsMatch(line)
-            ? $"it looks like a hash, but is none: give sha256: and {CustomerSecret.FingerprintDigits} or {CustomerSecret.Digits} hexadecimal digits"
-        : line.StartsWith("eyJ", StringComparison.Ordinal) ? "it looks like a part of a token: give the whole token in one line, or its fingerprint"
-        : line.Contains("  ", StringComparison.Ordinal) ? "it has several columns: give one subject, token ID or fingerprint in each line"
+            ? $"it looks like a malformed hash: use sha256: followed by {CustomerSecret.FingerprintDigits} or {CustomerSecret.Digits} hexadecimal digits"
+        : line.StartsWith("eyJ", StringComparison.Ordinal) ? "it looks like part of a token: put the whole token on one line, or use its fingerprint"
+        : line.Contains("  ", StringComparison.Ordinal) ? "it has several columns: specify one subject, token ID or fingerprint per line"
         : null;
 
     [GeneratedRegex(CustomerSecret.Prefix + @"\w*")]

@@ -107,7 +107,9 @@ internal sealed partial class RevokedList : IDisposable
         {
             _ofFile = ofFile ?? _ofFile;
             _lines = [.. _ofFile, .. RevokedReader.Read(_feed.Text ?? "")];
-            _undecodable = Array.Find(_lines, line => line.IsUndecodable) is { } first ? $"line {first.Number} may miss its token, since {first.Doubt}" : null;
+            _undecodable = Array.Find(_lines, line => line.IsUndecodable) is { } first
+                ? $"line {first.Number} may not revoke its token, because {first.Doubt}"
+                : null;
             WarnOfDoubts();
             var digest = ListDigest.Of(_lines.SelectMany(line => line.DigestNames).Distinct());
             var names = _lines.SelectMany(line => line.Names).ToFrozenSet(StringComparer.Ordinal);
@@ -145,10 +147,10 @@ internal sealed partial class RevokedList : IDisposable
     private string? FindDoubtByRecords(string line)
     {
         if (_customers.List.Find(line) is not null)
-            return $"{line} is a customer's name, which revokes only JWTs with that subject: suspend the record, or give its secret's fingerprint";
+            return $"{line} is a customer's name, which revokes only JWTs with that subject: suspend the customer, or list its secret's fingerprint";
         var isUnknownSum = RevokedLine.FindChecksum(line) is { } hash && _customers.List.HoldersOf(hash).Count == 0;
         return isUnknownSum && _customers.IsKnown == _customers.IsEnabled
-            ? "no record has this hash, and the sum of a file includes its line end: give the fingerprint that pico token inspect --file prints"
+            ? "no PicoCustomer has this hash, and a file's checksum includes its trailing newline: use the fingerprint from pico token inspect --file"
             : null;
     }
 

@@ -14,7 +14,7 @@ namespace Pico.Server.Auth;
 internal static partial class RevokedReader
 {
     /// <summary>What to do about a line that <see cref="RevokedEntry.IsUndecodable"/>.</summary>
-    public const string Undecodable = "it cannot be decoded: write it again, and save the whole file as UTF-8";
+    public const string Undecodable = "it cannot be decoded: retype it, and save the whole file as UTF-8";
 
     private const char ByteOrderMark = '\uFEFF';
 
@@ -100,12 +100,12 @@ internal static partial class RevokedReader
 
     private static string? FindDoubt(string item) =>
         RevokedLine.Read(item).Doubt is { } doubt ? doubt
-        : RevokedLine.HasRemark(item) && RevokedLine.FindFingerprints(item).Distinct().Skip(1).Any() ? "only its first hash counts: give one in each line"
+        : RevokedLine.HasRemark(item) && RevokedLine.FindFingerprints(item).Distinct().Skip(1).Any() ? "only its first hash is used: specify one per line"
         : RevokedLine.FindFingerprints(item).Any() ? null
-        : item is ['[', _, .., ']'] ? "it is a list: give one subject, token ID or fingerprint in each line"
-        : item.EndsWith('*') ? "* stands for nothing else here: give each subject in full"
-        : PrintableText.Of(item) != item ? "it has a character that cannot be seen: type it again"
-        : SeparateAccent().IsMatch(item) ? "it has a letter whose accent is a character of its own, which tokens seldom have: type it again"
+        : item is ['[', _, .., ']'] ? "it is a list: specify one subject, token ID or fingerprint per line"
+        : item.EndsWith('*') ? "* is not a wildcard here: list each subject in full"
+        : PrintableText.Of(item) != item ? "it contains an invisible character: retype it"
+        : SeparateAccent().IsMatch(item) ? "it contains a combining accent, which is rare in tokens: retype it"
         : null;
 
     // UTF-8 appended to a UTF-16 file decodes as Chinese, and loses its line breaks.

@@ -34,11 +34,11 @@ internal static class SharedSecret
             throw new FormatException(Secrets.PlaceholderProblem);
         var kind = CredentialKind.Of(file);
         if (kind is { IsPrivate: false })
-            throw new FormatException($"it is {kind.Name} and no secret; {kind.Advice}");
+            throw new FormatException($"it is {kind.Name}, not a secret; {kind.Advice}");
 
         // HMAC pads a key with zeros, so zeros alone are the empty key.
         if (text.All(c => c == '\0'))
-            throw new FormatException("it has only zero bytes and is no secret; 'pico token key --algorithm HS256' makes one");
+            throw new FormatException("it contains only zero bytes; create a secret with 'pico token key --algorithm HS256'");
 
         List<byte[]> readings = [Encoding.UTF8.GetBytes(own), Encoding.UTF8.GetBytes(text)];
         var isBinary = own.Any(c => c == '\uFFFD' || (char.IsControl(c) && !char.IsWhiteSpace(c)));
@@ -46,11 +46,11 @@ internal static class SharedSecret
             readings.AddRange(file, file.AsSpan().TrimEnd("\r\n"u8).ToArray());
         List<SecurityKey> keys = [.. readings.Where(r => r.Length >= MinBytes).DistinctBy(r => Convert.ToHexString(r)).Select(r => new SymmetricSecurityKey(r))];
         if (keys.Count == 0)
-            notes.Add($"the secret has {readings[0].Length} bytes; at least {MinBytes} are needed (RFC 7518, section 3.2)");
+            notes.Add($"the secret has {readings[0].Length} bytes; at least {MinBytes} are required (RFC 7518, section 3.2)");
         else if (kind is not null)
-            notes.Add($"it is {kind.Name}, but counts as a shared secret here; {kind.Advice}");
+            notes.Add($"it is {kind.Name}, but is treated as a shared secret here; {kind.Advice}");
         else if (isBinary)
-            notes.Add("the secret is no UTF-8 text; its bytes verify, and so does the weaker text that is made of them. Rather make one with 'pico token key --algorithm HS256'");
+            notes.Add("the secret is not valid UTF-8, so both its raw bytes and their weaker text form are accepted. Replace it using 'pico token key --algorithm HS256'");
         else if (Oddity(own, text) is { } oddity)
             notes.Add(oddity);
         return keys;
@@ -59,13 +59,13 @@ internal static class SharedSecret
     private static string? Oddity(string own, string trimmed) => trimmed switch
     {
         ['{', .., '}'] or ['<', .., '>'] or ['e', 'y', 'J', ..] or ['h', 't', 't', 'p', ..] =>
-            "the secret looks like a document, a token or a URL; whoever knows its text can make tokens",
-        _ when trimmed.AsSpan().ContainsAny('\r', '\n') => "several lines are one secret here; give each secret a file of its own",
-        ['"', .., '"'] or ['\'', .., '\''] => "quotes stand around the secret and count as part of it",
+            "the secret looks like a document, a token or a URL; anyone who knows it can create tokens",
+        _ when trimmed.AsSpan().ContainsAny('\r', '\n') => "multiple lines are treated as one secret; put each secret in a separate file",
+        ['"', .., '"'] or ['\'', .., '\''] => "the surrounding quotes are treated as part of the secret",
         // Base64 has = at its end only.
         _ when trimmed.TrimEnd('=').Split('=', 2) is [{ Length: > 0 } name, _] && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or ' ') =>
-            "the secret begins like a variable, and NAME= counts as part of the secret",
-        _ when own != trimmed => "white space stands before the secret; it verifies with and without it",
+            "the secret looks like a variable assignment, and NAME= is treated as part of it",
+        _ when own != trimmed => "the secret has leading whitespace; it is accepted with or without it",
         _ => null,
     };
 }

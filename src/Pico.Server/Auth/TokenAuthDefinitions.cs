@@ -8,7 +8,7 @@ public static class TokenAuthDefinitions
 {
     /// <summary>What tokens are signed with.</summary>
     public static OptionType<string> Algorithm { get; } = OptionTypes.Parsed(
-        "algorithm", "HS256, HS384, HS512, RS256, RS384, RS512, ES256, ES384 or ES512 (also spelt RSA256, EC256 …)", TokenAlgorithm.FromOption, a => a);
+        "algorithm", "HS256, HS384, HS512, RS256, RS384, RS512, ES256, ES384 or ES512 (also spelled RSA256, EC256 …)", TokenAlgorithm.FromOption, a => a);
 
     /// <summary>How far clocks may differ.</summary>
     public static OptionType<TimeSpan> ClockSkew { get; } = OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromMinutes(10));
@@ -36,7 +36,7 @@ public static class TokenAuthDefinitions
             "JSON Web Key Set URL. Refetched for unknown keys; cached during outages.")
         .Add(
             $"{prefix}.algorithms", OptionTypes.List(Algorithm), o => o.Algorithms, (o, v) => o.Algorithms = v,
-            "Accepted signature algorithms.", defaultText: "all that a key fits")
+            "Accepted signature algorithms.", defaultText: "all supported by the keys")
         .Add(
             $"{prefix}.issuer", OptionTypes.AnyText, o => o.Issuer, (o, v) => o.Issuer = v,
             "Required issuer (iss), if set.")
@@ -57,5 +57,5 @@ public static class TokenAuthDefinitions
     internal static OptionSet<TokenAuthOptions> OfCustomers { get; } = new OptionSet<TokenAuthOptions>()
         .Add(
             "upstream.auth.customers-file", OptionTypes.ExistingFile, o => o.CustomersFile, (o, v) => o.CustomersFile = v,
-            "PicoCustomer documents, as 'pico invite' prints them. Setting it makes credentials mandatory. Reloaded on change.");
+            "PicoCustomer documents, as printed by 'pico invite'. Setting it makes credentials mandatory. Reloaded on change.");
 }

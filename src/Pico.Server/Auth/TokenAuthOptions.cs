@@ -56,7 +56,7 @@ public sealed class TokenAuthOptions
     /// The server itself reads no YAML, so whoever sets that file sets this too.
     /// </summary>
     public Func<string, IReadOnlyList<YamlDocument>> ReadDocuments { get; set; } =
-        static _ => throw new InvalidOperationException($"{nameof(CustomersFile)} needs {nameof(ReadDocuments)}.");
+        static _ => throw new InvalidOperationException($"{nameof(CustomersFile)} requires {nameof(ReadDocuments)}.");
 
     /// <summary>Gives the customers' records where there is no <see cref="CustomersFile"/>. It does not make the port ask other agents for tokens.</summary>
     public ICustomerSource? CustomerSource { get; set; }

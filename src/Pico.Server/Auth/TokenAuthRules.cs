@@ -9,9 +9,9 @@ internal static class TokenAuthRules
     public static void Check(TokenAuthOptions options, string prefix, ICollection<OptionError> errors, bool hasOtherKeys = false)
     {
         Try($"{prefix}.secret", "(not shown)", () => options.Secret.Length == 0 ? null : SharedSecret.OfOption(options.Secret, []));
-        Try($"{prefix}.public-key", "(a PEM text)", () => options.PublicKey.Length == 0 ? null : KeyParser.Pem(options.PublicKey));
+        Try($"{prefix}.public-key", "(PEM text)", () => options.PublicKey.Length == 0 ? null : KeyParser.Pem(options.PublicKey));
         if (!options.HasKeys && !hasOtherKeys && (options.Issuer.Length > 0 || options.Audience.Length > 0 || options.RequireEndpoints))
-            errors.Add(new($"{prefix}.issuer", options.Issuer, $"a key too: without any of {prefix}.secret, .public-key, … no token is asked for"));
+            errors.Add(new($"{prefix}.issuer", options.Issuer, $"a key as well: without {prefix}.secret, .public-key or similar, no token is required"));
 
         void Try(string key, string shown, Func<object?> parse)
         {

@@ -176,14 +176,14 @@ internal sealed class TokenGate : IAsyncDisposable
 
     private async ValueTask<TokenResult> VerifySecretAsync(string secret, CancellationToken cancellationToken) => Customers.IsEnabled
         ? await Customers.VerifyAsync(secret, cancellationToken)
-        : TokenResult.Refused(TokenFailure.UnknownSecret, "the token is a customer's secret, and this port has no customers' records");
+        : TokenResult.Refused(TokenFailure.UnknownSecret, "the token is a customer's secret, but this port has no PicoCustomers");
 
     private async ValueTask<TokenResult> VerifyJwtAsync(string token, CancellationToken cancellationToken)
     {
         if (!_takesJwts && Customers.IsEnabled)
         {
             var failure = token.Length == 0 ? TokenFailure.Missing : TokenFailure.Malformed;
-            return TokenResult.Refused(failure, "a customer's secret is needed as the token, such as the file of an invitation has");
+            return TokenResult.Refused(failure, "the token must be a customer's secret, as found in an invitation file");
         }
 
         var keysVersion = _issuers.KeysVersion;

@@ -81,7 +81,7 @@ internal sealed class TokenKeys : IAsyncDisposable
 
     /// <summary>What an operator has to mend when there is no key and none is fetched from elsewhere; else null. For the start: later, files without a key count as they are.</summary>
     public string? Lack => _sources.Length > 0 && Array.TrueForAll(_sources, static s => s is not RemoteKeySource && s.Keys.Count == 0)
-        ? string.Join("; ", _sources.Select(s => $"{NameOf(s)}: there is no key that can be used{string.Concat(s.Skipped.Select(k => $"; {k}"))}"))
+        ? string.Join("; ", _sources.Select(s => $"{NameOf(s)}: no usable key found{string.Concat(s.Skipped.Select(k => $"; {k}"))}"))
         : null;
 
     /// <summary>

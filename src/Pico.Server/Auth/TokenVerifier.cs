@@ -38,9 +38,9 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     public async ValueTask<TokenResult> TryVerifyAsync(string? token)
     {
         if (string.IsNullOrEmpty(token))
-            return TokenResult.Refused(TokenFailure.Missing, "a token is needed: send 'Authorization: Bearer <JWT>'");
+            return TokenResult.Refused(TokenFailure.Missing, "a token is required: send 'Authorization: Bearer <JWT>'");
         if (token.Length > MaxTokenLength)
-            return TokenResult.Refused(TokenFailure.Malformed, $"the token has {token.Length} characters; at most {MaxTokenLength} are read");
+            return TokenResult.Refused(TokenFailure.Malformed, $"the token has {token.Length} characters; the limit is {MaxTokenLength}");
 
         try
         {
@@ -49,7 +49,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         catch (InvalidOperationException)
         {
             // What System.Text.Json throws for text that no string can hold: bytes that are no UTF-8, half a surrogate pair.
-            return TokenResult.Refused(TokenFailure.Malformed, "the token's claims have text that is no valid Unicode");
+            return TokenResult.Refused(TokenFailure.Malformed, "the token's claims contain invalid Unicode");
         }
     }
 
@@ -65,7 +65,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         }
         catch (Exception e) when (e is ArgumentException or SecurityTokenException or JsonException or FormatException)
         {
-            return Refused(TokenFailure.Malformed, "the token is no signed JWT (three parts of base64url, separated by dots)");
+            return Refused(TokenFailure.Malformed, "the token is not a signed JWT (three base64url parts separated by dots)");
         }
 
         if (parsed.IsEncrypted)
@@ -73,11 +73,11 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
 
         // RFC 7515, section 4.1.11: who does not understand what the header calls critical must not take the token.
         if (parsed.TryGetHeaderValue<object>("crit", out _))
-            return Refused(TokenFailure.Malformed, "the token's header has 'crit': no extensions are understood here");
+            return Refused(TokenFailure.Malformed, "the token's header contains 'crit': extensions are not supported");
 
         // Compared with case, as RFC 7515 says: 'Rs256' is another algorithm, and so is 'RSA256'.
         if (!_algorithms.Contains(parsed.Alg))
-            return Refused(TokenFailure.Algorithm, $"the token's algorithm '{Cut(parsed.Alg ?? "")}' is not accepted; it may be {string.Join(", ", _algorithms)}");
+            return Refused(TokenFailure.Algorithm, $"the token's algorithm '{Cut(parsed.Alg ?? "")}' is not accepted; expected one of {string.Join(", ", _algorithms)}");
 
         return VerifyAsync(parsed);
 
@@ -88,7 +88,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     {
         var candidates = keys.Find(token.Alg, token.Kid);
         if (candidates.Count == 0)
-            return TokenResult.Refused(TokenFailure.UnknownKey, $"no key of this server fits the token (alg {token.Alg}, kid '{Cut(token.Kid ?? "")}')");
+            return TokenResult.Refused(TokenFailure.UnknownKey, $"no key on this server matches the token (alg {token.Alg}, kid '{Cut(token.Kid ?? "")}')");
         var result = await _handler.ValidateTokenAsync(token, Parameters(candidates));
         if (!result.IsValid)
             return await RefuseAsync(token, candidates, result.Exception);
@@ -159,12 +159,12 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     private TokenResult Refusal(Exception? exception) => exception switch
     {
         SecurityTokenExpiredException e => TokenResult.Refused(TokenFailure.Expired, $"the token expired at {e.Expires:u}"),
-        SecurityTokenNotYetValidException e => TokenResult.Refused(TokenFailure.NotYetValid, $"the token is valid from {e.NotBefore:u} on"),
+        SecurityTokenNotYetValidException e => TokenResult.Refused(TokenFailure.NotYetValid, $"the token is not valid before {e.NotBefore:u}"),
         SecurityTokenInvalidIssuerException => TokenResult.Refused(TokenFailure.Issuer, $"the token's issuer (iss) is not '{options.Issuer}'"),
         SecurityTokenInvalidAudienceException => TokenResult.Refused(TokenFailure.Audience, $"the token's audience (aud) does not contain '{options.Audience}'"),
-        SecurityTokenInvalidAlgorithmException => TokenResult.Refused(TokenFailure.Algorithm, "the token's algorithm does not fit the key"),
-        SecurityTokenMalformedException => TokenResult.Refused(TokenFailure.Malformed, "the token is no signed JWT"),
-        _ => TokenResult.Refused(TokenFailure.Signature, "the token's signature is wrong"),
+        SecurityTokenInvalidAlgorithmException => TokenResult.Refused(TokenFailure.Algorithm, "the token's algorithm does not match the key"),
+        SecurityTokenMalformedException => TokenResult.Refused(TokenFailure.Malformed, "the token is not a signed JWT"),
+        _ => TokenResult.Refused(TokenFailure.Signature, "the token's signature is invalid"),
     };
 
     private TokenResult Read(JsonWebToken token)
@@ -208,7 +208,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
             return null;
         using var _ = payload;
         if (payload.RootElement.ValueKind != JsonValueKind.Object)
-            return "the token's claims are no JSON object";
+            return "the token's claims are not a JSON object";
         foreach (var claim in payload.RootElement.EnumerateObject())
         {
             var isRight = claim.Name switch

@@ -12,7 +12,7 @@ internal static class ClusterDefinitions
 
     public static OptionSet<ClusterOptions> All { get; } = new OptionSet<ClusterOptions>()
         .Add(
-            "cluster.join", OptionTypes.List(OptionTypes.MatchingInForce("host[:port]", "a name or an address, with a port or without", t => DialAddress.TryParse(t, out _))), o => o.Join, (o, v) => o.Join = v,
+            "cluster.join", OptionTypes.List(OptionTypes.MatchingInForce("host[:port]", "a hostname or IP address, with an optional port", t => DialAddress.TryParse(t, out _))), o => o.Join, (o, v) => o.Join = v,
             "Addresses or DNS names of servers to join; may include this server. All addresses are tried repeatedly. The port defaults to that of "
             + "cluster.bind-addr. Set it on every server.")
         .Add(
@@ -23,13 +23,13 @@ internal static class ClusterDefinitions
             "cluster.bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
             "Gossip address (UDP and TCP), for servers only. If the port is taken, a server without cluster.join and cluster.kubernetes runs alone.")
         .Add(
-            "cluster.advertise-addr", OptionTypes.MatchingInForce("address[:port]", "an IP address that other nodes reach, with a port or without (IPv6 in brackets if a port follows)", AdvertiseOption.IsValid), o => o.AdvertiseAddress, (o, v) => o.AdvertiseAddress = v,
-            "Address at which other servers reach this server.", defaultText: "the bound address, else the local address on the route to the first peer")
+            "cluster.advertise-addr", OptionTypes.MatchingInForce("address[:port]", "an IP address that other servers can reach, with an optional port (IPv6 in brackets if a port follows)", AdvertiseOption.IsValid), o => o.AdvertiseAddress, (o, v) => o.AdvertiseAddress = v,
+            "Address at which other servers reach this server.", defaultText: "the bound address, or else the local address on the route to the first peer")
         .Add(
             "cluster.key", OptionTypes.AnyText, o => o.Key, (o, v) => o.Key = v,
             "Shared key that encrypts and authenticates gossip: 32 bytes in base64 (openssl rand -base64 32). Without a key, anyone who can reach the port "
-            + "can join. A keyless server without cluster.join and cluster.kubernetes admits only private networks, or only its own host if it requires "
-            + "tokens.", secret: true)
+            + "can join. If cluster.join and cluster.kubernetes are also unset, only private networks can join (only this host if tokens are "
+            + "required).", secret: true)
         .Add(
             "cluster.key-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.KeyFiles, (o, v) => o.KeyFiles = v,
             "Files with one gossip key per line. Reloaded on change. The first key encrypts and all keys decrypt, which allows rotation.")

@@ -37,10 +37,10 @@ internal sealed class ClusterMetrics
         _peers = peers;
         _expectsOthers = options.ExpectsOthers;
         var meter = ServerMeter.Of(meters);
-        meter.CreateObservableGauge("pico.cluster.peers", MeasurePeers, "{node}", "Other nodes that are up.");
-        _membersDown = meter.CreateCounter<long>("pico.cluster.peers.down", "{node}", "Other nodes that went down.");
+        meter.CreateObservableGauge("pico.cluster.peers", MeasurePeers, "{node}", "Other servers that are up.");
+        _membersDown = meter.CreateCounter<long>("pico.cluster.peers.down", "{node}", "Other servers that went down.");
         meter.CreateObservableCounter("pico.cluster.moves", () => Volatile.Read(ref _moves), "{tunnel}", "Tunnel moves requested for rebalancing.");
-        meter.CreateObservableCounter("pico.cluster.evictions", () => Volatile.Read(ref _evictions), "{node}", "Unreachable nodes evicted by this node.");
+        meter.CreateObservableCounter("pico.cluster.evictions", () => Volatile.Read(ref _evictions), "{node}", "Unreachable servers evicted by this server.");
 
         meter.CreateObservableGauge("pico.peer_links", () => _peers.All.Count(p => p.Link.Current is not null), "{link}", "Open outbound peer links.");
         meter.CreateObservableCounter("pico.peer_links.dialed", () => Volatile.Read(ref _linksDialed), "{link}", "Outbound peer links established.");
@@ -49,17 +49,17 @@ internal sealed class ClusterMetrics
         meter.CreateObservableCounter("pico.peer_links.refused", () => ByReason(_linksRefused), "{connection}", "Gossip port connections rejected as peer links.");
 
         meter.CreateObservableGauge("pico.relays", () => Volatile.Read(ref _relaying), "{stream}", "Open relayed streams, including idle ones.");
-        meter.CreateObservableCounter("pico.relays.opened", () => Volatile.Read(ref _relays), "{stream}", "Streams relayed for other nodes.");
-        _relaysRefused = meter.CreateCounter<long>("pico.relays.refused", "{stream}", "Streams that this node refused to relay.");
+        meter.CreateObservableCounter("pico.relays.opened", () => Volatile.Read(ref _relays), "{stream}", "Streams relayed for other servers.");
+        _relaysRefused = meter.CreateCounter<long>("pico.relays.refused", "{stream}", "Streams that this server refused to relay.");
 
-        meter.CreateObservableCounter("pico.relay.bytes", () => Both(Traffic.Received, Traffic.Sent), "By", "Bytes relayed for other nodes, sent to or received from services.");
+        meter.CreateObservableCounter("pico.relay.bytes", () => Both(Traffic.Received, Traffic.Sent), "By", "Bytes relayed for other servers, sent to or received from services.");
 
-        meter.CreateObservableGauge("pico.gossip.members", MeasureMembers, "{node}", "Known nodes, including this one.");
+        meter.CreateObservableGauge("pico.gossip.members", MeasureMembers, "{node}", "Known servers, including this one.");
         meter.CreateObservableCounter("pico.gossip.packets", () => Both(_gossip?.Counters.PacketsReceived, _gossip?.Counters.PacketsSent), "{packet}", "Gossip packets.");
         meter.CreateObservableCounter("pico.gossip.bytes", () => Both(_gossip?.Counters.BytesReceived, _gossip?.Counters.BytesSent), "By", "Gossip bytes.");
         meter.CreateObservableCounter("pico.gossip.syncs", MeasureSyncs, "{sync}", "State syncs over TCP.");
-        meter.CreateObservableCounter("pico.gossip.suspicions", () => _gossip?.Counters.Suspicions ?? 0, "{suspicion}", "Times this node suspected a member after a failed probe.");
-        meter.CreateObservableCounter("pico.gossip.refutations", () => _gossip?.Counters.Refutations ?? 0, "{refutation}", "Times this node refuted a report of its failure.");
+        meter.CreateObservableCounter("pico.gossip.suspicions", () => _gossip?.Counters.Suspicions ?? 0, "{suspicion}", "Times this server suspected a member after a failed probe.");
+        meter.CreateObservableCounter("pico.gossip.refutations", () => _gossip?.Counters.Refutations ?? 0, "{refutation}", "Times this server refuted a report of its failure.");
         meter.CreateObservableCounter("pico.gossip.dropped", MeasureDropped, "{packet}", "Gossip packets and connections dropped unread.");
     }
 

@@ -89,12 +89,12 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
         }
     }
 
-    private string Explain(UnjoinedNode other) => $"The node cannot join the cluster: {other.Address} " + other.Obstacle switch
+    private string Explain(UnjoinedNode other) => $"The server cannot join the cluster: {other.Address} " + other.Obstacle switch
     {
-        JoinObstacle.OtherKey => $"{(options.HasKey ? "has another gossip key" : "has a gossip key, and this node has none")}. Give all nodes the same key (cluster.key-files or cluster.key).",
-        JoinObstacle.NoKey => "has no gossip key, and this node has one. Give all nodes the same key (cluster.key-files or cluster.key).",
-        JoinObstacle.None => "answers by TCP, but not by UDP. Open the gossip port for both, and check cluster.advertise-addr.",
-        _ => "answers by TCP, but does not let it in. Give all nodes the same gossip key (cluster.key-files or cluster.key), and open the gossip port for UDP too.",
+        JoinObstacle.OtherKey => $"{(options.HasKey ? "has a different gossip key" : "has a gossip key, but this server has none")}. Give all servers the same key (cluster.key-files or cluster.key).",
+        JoinObstacle.NoKey => "has no gossip key, but this server has one. Give all servers the same key (cluster.key-files or cluster.key).",
+        JoinObstacle.None => "responds over TCP, but not over UDP. Open the gossip port for both, and check cluster.advertise-addr.",
+        _ => "responds over TCP, but rejects the join. Give all servers the same gossip key (cluster.key-files or cluster.key), and open the gossip port for UDP too.",
     };
 
     // An expelled node no longer gossips. It must restart to join as a new instance.
@@ -105,8 +105,8 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
             var reason = await gossip.Expelled.WaitAsync(_over.Token);
             LogExpelled(reason);
             lifecycle.Fail(reason == MemberDownReason.Replaced
-                ? $"the cluster knows a later start of the node '{gossip.Self.Life.NodeId}'. Give each node its own node-id, and check this machine's clock"
-                : $"the cluster has declared the node '{gossip.Self.Life.NodeId}' dead. It can join again after a restart");
+                ? $"the cluster has a newer instance of server '{gossip.Self.Life.NodeId}'. Give each server a unique node-id, and check this host's clock"
+                : $"the cluster has declared server '{gossip.Self.Life.NodeId}' dead. It can rejoin after a restart");
         }
         catch (OperationCanceledException)
         {

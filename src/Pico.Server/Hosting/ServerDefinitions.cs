@@ -22,15 +22,15 @@ public static class ServerDefinitions
     public static OptionSet<ServerOptions> Node { get; } = new OptionSet<ServerOptions>()
         .Add(
             "node-id", OptionTypes.ShortText("name", NodeLife.MaxNodeIdBytes), o => o.NodeId, (o, v) => o.NodeId = v,
-            "The server's ID, unique in the cluster; in Kubernetes the pod's name.", defaultText: "the host name and a random suffix")
+            "The server's ID, unique in the cluster; in Kubernetes, the pod name.", defaultText: "the hostname and a random suffix")
         .Add(
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
             "Time for requests and streams to finish at shutdown.")
         .Add(
-            "session-grace-period", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromDays(1), zero: "the server does not linger"),
+            "session-grace-period", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromDays(1), zero: "no extended drain"),
             o => o.SessionGracePeriod, (o, v) => o.SessionGracePeriod = v,
             "Extended drain: how long a stopping server waits for active TCP connections, WebSockets and responses. It stops taking new traffic as usual, "
-            + "closes connections that are idle for three minutes, and exits when the last has ended.")
+            + "closes connections that are idle for three minutes, and exits when the last one closes.")
         .Add(
             "drain-delay", OptionTypes.Duration(TimeSpan.Zero), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
             "How long a stopping server accepts connections after /ready fails, so that load balancers notice (HAProxy's default checks need 6 s). Up to three times as long while clients keep arriving. Part of the grace period.")

@@ -32,7 +32,7 @@ public static class ServerOptionsValidator
         {
             errors.Add(new(
                 "proxy.tls-passthrough-bind-addr", proxy.TlsPassthroughBindAddress,
-                "none beside proxy.auth: its clients cannot send a token; proxy.allow-unauthenticated-tls-passthrough lets them in without one"));
+                "no value if proxy.auth is set: its clients cannot send a token; proxy.allow-unauthenticated-tls-passthrough allows them without one"));
         }
 
         TokenAuthRules.Check(upstream.Auth, "upstream.auth", errors);
@@ -40,7 +40,7 @@ public static class ServerOptionsValidator
         TokenAuthRules.Check(options.Admin.Auth, "admin.auth", errors);
         CheckClientAudience(options, errors);
         if (proxy.ProxyProtocolFromHttpProxy && (!(proxy.ProxyProtocol || proxy.PortsFile.Length > 0 || proxy.Ports.Any(p => p.ProxyProtocol)) || proxy.TrustedProxies.Count == 0))
-            errors.Add(new("proxy.proxy-protocol-from-http-proxy", "true", "true beside proxy.proxy-protocol and proxy.trusted-proxies, which say who that proxy is"));
+            errors.Add(new("proxy.proxy-protocol-from-http-proxy", "true", "true only with proxy.proxy-protocol and proxy.trusted-proxies, which identify the proxy"));
         ClusterRules.Check(options.Cluster, errors);
 
         // One that is named already is not named again.
@@ -59,7 +59,7 @@ public static class ServerOptionsValidator
             .. upstream.Issuers.Select(issuer => issuer.Tokens.Audience),
         ];
         if (audience.Length > 0 && others.Any(other => other.TrimEnd('/') == audience.TrimEnd('/')))
-            errors.Add(new("proxy.client-audience", audience, "an audience of its own: other clients, agents, operators or the controller have this one"));
+            errors.Add(new("proxy.client-audience", audience, "a unique audience: this one is used by other clients, agents, operators or the controller"));
     }
 
     private static void CheckAddresses(ServerOptions options, List<OptionError> errors)
@@ -80,13 +80,13 @@ public static class ServerOptionsValidator
             if (!BindAddress.TryParse(value, out var address))
                 errors.Add(new(key, value, BindAddress.Rule));
             else if (address.EndPoint.Port != 0 && !taken.TryAdd(address.EndPoint, key))
-                errors.Add(new(key, value, $"an address of its own: {taken[address.EndPoint]} has this one"));
+                errors.Add(new(key, value, $"a unique address: {taken[address.EndPoint]} already uses this one"));
         }
 
         foreach (var port in options.Proxy.Ports)
         {
             if (BindAddress.TryParse(port.Listen, out var address) && taken.TryGetValue(address.EndPoint, out var key))
-                errors.Add(new("proxy.ports", PortSpecs.Format(port), $"an address of its own: {key} has this one"));
+                errors.Add(new("proxy.ports", PortSpecs.Format(port), $"a unique address: {key} already uses this one"));
         }
     }
 }

@@ -39,7 +39,7 @@ internal sealed class AgentHandshake : IDisposable
         if (!TryEnd())
             return;
         _metrics.Hit(Limit.HandshakeTimeout, _connection.RemoteEndPoint?.ToString() ?? "");
-        _connection.Abort(new ConnectionAbortedException("The connection did not become a tunnel in time."));
+        _connection.Abort(new ConnectionAbortedException("The tunnel handshake timed out."));
     }
 
     private bool TryEnd()

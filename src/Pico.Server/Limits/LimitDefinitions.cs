@@ -12,19 +12,19 @@ internal static class LimitDefinitions
     public static OptionSet<ProxyLimits> OfProxy { get; } = new OptionSet<ProxyLimits>()
         .Add(
             "proxy.max-connections-per-client", OptionTypes.Number(0, int.MaxValue), o => o.ConnectionsPerClient, (o, v) => o.ConnectionsPerClient = v,
-            "Maximum connections per client address (IPv6: /64), except trusted proxies. More get 429. 0: no limit.")
+            "Maximum connections per client address (IPv6: /64), except trusted proxies. Excess connections get 429. 0: no limit.")
         .Add(
             "proxy.max-requests-per-endpoint", OptionTypes.Number(0, int.MaxValue), o => o.RequestsPerEndpoint, (o, v) => o.RequestsPerEndpoint = v,
-            "Maximum concurrent requests, WebSockets and TCP streams per endpoint. More get 503. 0: no limit.")
+            "Maximum concurrent requests, WebSockets and TCP streams per endpoint. Excess requests get 503. 0: no limit.")
         .Add(
             "proxy.max-requests-per-client", OptionTypes.Number(0, int.MaxValue), o => o.RequestsPerClient, (o, v) => o.RequestsPerClient = v,
-            "Maximum concurrent requests, WebSockets and TCP streams per client address. More get 429. An untrusted proxy counts as one client. 0: no limit.")
+            "Maximum concurrent requests, WebSockets and TCP streams per client IP. The rest get 429. An untrusted proxy counts as one client. 0: no limit.")
         .Add(
             "proxy.max-rate-per-endpoint", OptionTypes.Number(0, MaxRate), o => o.RatePerEndpoint, (o, v) => o.RatePerEndpoint = v,
-            "Maximum requests per second (and burst) per endpoint. More get 429. 0: no limit.")
+            "Maximum requests per second (and burst) per endpoint. Excess requests get 429. 0: no limit.")
         .Add(
             "proxy.max-rate-per-client", OptionTypes.Number(0, MaxRate), o => o.RatePerClient, (o, v) => o.RatePerClient = v,
-            "Maximum requests per second (and burst) per client address. More get 429. 0: no limit.")
+            "Maximum requests per second (and burst) per client address. Excess requests get 429. 0: no limit.")
         .Add(
             "proxy.max-request-body-size", OptionTypes.Size(0, long.MaxValue), o => o.RequestBodySize, (o, v) => o.RequestBodySize = v,
             "Maximum request body size, except on upgraded connections. Larger bodies get 413. 0: no limit.");
@@ -38,13 +38,13 @@ internal static class LimitDefinitions
             "Maximum endpoints per tunnel. Only the excess registrations are refused. 0: no limit.")
         .Add(
             "upstream.max-streams-per-tunnel", OptionTypes.Number(0, int.MaxValue), o => o.StreamsPerTunnel, (o, v) => o.StreamsPerTunnel = v,
-            "Maximum streams per tunnel. More use another tunnel or get 503. 0: no limit.")
+            "Maximum streams per tunnel. Excess streams use another tunnel or get 503. 0: no limit.")
         .Add(
             "upstream.max-connections", OptionTypes.Number(0, int.MaxValue), o => o.Connections, (o, v) => o.Connections = v,
-            "Maximum connections to the upstream port, including handshakes. More are closed. 0: no limit.")
+            "Maximum connections to the upstream port, including handshakes. Excess connections are closed. 0: no limit.")
         .Add(
             "upstream.max-handshakes-per-client", OptionTypes.Number(0, int.MaxValue), o => o.HandshakesPerClient, (o, v) => o.HandshakesPerClient = v,
-            "Maximum unfinished tunnel handshakes per address (IPv6: /64). More are closed. 0: no limit.")
+            "Maximum unfinished tunnel handshakes per address (IPv6: /64). Excess connections are closed. 0: no limit.")
         .Add(
             "upstream.handshake-timeout", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromHours(1), zero: "no limit"), o => o.HandshakeTimeout, (o, v) => o.HandshakeTimeout = v,
             "Timeout for establishing a tunnel: TLS, request, token and handshake.");

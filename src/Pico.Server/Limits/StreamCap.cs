@@ -12,6 +12,6 @@ internal sealed class StreamCap(int most, LimitMetrics metrics)
         if (most == 0 || tunnel.StreamCount < most)
             return;
         metrics.Hit(Limit.StreamsPerTunnel, tunnel.Remote.Name);
-        throw new StreamException(StreamError.TooManyStreams, $"the tunnel has {most} streams and may have no more");
+        throw new StreamException(StreamError.TooManyStreams, $"the tunnel has reached its limit of {most} streams");
     }
 }

@@ -83,10 +83,10 @@ internal sealed class Listeners(IReadOnlyDictionary<ServerPort, string> configur
 
     internal static string Words(SocketException error) => error.SocketErrorCode switch
     {
-        SocketError.AddressAlreadyInUse => "another process listens there.",
-        SocketError.AddressNotAvailable => "this machine does not have the address.",
-        SocketError.AccessDenied => "this user may not (ports below 1024 need a capability).",
-        SocketError.TooManyOpenSockets => "the process is near its limit of file descriptors (ulimit -n, LimitNOFILE).",
+        SocketError.AddressAlreadyInUse => "the address is already in use.",
+        SocketError.AddressNotAvailable => "the address is not assigned to this host.",
+        SocketError.AccessDenied => "permission denied (ports below 1024 require a capability).",
+        SocketError.TooManyOpenSockets => "the process is near its file descriptor limit (ulimit -n, LimitNOFILE).",
         _ => error.Message,
     };
 }

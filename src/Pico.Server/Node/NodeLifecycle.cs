@@ -58,11 +58,11 @@ internal sealed class NodeLifecycle : IDisposable
 
     /// <summary>Why the node is not ready, in words.</summary>
     public string Reason =>
-        IsDraining ? "The node is draining."
-        : !_listening ? "The node is starting."
+        IsDraining ? "The server is draining."
+        : !_listening ? "The server is starting."
         : Obstacle is { } obstacle ? obstacle
-        : !_joined ? "The node is joining the cluster."
-        : !HasPorts() ? "The node has not opened the ports of endpoints yet."
+        : !_joined ? "The server is joining the cluster."
+        : !HasPorts() ? "The server has not opened its endpoint ports yet."
         : "";
 
     /// <summary>What keeps the node from getting ready, as the other nodes are told; null if nothing does but the usual steps of a start.</summary>
@@ -76,9 +76,9 @@ internal sealed class NodeLifecycle : IDisposable
                 return joinProblem;
             return (ApiProblem(), HasPorts(), HasKeys()) switch
             {
-                ({ } cause, false, _) => $"The node cannot read the Kubernetes API, so it refuses connections to customers' Services: {cause}",
-                ({ } cause, _, false) => $"The node cannot read the Kubernetes API, and has no keys yet that verify tokens: {cause}",
-                (_, _, false) => "The node has read no keys yet that verify tokens: its log says why.",
+                ({ } cause, false, _) => $"The server cannot read the Kubernetes API, so it refuses connections to customers' Services: {cause}",
+                ({ } cause, _, false) => $"The server cannot read the Kubernetes API, and has no token verification keys yet: {cause}",
+                (_, _, false) => "The server has not loaded any token verification keys yet: see its log for the cause.",
                 _ => null,
             };
         }

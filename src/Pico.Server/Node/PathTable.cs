@@ -35,7 +35,7 @@ internal sealed class PathTable
         if (!TryFind(context.Request.Path.Value ?? "", out var handlers))
         {
             return Problem.WriteAsync(
-                context, StatusCodes.Status404NotFound, "not_found", $"This port has {string.Join(", ", _paths.Keys.Order(StringComparer.Ordinal))}.");
+                context, StatusCodes.Status404NotFound, "not_found", $"This port serves {string.Join(", ", _paths.Keys.Order(StringComparer.Ordinal))}.");
         }
 
         var method = context.Request.Method;
@@ -49,7 +49,7 @@ internal sealed class PathTable
         var allowed = handlers.Select(h => h.Method).ToArray();
         context.Response.Headers.Allow = string.Join(", ", allowed.SelectMany(m => HttpMethods.IsGet(m) ? [m, HttpMethods.Head] : new[] { m }));
         return Problem.WriteAsync(
-            context, StatusCodes.Status405MethodNotAllowed, "method_not_allowed", $"This path takes {string.Join(" and ", allowed)} only.");
+            context, StatusCodes.Status405MethodNotAllowed, "method_not_allowed", $"This path accepts only {string.Join(" and ", allowed)}.");
     }
 
     private PathTable Add(string path, string method, RequestDelegate handler)

@@ -16,7 +16,7 @@ internal sealed class TrustedNetworks
         for (var i = 0; i < _networks.Length; i++)
         {
             if (!IpNetworks.TryParse(networks[i], out _networks[i], out var doubt))
-                throw new FormatException($"'{networks[i]}' is no network: give an address with a prefix length, such as 10.0.0.0/8 or fd00::/8.");
+                throw new FormatException($"'{networks[i]}' is not a valid network: specify an address with a prefix length, such as 10.0.0.0/8 or fd00::/8.");
             if (doubt is not null)
                 _doubts.Add(doubt);
         }

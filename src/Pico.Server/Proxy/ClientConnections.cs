@@ -90,7 +90,7 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
         var cut = _open.Where(c => !c.Value.EndsByItself && !c.Value.LastBytes.AreLeft).ToArray();
         ClosedInUse += cut.Count(static c => !c.Value.IsCut);
         foreach (var (_, work) in cut)
-            work.Cut("The node stops.", EndCause.NodeStopped);
+            work.Cut("The server is stopping.", EndCause.NodeStopped);
         return cut.Length;
     }
 
@@ -105,7 +105,7 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
             if (work.IsCut || work.Look(now) < limit)
                 continue;
             ClosedIdle++;
-            work.Cut("The node stops, and the connection is idle.", EndCause.NodeStopped);
+            work.Cut("The server is stopping, and the connection is idle.", EndCause.NodeStopped);
         }
     }
 
@@ -119,7 +119,7 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
     }
 
     private SocketWatch? Watch(ConnectionContext connection, ConnectionWork work) => connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket }
-        ? new SocketWatch(_watcher, socket, cause => work.Cut($"The client is gone: {cause.Message}", EndCause.None))
+        ? new SocketWatch(_watcher, socket, cause => work.Cut($"The client disconnected: {cause.Message}", EndCause.None))
         : null;
 
     private static void RequestClose(ConnectionContext connection) =>

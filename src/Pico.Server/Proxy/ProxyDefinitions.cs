@@ -19,7 +19,7 @@ internal static class ProxyDefinitions
     public static OptionSet<ProxyOptions> All { get; } = new OptionSet<ProxyOptions>()
         .Add(
             "proxy.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where clients connect: HTTP/1.1, HTTP/2, WebSocket, gRPC, and pico forward. With proxy.auth also SOCKS5 and CONNECT; "
+            "Where clients connect: HTTP/1.1, HTTP/2, WebSocket, gRPC, and pico forward. proxy.auth adds SOCKS5 and CONNECT; "
             + "ServiceAccounts need only proxy.client-audience for CONNECT.")
         .Add(
             "proxy.ports", OptionTypes.Map<PortOptions>("endpoint=address,…", PortSpecs.Rule, PortSpecs.Parse, PortSpecs.Format), o => o.Ports, (o, v) => o.Ports = v,
@@ -30,7 +30,7 @@ internal static class ProxyDefinitions
         .Add(
             "proxy.service-ports", OptionTypes.Matching("range", "a range of ports such as 20000-29999, or '' for none", text => text.Length == 0 || PortRange.TryParse(text, out _)),
             o => o.ServicePorts, (o, v) => o.ServicePorts = v,
-            "Ports that remote PicoEndpoints of the servers' namespace may open. Needs the verbs list and watch on picoendpoints there.")
+            "Ports that remote PicoEndpoints in the servers' namespace may open. Requires permission to list and watch picoendpoints there.")
         .Add(
             "proxy.tls-passthrough-bind-addr", OptionTypes.OptionalAddress, o => o.TlsPassthroughBindAddress, (o, v) => o.TlsPassthroughBindAddress = v,
             "Address that routes TLS connections to TCP endpoints by SNI, without decrypting them. Disabled if unset.")
@@ -55,13 +55,13 @@ internal static class ProxyDefinitions
             "Total timeout for opening a stream to the service. If an upstream is silent for a third of it, the server also tries another.")
         .Add(
             "proxy.restart-wait", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromMinutes(5), zero: "no wait"), o => o.RestartWait, (o, v) => o.RestartWait = v,
-            "How long a request waits for an endpoint that has just lost its last agent, or whose service refuses connections. After twice this time, requests fail at once.")
+            "How long a request waits for an endpoint that has just lost its last agent, or whose service refuses connections. After twice this time, requests fail immediately.")
         .Add(
             "proxy.request-head-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.RequestHeadTimeout, (o, v) => o.RequestHeadTimeout = v,
-            "Timeout for receiving a request head.")
+            "Timeout for receiving request headers.")
         .Add(
             "proxy.response-head-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.ResponseHeadTimeout, (o, v) => o.ResponseHeadTimeout = v,
-            "Timeout for the service's response head. It runs only while no request body is flowing.")
+            "Timeout for the service's response headers. It runs only while no request body is flowing.")
         .Add(
             "proxy.idle-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.IdleTimeout, (o, v) => o.IdleTimeout = v,
             "Abort a request if no body data flows either way for this long. Excludes upgraded connections.")
@@ -76,10 +76,10 @@ internal static class ProxyDefinitions
             "Maximum size of the request line and headers.")
         .Add(
             "proxy.max-response-head-size", OptionTypes.Size(MinHead, MaxHead), o => o.MaxResponseHeadSize, (o, v) => o.MaxResponseHeadSize = (int)v,
-            "Maximum size of a response head.")
+            "Maximum size of the response headers.")
         .Add(
             "proxy.max-connections", OptionTypes.Number(0, int.MaxValue), o => o.MaxConnections, (o, v) => o.MaxConnections = v,
-            "Maximum client connections. More get 503 overloaded. The file descriptor limit (ulimit -n) also applies. 0: no other limit.")
+            "Maximum client connections. Excess connections get 503 overloaded. The file descriptor limit (ulimit -n) also applies. 0: no other limit.")
         .Include(TlsDefinitions.Of("proxy.tls"), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("proxy.auth", "clients"), o => o.Auth)
         .Add(
@@ -93,7 +93,7 @@ internal static class ProxyDefinitions
             "Endpoints exempt from proxy.auth, unless they set access=token.")
         .Add(
             "proxy.allow-preflights", OptionTypes.Switch, o => o.AllowPreflights, (o, v) => o.AllowPreflights = v,
-            "Let an endpoint with access=preflight exempt CORS preflights from proxy.auth, also at ports with tokens.")
+            "Let an endpoint with access=preflight exempt CORS preflights from proxy.auth, even on ports that require tokens.")
         .Add(
             "proxy.send-subject", OptionTypes.Switch, o => o.SendSubject, (o, v) => o.SendSubject = v,
             "Tell agents the subject of a TCP client's token, for their connection log. Subjects can be personal data.")

@@ -71,11 +71,11 @@ internal sealed class LinkEntrance(
         // Report a private endpoint as missing to an older node, which would admit any client, or pass on a refusal that reveals the endpoint.
         var isFound = routes.TryGet(open.EndpointId, out var endpoint) && (!endpoint.Policy.IsPrivate || asked.Tunnel.Remote.KnowsPrivacy);
         if (!isFound || endpoint!.Policy.IsClosed || endpoint.Protocol != open.Protocol)
-            return NoUpstream($"This node has no upstream of '{open.EndpointId}'.");
+            return NoUpstream($"This server has no upstream for '{open.EndpointId}'.");
 
         // Only the client's node can enforce the access rule, so refuse if that node is too old to do so.
         if (endpoint.Policy.Access.Restricts && !asked.Tunnel.Remote.KnowsPolicies)
-            return NoUpstream($"'{open.EndpointId}' has an access rule that the version of the client's node does not know.");
+            return NoUpstream($"'{open.EndpointId}' has an access rule that the client's server is too old to enforce.");
 
         var client = new StreamClient(open.ClientAddress, open.Destination, open.Subject, open.CarriesRequests) { Session = open.Session };
         return connector.ConnectHereAsync(endpoint, client, asked.CancelWhenBroken(), open.AgentKey, open.OnlyOfCustomer);

@@ -83,16 +83,16 @@ internal sealed partial class TcpAdmission(
     {
         ProxyError.EndpointNotPermitted when facts.Admitted.IsAccount =>
             $"endpoint_not_permitted: {ClientAccounts.ExplainUnlisted(facts.Token.Token!, PrintableText.Of(endpointId))}",
-        ProxyError.NoAvailableUpstreams when facts.Admitted.IsAccount => $"No agent with the customer's secret listens on the endpoint '{endpointId}'.",
-        ProxyError.Unauthorized when facts.PortNeedsToken => $"unauthorized: a token is needed for '{endpointId}'.",
+        ProxyError.NoAvailableUpstreams when facts.Admitted.IsAccount => $"No agent with the customer's secret serves endpoint '{endpointId}'.",
+        ProxyError.Unauthorized when facts.PortNeedsToken => $"unauthorized: a token is required for '{endpointId}'.",
         ProxyError.EndpointNotPermitted when facts.PortNeedsToken =>
-            $"endpoint_not_permitted: the token does not permit '{endpointId}', but {facts.Token.Token!.Endpoints}.",
-        ProxyError.Unauthorized or ProxyError.EndpointNotPermitted => $"unauthorized: the endpoint '{endpointId}' asks for a token that permits it.",
-        ProxyError.AddressNotPermitted => $"address_not_permitted: the endpoint '{endpointId}' does not let {facts.Client} in.",
-        ProxyError.InvalidEndpoint => $"'{endpointId}' is no endpoint ID: {EndpointId.Rule}.",
-        ProxyError.ProtocolMismatch => $"The endpoint '{endpointId}' is not TCP: it takes HTTP requests. Only a token that names it in full leads there. "
-            + "For a database, begin its address at the agent with tcp://.",
-        _ => $"Nobody listens on the endpoint '{endpointId}'.",
+            $"endpoint_not_permitted: the token does not permit '{endpointId}'; it permits {facts.Token.Token!.Endpoints}.",
+        ProxyError.Unauthorized or ProxyError.EndpointNotPermitted => $"unauthorized: the endpoint '{endpointId}' requires a token that permits it.",
+        ProxyError.AddressNotPermitted => $"address_not_permitted: the endpoint '{endpointId}' does not allow {facts.Client}.",
+        ProxyError.InvalidEndpoint => $"'{endpointId}' is not a valid endpoint ID: expected {EndpointId.Rule}.",
+        ProxyError.ProtocolMismatch => $"The endpoint '{endpointId}' uses HTTP, not TCP. Connecting to it requires a token that lists its exact ID. "
+            + "For a database, use a tcp:// address in the agent.",
+        _ => $"No agent serves endpoint '{endpointId}'.",
     };
 
     private AdmissionVerdict Judge(string endpointId, TcpCaller caller, out EndpointUpstreams? endpoint, out AdmissionFacts facts)
@@ -118,19 +118,19 @@ internal sealed partial class TcpAdmission(
         // Door clients are exempt, because SOCKS5 and CONNECT always require a destination.
         var hasChosen = caller is { Entrance: TcpEntrance.Forward, Destination: not null };
         if (hasChosen && (verdict.Error == ProxyError.ProtocolMismatch || (verdict.Error == ProxyError.None && endpoint!.IgnoresDestinations)))
-            return new(default, default, ProxyError.ProtocolMismatch, $"'{endpointId}' is no proxy:// endpoint, so it takes no destination.", endpoint);
+            return new(default, default, ProxyError.ProtocolMismatch, $"'{endpointId}' is not a proxy:// endpoint, so it accepts no destination.", endpoint);
         if (verdict.Error != ProxyError.None)
         {
             var note = access.Explain(facts, verdict);
             watch?.Explain(note);
             // Only the holder of a token for this very endpoint may learn of a suspension.
             var isSuspended = note.Cause == EndCause.CustomerSuspended && caller.Token?.Endpoints.Name(endpointId) == true;
-            var reason = isSuspended ? $"The customer of the endpoint '{endpointId}' is suspended." : Explain(verdict.Error, endpointId, facts);
+            var reason = isSuspended ? $"The customer that owns endpoint '{endpointId}' is suspended." : Explain(verdict.Error, endpointId, facts);
             return new(default, default, verdict.Error, caller.TokenAdvice is { } advice ? $"{reason} {advice}" : reason, verdict.Endpoint);
         }
 
         var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit, ClientAccess.LimitOf(caller.Token));
-        var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}', of this client, of its token or of all.";
+        var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}' from this client, with its token, or in total.";
         return new(default, permit, error, detail, endpoint, Client: facts.Admitted);
     }
 
@@ -170,7 +170,7 @@ internal sealed partial class TcpAdmission(
 
         // An agent's or node's error text can reveal internal addresses, so only a client whose token permits the endpoint sees it.
         var maySeeDetail = caller.Token?.Endpoints.Permit(endpoint.EndpointId) == true;
-        var detail = maySeeDetail ? result.Detail : $"{ProxyErrors.Code(result.Error)}: '{endpoint.EndpointId}' took no connection. The server's log says why.";
+        var detail = maySeeDetail ? result.Detail : $"{ProxyErrors.Code(result.Error)}: '{endpoint.EndpointId}' accepted no connection. See the server's log.";
         return new(result, default, result.Error, detail, endpoint);
     }
 
@@ -192,7 +192,7 @@ internal sealed partial class TcpAdmission(
             return result;
         await result.Stream.DisposeAsync();
         result.Upstream.EndRequest();
-        return ConnectResult.Failed(ProxyError.ClientGone, "The client went away.");
+        return ConnectResult.Failed(ProxyError.ClientGone, "The client disconnected.");
     }
 
     [LoggerMessage(2402, LogLevel.Information, "Endpoint {EndpointId}: no stream to the service, {Error}: {Detail}")]

@@ -147,6 +147,6 @@ internal sealed class SocketClient : ISpliceEnd
         // A client that has lost its access gets nothing more. Any other still gets a transfer that is finished.
         if (error == StreamError.ServiceReset || _work?.Stopped.IsCancellationRequested == true)
             Relayed.Close();
-        _connection.Abort(new ConnectionAbortedException($"The other side of the connection ended: {error}."));
+        _connection.Abort(new ConnectionAbortedException($"The other side of the connection closed: {error}."));
     }
 }

@@ -102,8 +102,8 @@ internal sealed partial class PortTls : IDisposable
         if (fault == CertificateFault.None || (certificate is null && (_entersWithout || _options.EffectiveClientAuth != TlsClientAuth.Require)))
             return null;
         var reason = certificate is null
-            ? "this port requires a client certificate, and the client has shown none"
-            : PrintableText.Of($"the client has shown {certificate.Subject}, but {TrustAnchors.Explain(fault, chain, "the port's client-ca-file")}");
+            ? "this port requires a client certificate, but the client did not present one"
+            : PrintableText.Of($"the client presented {certificate.Subject}, but {TrustAnchors.Explain(fault, chain, "the port's client-ca-file")}");
         var count = Interlocked.Increment(ref _refusals);
         // Scanners and the probes of balancers have no certificate.
         if (_refusalLines[(int)fault].TryTake(_time))

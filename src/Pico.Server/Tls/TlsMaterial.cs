@@ -29,9 +29,9 @@ internal sealed record TlsMaterial(SslStreamCertificateContext Certificate, X509
         var before = errors.Count;
         var chain = Try(
             () => PemCertificates.ReadChain(files.Certificate, files.Key), "certificate-file", options.CertificateFile,
-            "a file with the port's certificate, and the intermediate ones after it (PEM)");
+            "a file with the port's certificate, followed by any intermediates (PEM)");
         var authorities = files.ClientCa is null ? null : isRunning && files.HasNoAuthority ? [] : Try(
-            () => PemCertificates.Read(files.ClientCa), "client-ca-file", options.ClientCaFile, "a file with the certificates of the clients' authorities (PEM)");
+            () => PemCertificates.Read(files.ClientCa), "client-ca-file", options.ClientCaFile, "a file with the client CA certificates (PEM)");
         var certificate = chain is null ? null : Try(
             () => PemCertificates.WithKey(chain, files.Key), "key-file", options.KeyFile, $"the private key (PEM, not encrypted) of the certificate in '{options.CertificateFile}'");
         if (errors.Count > before)
@@ -43,7 +43,7 @@ internal sealed record TlsMaterial(SslStreamCertificateContext Certificate, X509
         List<string> unused =
         [
             .. SentChain.LeftOut(sent, chain!).Select(
-                one => $"the certificate {one.Subject}, issued by {one.Issuer}, is not sent: it does not continue the chain of the first one"),
+                one => $"the certificate {one.Subject}, issued by {one.Issuer}, is not sent: it is not part of the first certificate's chain"),
         ];
         AddUnread(options.CertificateFile, files.Certificate);
         AddUnread(options.ClientCaFile, files.ClientCa);

@@ -82,7 +82,7 @@ internal static class TlsPort
         await queue.WaitAsync(cancellationToken);
         // In a storm most of the queue has given up and dialled again. Their handshakes would use the time that the others need.
         if (HasLeft(connection))
-            throw new IOException("The client has left.");
+            throw new IOException("The client disconnected.");
     }
 
     // A handshake needs another message of the client, so one that has only half-closed has left too.

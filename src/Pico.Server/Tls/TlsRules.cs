@@ -11,13 +11,13 @@ internal static class TlsRules
     {
         var before = errors.Count;
         if (options.CertificateFile.Length > 0 && options.KeyFile.Length == 0)
-            errors.Add(new($"{prefix}.key-file", options.KeyFile, "the file of the certificate's private key (PEM)"));
+            errors.Add(new($"{prefix}.key-file", options.KeyFile, "the certificate's private key file (PEM)"));
         if (options.KeyFile.Length > 0 && options.CertificateFile.Length == 0)
-            errors.Add(new($"{prefix}.certificate-file", options.CertificateFile, "the file of the key's certificate chain (PEM)"));
+            errors.Add(new($"{prefix}.certificate-file", options.CertificateFile, "the key's certificate chain file (PEM)"));
         if (options.ClientCaFile.Length > 0 && !options.IsEnabled)
-            errors.Add(new($"{prefix}.client-ca-file", options.ClientCaFile, $"only together with {prefix}.certificate-file: without TLS no certificate is asked for"));
+            errors.Add(new($"{prefix}.client-ca-file", options.ClientCaFile, $"a file only if {prefix}.certificate-file is set: client certificates require TLS"));
         if (options.ClientAuth is TlsClientAuth.Request or TlsClientAuth.Require && options.ClientCaFile.Length == 0)
-            errors.Add(new($"{prefix}.client-auth", options.ClientAuth.ToString().ToLowerInvariant(), $"only together with {prefix}.client-ca-file"));
+            errors.Add(new($"{prefix}.client-auth", options.ClientAuth.ToString().ToLowerInvariant(), $"request or require only with {prefix}.client-ca-file"));
         if (errors.Count > before || !options.IsEnabled)
             return;
 
@@ -36,7 +36,7 @@ internal static class TlsRules
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                errors.Add(new($"{prefix}.{option}", file, $"a file that can be read: {e.Message}"));
+                errors.Add(new($"{prefix}.{option}", file, $"a readable file: {e.Message}"));
                 return [];
             }
         }

@@ -54,7 +54,7 @@ internal sealed partial class AgentSockets(
             _limits.Follow(transport, agent.Id);
             // Refuse to replace a tunnel to an unknown node. That node may be in another cluster, which would lose this agent.
             if (agent.Replaces.Length > 0 && agent.Replaces != acceptor.NodeId && !others.Knows(agent.Replaces))
-                await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"The node {agent.Replaces} belongs to another cluster.", CancellationToken.None);
+                await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"Server {agent.Replaces} belongs to another cluster.", CancellationToken.None);
             if (agent.Resumption is null)
                 await acceptor.AdmitAsync(transport, _options, agent, offer.Token); // 1
             else if (await resumes.ResumeAsync(handshake, agent, offer.RemoteAddress, pending) is { } notResumed) // 2

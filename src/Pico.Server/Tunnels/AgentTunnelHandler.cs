@@ -36,7 +36,7 @@ internal sealed partial class AgentTunnelHandler(
 
     /// <inheritdoc/>
     public void OnOpen(TunnelStream stream, StreamOpen open) =>
-        stream.Refuse(StreamError.ProtocolError, "An agent opens no streams on this port; clients use /pico/v1/forward of the proxy port.");
+        stream.Refuse(StreamError.ProtocolError, "Agents cannot open streams on this port; clients use /pico/v1/forward on the proxy port.");
 
     /// <inheritdoc/>
     public void OnRegister(TunnelConnection tunnel, Registration registration)
@@ -111,9 +111,9 @@ internal sealed partial class AgentTunnelHandler(
         if (_tunnel is null)
             return "The tunnel is not ready.";
         if (!EndpointId.IsValid(registration.EndpointId))
-            return $"'{registration.EndpointId}' is no endpoint ID: {EndpointId.Rule}.";
+            return $"'{registration.EndpointId}' is not a valid endpoint ID: expected {EndpointId.Rule}.";
         if (!Enum.IsDefined(registration.Protocol))
-            return $"This node does not know the protocol {(byte)registration.Protocol}.";
+            return $"This server does not support protocol {(byte)registration.Protocol}.";
 
         if (policy.Check(isHttp: registration.Protocol != EndpointProtocol.Tcp) is { } misfit)
             return $"{misfit}.";
@@ -129,7 +129,7 @@ internal sealed partial class AgentTunnelHandler(
             Traits = LocalUpstream.TraitsOf(registration, tunnel.Remote) | (_tunnel.Token.Customer.Length > 0 ? UpstreamTraits.OfCustomer : 0),
         };
         if (!_tunnel.Upstreams.TryAdd(registration.Id, upstream))
-            return $"The registration {registration.Id} exists already.";
+            return $"Registration {registration.Id} already exists.";
 
         if (tunnel.Remote.IsDry)
             return routes.FindConflict(upstream);
@@ -165,7 +165,7 @@ internal sealed partial class AgentTunnelHandler(
         Task ended = tunnel.Connection.Completion;
         await ended.WaitAsync(LongestCheck, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!ended.IsCompleted)
-            tunnel.End(TunnelError.HandshakeTimeout, $"A check may take {LongestCheck.TotalSeconds} s.");
+            tunnel.End(TunnelError.HandshakeTimeout, $"A check is limited to {LongestCheck.TotalSeconds} s.");
     }
 
     // So an agent that stops learns whether anybody waits for its end.

@@ -135,7 +135,7 @@ internal sealed partial class RegistrationKeeper(
             var reason = endpointIds.Contains(upstream.EndpointId) ? admission.JudgeOwner(tunnel, upstream.EndpointId, upstream.Protocol) : null;
             if (reason is null || !tunnel.Upstreams.TryRemove(id, out _))
                 continue;
-            admission.TellRefused(tunnel, upstream.EndpointId, $"The registration of '{upstream.EndpointId}' was ended: {reason}");
+            admission.TellRefused(tunnel, upstream.EndpointId, $"The registration of '{upstream.EndpointId}' was removed: {reason}");
             routes.Withdraw(upstream);
             tunnel.Connection.EndRegistration(id, reason);
             LogEnded(tunnel.Connection.Remote.Name, tunnel.Connection.Remote.Id, upstream.EndpointId, reason);

@@ -44,7 +44,7 @@ internal sealed partial class ResumeRouter
         lifecycle.Stopped.Register(() =>
         {
             foreach (var tunnel in tunnels.All.Where(static t => t.Connection.CanResume))
-                _ = tunnel.Connection.CloseAsync(TunnelError.None, "The node has stopped.").AsTask();
+                _ = tunnel.Connection.CloseAsync(TunnelError.None, "The server has stopped.").AsTask();
         });
     }
 
@@ -96,15 +96,15 @@ internal sealed partial class ResumeRouter
             var isReady = _lifecycle.IsReady;
             if (await _others.OpenResumeAsync(nodeId, address, timeout) is { } stream)
                 return (stream, null);
-            return isReady ? (null, new TunnelEnd(ReportMissing(agent), $"The node {nodeId} is gone.")) : Unreachable("it is not ready");
+            return isReady ? (null, new TunnelEnd(ReportMissing(agent), $"Server {nodeId} is gone.")) : Unreachable("it is not ready");
         }
         catch (Exception exception) when (exception is StreamException or OperationCanceledException)
         {
-            return Unreachable(exception is StreamException ? exception.Message : "there is no answer");
+            return Unreachable(exception is StreamException ? exception.Message : "there is no response");
         }
 
         (TunnelStream?, TunnelEnd) Unreachable(string why) =>
-            (null, new TunnelEnd(TunnelError.NodeUnreachable, $"The node {_node.Id} does not lead to the node {nodeId}: {why}."));
+            (null, new TunnelEnd(TunnelError.NodeUnreachable, $"Server {_node.Id} cannot relay to server {nodeId}: {why}."));
     }
 
     /// <summary>

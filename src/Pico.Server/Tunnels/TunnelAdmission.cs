@@ -31,7 +31,7 @@ internal sealed class TunnelAdmission(
     public event Action<AgentRefusal>? Refused;
 
     /// <summary>Why nothing new is taken while the node drains.</summary>
-    public string Draining => $"The node {node.Id} is draining.";
+    public string Draining => $"Server {node.Id} is draining.";
 
     /// <summary>This node.</summary>
     public NodeIdentity Node => node;
@@ -55,7 +55,7 @@ internal sealed class TunnelAdmission(
     public TunnelEnd? Judge(TunnelHello agent, VerifiedToken token)
     {
         var refusal = Find(agent, token, out var displaced);
-        displaced?.End(TunnelError.TooManyTunnels, "The tunnel had no connection and no stream, and a new one needed its place.");
+        displaced?.End(TunnelError.TooManyTunnels, "The tunnel was disconnected and had no streams, so it was evicted for a new one.");
         if (refusal is not null)
             Interlocked.Increment(ref _refusals[(int)refusal.Error]);
         return refusal;
@@ -128,7 +128,7 @@ internal sealed class TunnelAdmission(
         if (most == 0 || tunnel.Upstreams.Count < most || tunnel.Upstreams.Count(u => u.Value.EndpointId == endpointId) == 1)
             return null;
         metrics.Hit(Limit.EndpointsPerTunnel, tunnel.Connection.Remote.Name);
-        return $"The tunnel has {most} endpoints and may have no more.";
+        return $"The tunnel has reached its limit of {most} endpoints.";
     }
 
     /// <summary>Null if the agent of <paramref name="tunnel"/> may have that endpoint at this moment, else the reason.</summary>
@@ -174,9 +174,9 @@ internal sealed class TunnelAdmission(
         if (lifecycle.IsDraining)
             return new TunnelEnd(TunnelError.Draining, Draining);
         if (!agent.AcceptsDuplicate && agent.HeldNodes.Contains(node.Id, StringComparer.Ordinal))
-            return new TunnelEnd(TunnelError.Duplicate, $"The agent already holds a tunnel to the node {node.Id}.");
+            return new TunnelEnd(TunnelError.Duplicate, $"The agent already has a tunnel to server {node.Id}.");
         if (agent.IsMoving && !placement.HasRoom)
-            return new TunnelEnd(TunnelError.Rebalance, $"The node {node.Id} has more tunnels than others.");
+            return new TunnelEnd(TunnelError.Rebalance, $"Server {node.Id} has more tunnels than its peers.");
 
         lock (_counting)
         {
@@ -188,9 +188,9 @@ internal sealed class TunnelAdmission(
             if ((isNodeFull || isTokenFull) && !agent.IsDry)
                 displaced = _waiting.TakeIdle(token.Identity) ?? (isTokenFull ? null : _waiting.TakeIdle(null));
             if (isNodeFull && displaced is null)
-                return Full(Limit.Tunnels, agent, token, $"The node {node.Id} has {options.MaxTunnels} tunnels and takes no more.");
+                return Full(Limit.Tunnels, agent, token, $"Server {node.Id} has reached its limit of {options.MaxTunnels} tunnels.");
             if (isTokenFull && displaced is null)
-                return Full(Limit.TunnelsPerToken, agent, token, $"The node {node.Id} has {byToken} tunnels by this token and takes no more.");
+                return Full(Limit.TunnelsPerToken, agent, token, $"Server {node.Id} has reached its limit of {byToken} tunnels for this token.");
             Count(token, agent, +1);
             _count++;
             return null;

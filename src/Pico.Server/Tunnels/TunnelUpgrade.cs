@@ -34,14 +34,14 @@ internal static class TunnelUpgrade
         if (!context.WebSockets.IsWebSocketRequest)
         {
             NameWebSocket(context);
-            await Problem.WriteAsync(context, StatusCodes.Status426UpgradeRequired, "upgrade_required", "This path is for tunnels: a WebSocket upgrade.");
+            await Problem.WriteAsync(context, StatusCodes.Status426UpgradeRequired, "upgrade_required", "This tunnel path requires a WebSocket upgrade.");
             return null;
         }
 
         if (!context.WebSockets.WebSocketRequestedProtocols.Contains(SubProtocol, StringComparer.Ordinal))
         {
             await Problem.WriteAsync(
-                context, StatusCodes.Status400BadRequest, "bad_request", $"The WebSocket must offer the sub-protocol {SubProtocol} (Sec-WebSocket-Protocol).");
+                context, StatusCodes.Status400BadRequest, "bad_request", $"The WebSocket must offer the subprotocol {SubProtocol} (Sec-WebSocket-Protocol).");
             return null;
         }
 

@@ -16,10 +16,10 @@ internal sealed class UpstreamMetrics
     {
         (_tunnels, _admission) = (tunnels, admission);
         var meter = ServerMeter.Of(meters);
-        meter.CreateObservableGauge("pico.endpoints", () => routes.Count, "{endpoint}", "Endpoints with an upstream on any node.");
-        meter.CreateObservableGauge("pico.registrations", () => _tunnels.All.Sum(t => t.Upstreams.Count), "{registration}", "Upstreams registered on this node.");
-        meter.CreateObservableGauge("pico.streams", () => _tunnels.All.Sum(t => t.Connection.StreamCount), "{stream}", "Open streams of all tunnels, idle ones included.");
-        meter.CreateObservableGauge("pico.tunnels", () => _tunnels.Count, "{tunnel}", "Open agent tunnels on this node.");
+        meter.CreateObservableGauge("pico.endpoints", () => routes.Count, "{endpoint}", "Endpoints with an upstream on any server.");
+        meter.CreateObservableGauge("pico.registrations", () => _tunnels.All.Sum(t => t.Upstreams.Count), "{registration}", "Upstreams registered on this server.");
+        meter.CreateObservableGauge("pico.streams", () => _tunnels.All.Sum(t => t.Connection.StreamCount), "{stream}", "Open streams in all tunnels, including idle ones.");
+        meter.CreateObservableGauge("pico.tunnels", () => _tunnels.Count, "{tunnel}", "Open agent tunnels on this server.");
         meter.CreateObservableCounter("pico.tunnels.opened", () => _tunnels.Opened, "{tunnel}", "Agent tunnels accepted, including reconnects.");
         meter.CreateObservableCounter("pico.tunnels.refused", MeasureRefusals, "{tunnel}", "Agent tunnels refused.");
         meter.CreateObservableCounter("pico.tunnel.bytes", MeasureBytes, "By", "Tunnel payload bytes.");
@@ -27,10 +27,10 @@ internal sealed class UpstreamMetrics
             "pico.tunnel.window.waits", () => _tunnels.Totals.WindowWaits, "{wait}", "Times flow control blocked a stream to an agent.");
         meter.CreateObservableGauge(
             "pico.tunnel.window.free", () => _tunnels.All.Min(static t => (long?)t.Connection.FreeWindow) ?? TunnelOptions.Default.ReceiveBudget, "By",
-            "Least free receive budget of any agent tunnel. Near 0, its transfers slow down.");
-        meter.CreateObservableGauge("pico.tunnels.resuming", () => resumes.Waiting, "{tunnel}", "Agent tunnels that wait for a new connection.");
-        meter.CreateObservableCounter("pico.tunnel.breaks", () => resumes.Breaks, "{break}", "Times a tunnel that can resume lost its connection.");
-        meter.CreateObservableCounter("pico.tunnels.resumed", () => resumes.Resumes, "{tunnel}", "Times a tunnel went on over a new connection.");
+            "Lowest remaining receive budget of any agent tunnel. Near 0, its transfers slow down.");
+        meter.CreateObservableGauge("pico.tunnels.resuming", () => resumes.Waiting, "{tunnel}", "Agent tunnels waiting for a new connection.");
+        meter.CreateObservableCounter("pico.tunnel.breaks", () => resumes.Breaks, "{break}", "Times a resumable tunnel lost its connection.");
+        meter.CreateObservableCounter("pico.tunnels.resumed", () => resumes.Resumes, "{tunnel}", "Times a tunnel resumed on a new connection.");
         var ended = meter.CreateCounter<long>("pico.tunnels.ended", "{tunnel}", "Agent tunnels closed.");
         tunnels.Removed += tunnel => ended.Add(1, EndOf(tunnel));
     }

@@ -55,7 +55,7 @@ internal sealed class ClientStreams : IDisposable
             if (error != ProxyError.None)
             {
                 entry.Upstream.Idle.Finish(entry.Stream);
-                result = ConnectResult.Failed(error, $"The token of the agent of '{endpoint.EndpointId}' allows no more than there is just now.");
+                result = ConnectResult.Failed(error, $"The agent for '{endpoint.EndpointId}' has reached a limit set in its token.");
                 return true;
             }
 

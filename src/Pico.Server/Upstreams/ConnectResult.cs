@@ -57,18 +57,18 @@ internal readonly struct ConnectResult
     {
         var (result, cause) = error switch
         {
-            StreamError.DestinationForbidden => (ProxyError.DestinationForbidden, "it is not allowed, or its name is unknown"),
+            StreamError.DestinationForbidden => (ProxyError.DestinationForbidden, "it is not allowed, or its hostname does not resolve"),
             StreamError.DestinationRefused => (ProxyError.DestinationUnreachable, "it refused the connection"),
-            StreamError.DestinationTimeout => (ProxyError.DestinationUnreachable, "it did not answer in time"),
-            _ => (ProxyError.DestinationUnreachable, "no route leads there, or the resolver failed"),
+            StreamError.DestinationTimeout => (ProxyError.DestinationUnreachable, "it did not respond in time"),
+            _ => (ProxyError.DestinationUnreachable, "there is no route to it, or the DNS lookup failed"),
         };
-        return Failed(result, $"No agent of '{endpointId}' has connected to the destination: {cause}.") with { DestinationError = error };
+        return Failed(result, $"No agent of '{endpointId}' could connect to the destination: {cause}.") with { DestinationError = error };
     }
 
     /// <summary>The result for <see cref="HasOnlyOldUpstreams"/>.</summary>
     public static ConnectResult OnlyOldUpstreams(string endpointId)
     {
-        var detail = $"The agents of '{endpointId}', or the nodes that hold their tunnels, are older than 0.3.0 and take no destination. Upgrade them.";
+        var detail = $"The agents of '{endpointId}', or the servers that hold their tunnels, are older than 0.3.0 and lack destination support. Upgrade them.";
         return Failed(ProxyError.ProtocolMismatch, detail) with { HasOnlyOldUpstreams = true };
     }
 

@@ -13,7 +13,7 @@ internal static class IssuerDefinitions
     private const string Keys = "name, issuer, audience, jwks-file, jwks-url, public-key-files, kubernetes-keys, local, namespaces";
 
     private static readonly OptionType<IReadOnlyList<IssuerOptions>> Issuers = OptionTypes.Objects(
-        "issuer,…", $"objects, in the file a list of mappings, else JSON such as {{\"name\":\"eu\",\"jwks-file\":\"eu.jwks\",\"namespaces\":{{\"shop\":[\"shop-*\"]}}}}, with the keys {Keys}",
+        "issuer,…", $"a list of mappings in the file, or elsewhere JSON objects such as {{\"name\":\"eu\",\"jwks-file\":\"eu.jwks\",\"namespaces\":{{\"shop\":[\"shop-*\"]}}}}, with the keys {Keys}",
         Read, Write);
 
     public static OptionSet<UpstreamOptions> All { get; } = new OptionSet<UpstreamOptions>()
@@ -34,18 +34,18 @@ internal static class IssuerDefinitions
         var name = Text(item, "name");
         if (name.Length is 0 or > 63 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'))
         {
-            errors.Add($"an issuer needs a name of letters, digits, '-', '_' and '.', at most 63; got '{name}'");
+            errors.Add($"an issuer name must be 1 to 63 letters, digits, '-', '_' or '.'; got '{name}'");
             return null;
         }
 
         var known = Keys.Split(", ");
         foreach (var unknown in item.EnumerateObject().Select(p => p.Name).Where(p => !known.Contains(p)))
-            errors.Add($"issuer '{name}' has the unknown key '{unknown}'; known are {Keys}");
+            errors.Add($"issuer '{name}' has an unknown key '{unknown}'; valid keys are {Keys}");
         foreach (var key in (string[])["issuer", "audience", "jwks-url", "jwks-file"])
         {
             // Ignoring the value would silently disable the check that it configures.
             if (item.TryGetProperty(key, out var given) && given.ValueKind != JsonValueKind.String)
-                errors.Add($"issuer '{name}': {key} is {given.GetRawText()}; it must be text (in quotes where it looks like something else)");
+                errors.Add($"issuer '{name}': {key} is {given.GetRawText()}; it must be a string (quote it if necessary)");
         }
 
         var isLocal = Switch("local");
@@ -56,14 +56,14 @@ internal static class IssuerDefinitions
         issuer.Tokens.JwksFile = Text(item, "jwks-file");
         issuer.Tokens.PublicKeyFiles = List(item, "public-key-files");
         if (issuer.Tokens.Audience.Length == 0)
-            errors.Add($"issuer '{name}' has an empty audience: then tokens made for somebody else would do here");
+            errors.Add($"issuer '{name}' has an empty audience, which would accept tokens issued for other applications");
         return issuer;
 
         bool Switch(string key)
         {
             var value = item.TryGetProperty(key, out var given) ? given.ToString().ToLowerInvariant() : "false";
             if (!OptionTypes.Switch.TryParse(value, out var isOn))
-                errors.Add($"issuer '{name}': {key} is '{value}'; it may be true or false");
+                errors.Add($"issuer '{name}': {key} is '{value}'; it must be true or false");
             return isOn;
         }
 
@@ -73,7 +73,7 @@ internal static class IssuerDefinitions
                 return [];
             if (given.ValueKind == JsonValueKind.Object)
                 return given.EnumerateObject().DistinctBy(n => n.Name).ToDictionary(n => n.Name, n => List(given, n.Name));
-            errors.Add($"issuer '{name}': namespaces is no object; it may be such as {{\"shop\": [\"orders\", \"shop-*\"]}}");
+            errors.Add($"issuer '{name}': namespaces must be an object, such as {{\"shop\": [\"orders\", \"shop-*\"]}}");
             return [];
         }
     }

@@ -110,8 +110,8 @@ internal sealed class RouteTable
 
     /// <summary>Null if <paramref name="upstream"/> could be added, else why not: the endpoint's other upstreams have another protocol.</summary>
     public string? FindConflict(Upstream upstream) => _endpoints.TryGetValue(upstream.EndpointId, out var endpoint) && endpoint.Protocol != upstream.Protocol
-        ? $"The endpoint '{upstream.EndpointId}' has upstreams of protocol {ProtocolNames.Of(endpoint.Protocol)}; "
-            + $"{ProtocolNames.Of(upstream.Protocol)} cannot join them."
+        ? $"The endpoint '{upstream.EndpointId}' already uses protocol {ProtocolNames.Of(endpoint.Protocol)}; "
+            + $"it cannot also be registered as {ProtocolNames.Of(upstream.Protocol)}."
         : null;
 
     /// <summary>Adds an upstream of this node. Gives null, or why not (<see cref="FindConflict"/>).</summary>

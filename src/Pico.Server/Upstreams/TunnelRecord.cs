@@ -45,7 +45,7 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     public LongSilence LongSilence { get; } = new();
 
     /// <summary>What logs and events call the reason of <paramref name="end"/>. The other parameters name the two sides.</summary>
-    public static string NameReason(TunnelEnd? end, string peer = "the agent", string self = "the node") => end?.Error switch
+    public static string NameReason(TunnelEnd? end, string peer = "the agent", string self = "the server") => end?.Error switch
     {
         TunnelError.None => $"closed by {peer}",
         null or TunnelError.Disposed => $"closed by {self}",

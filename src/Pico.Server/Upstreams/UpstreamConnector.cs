@@ -34,7 +34,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
 
     private const int Shares = 3;
 
-    private static readonly ConnectResult ClientGone = ConnectResult.Failed(ProxyError.ClientGone, "The client went away.");
+    private static readonly ConnectResult ClientGone = ConnectResult.Failed(ProxyError.ClientGone, "The client disconnected.");
 
     private readonly TimeSpan _timeout = connectTimeout > TimeSpan.Zero ? connectTimeout : Timeout.InfiniteTimeSpan;
     private readonly TimeSpan _share = (connectTimeout > TimeSpan.Zero ? connectTimeout : DefaultTimeout) / Shares;
@@ -217,7 +217,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
             : ofDestination != StreamError.None ? ConnectResult.DestinationFailed(endpoint.EndpointId, ofDestination)
             : !timeout.IsCancellationRequested ? Failure(endpoint, verdict.Obstacle ?? failure!)
             : first.ExplainLine(endpoint) is { } trouble ? ConnectResult.LateLine(trouble)
-            : ConnectResult.Failed(ProxyError.UpstreamTimeout, $"The service of '{endpoint.EndpointId}' accepted no connection in time.");
+            : ConnectResult.Failed(ProxyError.UpstreamTimeout, $"The connection to the service of '{endpoint.EndpointId}' timed out.");
     }
 
     private StreamError RecordFailure(in OpenRequest request, Upstream upstream, Exception failure)
@@ -272,16 +272,16 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     private static StreamError ErrorOf(Exception exception) => (exception as StreamException)?.Error ?? StreamError.Internal;
 
     private static ConnectResult NoneAvailable(EndpointUpstreams endpoint) =>
-        ConnectResult.Failed(ProxyError.NoAvailableUpstreams, $"No upstream of '{endpoint.EndpointId}' is available.");
+        ConnectResult.Failed(ProxyError.NoAvailableUpstreams, $"No upstream for '{endpoint.EndpointId}' is available.");
 
     private static ConnectResult NotBegun(EndpointUpstreams endpoint, ProxyError error) => error == ProxyError.None
         ? NoneAvailable(endpoint)
-        : ConnectResult.Failed(error, $"The tokens of the agents of '{endpoint.EndpointId}' allow no more than there is just now.");
+        : ConnectResult.Failed(error, $"The agents for '{endpoint.EndpointId}' have reached the limits set in their tokens.");
 
     private static ConnectResult Failure(EndpointUpstreams endpoint, Exception exception) => StreamErrors.OfOpen(ErrorOf(exception)) switch
     {
         ProxyError.NoAvailableUpstreams => NoneAvailable(endpoint),
-        ProxyError.Overloaded => ConnectResult.Failed(ProxyError.Overloaded, $"The upstreams of '{endpoint.EndpointId}' take no more streams."),
+        ProxyError.Overloaded => ConnectResult.Failed(ProxyError.Overloaded, $"The upstreams of '{endpoint.EndpointId}' cannot accept more streams."),
         var error => ConnectResult.Failed(error, exception.Message),
     };
 

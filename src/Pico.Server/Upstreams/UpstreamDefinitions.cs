@@ -25,7 +25,7 @@ internal static class UpstreamDefinitions
             "Maximum tunnels. Further agents must try another server. 0: no limit.")
         .Add(
             "upstream.resume-timeout", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromHours(1)), o => o.ResumeTimeout, (o, v) => o.ResumeTimeout = v,
-            "How long a tunnel keeps its streams while the agent reconnects, after silence or an outage of many agents. 0: a tunnel ends with its connection.")
+            "How long a tunnel keeps its streams while the agent reconnects, after a timeout or a mass disconnect. 0: a tunnel closes with its connection.")
         .Add(
             "upstream.min-resume-timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             o => o.MinResumeTimeout, (o, v) => o.MinResumeTimeout = v,

@@ -55,8 +55,8 @@ internal static class UpstreamLines
     /// <summary>A sentence for a time-out that the line has caused; null if the line is not known to be at fault.</summary>
     public static string? ExplainLine(this Upstream upstream, EndpointUpstreams endpoint)
     {
-        var trouble = upstream is LocalUpstream local ? local.Tunnel.LineTrouble : upstream.IsLineSilent(endpoint) ? "is silent" : null;
-        return trouble is null ? null : $"The line to the agent of '{upstream.EndpointId}' {trouble}.";
+        var trouble = upstream is LocalUpstream local ? local.Tunnel.LineTrouble : upstream.IsLineSilent(endpoint) ? "is unresponsive" : null;
+        return trouble is null ? null : $"The link to the agent of '{upstream.EndpointId}' {trouble}.";
     }
 
     // Returns the upstream's replacement, or else itself. When a node reports a silent line, its upstream is replaced, but requests still hold the old object.

@@ -15,7 +15,7 @@ internal sealed class Registrations(int maxFromPeer)
 
     /// <summary>Waits for the answer to REGISTER: null when accepted, else the reason.</summary>
     public Task<string?> BeginRegister(uint id) => _registering?.ContainsKey(id) == true
-        ? throw new InvalidOperationException($"Registration {id} is being asked about already.")
+        ? throw new InvalidOperationException($"A request for registration {id} is already pending.")
         : Begin(ref _registering, id);
 
     /// <summary>Waits for the answer to DEREGISTER. Who gave up waiting may ask again; the first answer is for both.</summary>

@@ -10,7 +10,7 @@ public static class CongestionControl
     public const string OfSystem = "system";
 
     /// <summary>What a valid value looks like, for messages.</summary>
-    public const string Allowed = "bbr, system, or the name of another of the kernel's algorithms, such as cubic";
+    public const string Allowed = "bbr, system, or the name of another kernel algorithm, such as cubic";
 
     /// <summary>The size of the kernel's names, with their closing zero (TCP_CA_NAME_MAX).</summary>
     internal const int NameSize = 16;

@@ -13,7 +13,7 @@ public static class EndpointId
     public const int MaxLength = 63;
 
     /// <summary>The rule in words, for messages.</summary>
-    public const string Rule = "1 to 63 of a-z, 0-9 and '-', beginning and ending with a letter or digit";
+    public const string Rule = "1 to 63 characters (a-z, 0-9 and '-'), starting and ending with a letter or digit";
 
     private static readonly SearchValues<char> LabelChars =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-");

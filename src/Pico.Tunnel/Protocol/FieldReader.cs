@@ -20,18 +20,18 @@ internal ref struct FieldReader(ReadOnlySpan<byte> source)
         if (_rest.IsEmpty)
             return false;
         if (_rest.Length < 3)
-            throw new ProtocolViolationException("a field is cut off");
+            throw new ProtocolViolationException("a field is truncated");
         Field = _rest[0];
         var length = BinaryPrimitives.ReadUInt16BigEndian(_rest[1..]);
         if (_rest.Length - 3 < length)
-            throw new ProtocolViolationException($"field {Field} is cut off");
+            throw new ProtocolViolationException($"field {Field} is truncated");
         _value = _rest.Slice(3, length);
         _rest = _rest[(3 + length)..];
         return true;
     }
 
     public readonly ReadOnlySpan<byte> Bytes(int maxLength) =>
-        _value.Length <= maxLength ? _value : throw new ProtocolViolationException($"field {Field} has {_value.Length} bytes, at most {maxLength} are allowed");
+        _value.Length <= maxLength ? _value : throw new ProtocolViolationException($"field {Field} has {_value.Length} bytes; at most {maxLength} are allowed");
 
     public readonly string Text(int maxBytes)
     {

@@ -13,7 +13,7 @@ public static class HttpConnect
     public const int MaxLengthWithLogin = 32 * 1024;
 
     private const string Usage =
-        "This endpoint is a proxy that speaks SOCKS5 and HTTP CONNECT only. With curl, use -x socks5h://HOST:PORT, or add --proxytunnel.";
+        "This endpoint is a proxy that supports only SOCKS5 and HTTP CONNECT. With curl, use -x socks5h://HOST:PORT, or add --proxytunnel.";
 
     /// <summary>How a request begins, after any empty lines.</summary>
     public static ReadOnlySpan<byte> Method => "CONNECT "u8;
@@ -22,7 +22,7 @@ public static class HttpConnect
     public static byte[] LoginRefused => Response(
         "407 Proxy Authentication Required\r\nProxy-Authenticate: Basic realm=\"pico\"",
         "unauthorized",
-        "Log in with the endpoint's ID as the user, and a token that names this ID as the password.");
+        "Use the endpoint ID as the username, and a token that lists this ID as the password.");
 
     /// <summary>Parses a request of at most <see cref="MaxLength"/> bytes.</summary>
     public static ProxyRequest? Parse(ReadOnlySpan<byte> bytes) => Parse(bytes, MaxLength);
@@ -35,7 +35,7 @@ public static class HttpConnect
         if (!Method.StartsWith(head[..Math.Min(head.Length, Method.Length)]))
             return Refuse("405 Method Not Allowed\r\nAllow: CONNECT", Usage, "the client speaks neither SOCKS5 nor HTTP CONNECT");
         if (HeadLength(head) is not { } length)
-            return bytes.Length < maxLength ? null : BadRequest($"the request has more than {maxLength} bytes");
+            return bytes.Length < maxLength ? null : BadRequest($"the request exceeds {maxLength} bytes");
 
         var lines = Encoding.Latin1.GetString(head[..length]).Split('\n');
         if (lines[0].TrimEnd('\r').Split(' ') is not [_, { Length: <= ProxyRequest.MaxTargetLength } target, "HTTP/1.1" or "HTTP/1.0"])
@@ -56,11 +56,11 @@ public static class HttpConnect
             return "HTTP/1.1 200 Connection established\r\n\r\n"u8.ToArray();
         var (status, usualCode, usualText) = reply switch
         {
-            ProxyReply.Forbidden => ("403 Forbidden", "destination_forbidden", "The agent's list does not allow this destination, or its name is unknown."),
+            ProxyReply.Forbidden => ("403 Forbidden", "destination_forbidden", "The destination is not on the agent's allow list, or does not resolve."),
             ProxyReply.Refused or ProxyReply.Unreachable => ("502 Bad Gateway", "destination_unreachable", "The agent cannot connect to this destination."),
-            ProxyReply.Timeout => ("504 Gateway Timeout", "destination_unreachable", "The destination does not answer the agent."),
-            ProxyReply.Limited => ("429 Too Many Requests", "rate_limited", "This client, its token, or the endpoint has reached a limit of connections."),
-            _ => ("503 Service Unavailable", "no_available_upstreams", "No agent takes the connection now."),
+            ProxyReply.Timeout => ("504 Gateway Timeout", "destination_unreachable", "The agent's connection to the destination timed out."),
+            ProxyReply.Limited => ("429 Too Many Requests", "rate_limited", "This client, its token, or the endpoint has reached a connection limit."),
+            _ => ("503 Service Unavailable", "no_available_upstreams", "No agent is available to accept the connection."),
         };
         return Response(status, code ?? usualCode, text ?? usualText);
     }

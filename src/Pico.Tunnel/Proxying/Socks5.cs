@@ -49,7 +49,7 @@ public static class Socks5
             return new(2 + methods.Length);
         if (methods.Contains(Password))
             return new(2 + methods.Length) { IsLoginNext = true };
-        return Refuse([Version, NoMethod], needsLogin ? "the client offers no login by password" : "the client insists on a login of an unknown kind");
+        return Refuse([Version, NoMethod], needsLogin ? "the client does not offer password login" : "the client offers no supported authentication method");
     }
 
     /// <summary>The answer to a greeting that has no refusal.</summary>
@@ -59,7 +59,7 @@ public static class Socks5
     public static ProxyRequest? ParseLogin(ReadOnlySpan<byte> bytes)
     {
         if (bytes is [not LoginVersion, ..])
-            return Refuse(LoginRefused, "this is no login of SOCKS5");
+            return Refuse(LoginRefused, "invalid SOCKS5 authentication request");
         if (bytes.Length < 2 || bytes.Length < 3 + bytes[1])
             return null;
         var user = bytes.Slice(2, bytes[1]);
@@ -74,11 +74,11 @@ public static class Socks5
         if (bytes.Length <= HeadLength)
             return null;
         if (bytes[0] != Version)
-            return Refuse(Reply(Failed), "this is no request of SOCKS5");
+            return Refuse(Reply(Failed), "invalid SOCKS5 request");
         if (bytes[1] != Connect)
-            return Refuse(Reply(NoSuchCommand), "the client asks for BIND, UDP or another command than CONNECT");
+            return Refuse(Reply(NoSuchCommand), "the client requested a command other than CONNECT, such as BIND or UDP");
         if (bytes[3] is not (Ipv4 or Name or Ipv6))
-            return Refuse(Reply(NoSuchType), "the address is of an unknown type");
+            return Refuse(Reply(NoSuchType), "unknown address type");
 
         var (start, count) = bytes[3] switch
         {

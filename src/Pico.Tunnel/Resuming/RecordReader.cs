@@ -61,7 +61,7 @@ internal struct RecordReader
     {
         var position = RecordHeader.Widen(header.Position, Received);
         if (position > Received)
-            throw new TunnelException(TunnelError.ProtocolError, $"the peer goes on at byte {position}, but only {Received} have come");
+            throw new TunnelException(TunnelError.ProtocolError, $"the peer resumed at byte {position}, but only {Received} were received");
         (_remaining, _repeated) = (header.Length, (int)Math.Min(Received - position, header.Length));
         _asks = (header.Flags & RecordHeader.Acknowledge) != 0;
         HasEnded |= (header.Flags & RecordHeader.End) != 0;

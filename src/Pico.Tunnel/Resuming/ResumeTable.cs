@@ -15,7 +15,7 @@ public sealed class ResumeTable(TimeSpan timeout, int maxWaiting)
     public static readonly TimeSpan DefaultMinTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The refusal for resuming an unknown tunnel.</summary>
-    public static readonly TunnelEnd Unknown = new(TunnelError.UnknownTunnel, "The node has no such tunnel any more.");
+    public static readonly TunnelEnd Unknown = new(TunnelError.UnknownTunnel, "The tunnel no longer exists on the server.");
 
     // Guarded by _lock.
     private readonly Lock _lock = new();

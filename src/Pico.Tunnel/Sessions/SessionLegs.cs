@@ -120,7 +120,7 @@ public sealed class SessionLegs
         leg.Abort(StreamError.ServiceReset);
         leg.Close();
         if (_error == StreamError.None) // otherwise the next resume attempt checks that the agent got this reset
-            GiveUp("its bytes do not fit those of the agent");
+            GiveUp("its stream position does not match the agent's");
     }
 
     /// <summary>Answers a verified resume attempt at the agent. Returns true if the session now uses and owns <paramref name="leg"/>.</summary>
@@ -152,15 +152,15 @@ public sealed class SessionLegs
         }
 
         var isLost = refusal == StreamError.UnknownSession && _error == StreamError.None;
-        leg.Refuse(refusal, isLost ? "more bytes were under way than its ends had room to keep" : "");
+        leg.Refuse(refusal, isLost ? "the data in flight exceeded the resume buffer" : "");
         if (isLost)
-            GiveUp("more bytes were under way than its ends had room to keep");
+            GiveUp("the data in flight exceeded the resume buffer");
         return false;
     }
 
     /// <summary>Ends the session permanently, and appends <paramref name="why"/> to the reason for the leg's loss.</summary>
     public void GiveUp(string why) =>
-        Break(StreamError.TunnelLost, $"{(PeerReason is { } lost ? $"{lost}, and it" : "it")} cannot go on: {why}", endsWait: true);
+        Break(StreamError.TunnelLost, $"{(PeerReason is { } lost ? $"{lost}, and it" : "it")} cannot continue: {why}", endsWait: true);
 
     /// <inheritdoc cref="TunnelStream.Abort"/>
     internal void Abort(StreamError error) => Break(error, reason: null, endsWait: IsAgent); // only the forwarder can open a leg to report the reset
@@ -351,7 +351,7 @@ public sealed class SessionLegs
         lock (_lock)
         {
             if (lost == _leg && IsWaiting)
-                GiveUp($"no way to its other end was found within {wait.TotalSeconds:0} s");
+                GiveUp($"no route to its other end was found within {wait.TotalSeconds:0} s");
         }
     }
 

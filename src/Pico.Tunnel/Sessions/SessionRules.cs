@@ -42,7 +42,7 @@ public readonly record struct SessionRule(SessionEnd End, string Reason, bool Is
 /// </summary>
 public static class SessionRules
 {
-    private static readonly SessionRule Loss = new(SessionEnd.None, "its way has broken");
+    private static readonly SessionRule Loss = new(SessionEnd.None, "its network path failed");
 
     /// <summary>What <paramref name="code"/> means.</summary>
     public static SessionRule Of(StreamError code) => Find(code) ?? Loss;
@@ -61,18 +61,18 @@ public static class SessionRules
     /// <summary>Returns null for an unlisted code. A test ensures that all are listed.</summary>
     internal static SessionRule? Find(StreamError code) => code switch
     {
-        StreamError.ServiceReset => new(SessionEnd.Reset, "its service has reset it, or its agent has. The agent's connection log says which"),
-        StreamError.AccessWithdrawn => new(SessionEnd.Withdrawn, "the server has ended the access. Its log says why", IsNodesWord: true),
+        StreamError.ServiceReset => new(SessionEnd.Reset, "it was reset by its service or its agent. The agent's connection log shows which"),
+        StreamError.AccessWithdrawn => new(SessionEnd.Withdrawn, "the server revoked access. See its log for the reason", IsNodesWord: true),
         StreamError.CustomerSuspended => new(SessionEnd.Withdrawn, "the customer is suspended", IsNodesWord: true),
-        StreamError.UnknownSession => new(SessionEnd.Unknown, "its agent does not know it any more"),
-        StreamError.ProtocolError or StreamError.FlowControl => new(SessionEnd.Protocol, "a peer on its way has broken the protocol"),
-        StreamError.IdleTimeout => new(SessionEnd.Limit, "the endpoint's idle time-out has passed", IsNodesWord: true),
+        StreamError.UnknownSession => new(SessionEnd.Unknown, "its agent no longer recognizes it"),
+        StreamError.ProtocolError or StreamError.FlowControl => new(SessionEnd.Protocol, "a peer on its path violated the protocol"),
+        StreamError.IdleTimeout => new(SessionEnd.Limit, "the endpoint's idle timeout expired", IsNodesWord: true),
 
-        StreamError.PathLost => new(SessionEnd.None, "a server on its way has stopped, or is lost", IsNodesWord: true),
-        StreamError.PathSilent => new(SessionEnd.None, "a server or the forwarder has stopped answering", IsNodesWord: true),
+        StreamError.PathLost => new(SessionEnd.None, "a server on its path stopped or became unreachable", IsNodesWord: true),
+        StreamError.PathSilent => new(SessionEnd.None, "a server or the forwarder has stopped responding", IsNodesWord: true),
         StreamError.EndLost => new(SessionEnd.None, "its other end has lost the connection to its server", IsNodesWord: true),
-        StreamError.OtherAgent => new(SessionEnd.None, "only another agent serves its endpoint", IsNodesWord: true),
-        StreamError.Moved => new(SessionEnd.None, "it has left its server for another way"),
+        StreamError.OtherAgent => new(SessionEnd.None, "its endpoint is now served only by a different agent", IsNodesWord: true),
+        StreamError.Moved => new(SessionEnd.None, "it moved from its server to another route"),
         StreamError.None or StreamError.Cancelled or StreamError.Internal or StreamError.TunnelLost or StreamError.SessionBehind => Loss,
         StreamError.UnknownEndpoint or StreamError.TooManyStreams or StreamError.Draining => Loss,
         StreamError.ServiceUnreachable or StreamError.ServiceTimeout => Loss,

@@ -81,7 +81,7 @@ public sealed class PipedStream(TunnelStream stream, MemoryPool<byte> pool, Canc
 
                 var flushed = await _input.Writer.FlushAsync();
                 if (flushed.IsCanceled)
-                    throw new StreamException(stream.Error, "the stream broke");
+                    throw new StreamException(stream.Error, "the stream failed");
                 isOver |= flushed.IsCompleted;
             }
         }

@@ -211,7 +211,7 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
         if (taken > 0)
             stream.OnTaken(taken, unread: 0);
         if (waited)
-            _read.SetException(new InvalidOperationException("The stream's input was completed while it was read."));
+            _read.SetException(new InvalidOperationException("The stream's input was completed during a read."));
     }
 
     ReadResult IValueTaskSource<ReadResult>.GetResult(short token) => _read.GetResult(token);
@@ -260,7 +260,7 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
         if (_completed)
             throw new InvalidOperationException("The stream's input was completed.");
         if (_waiting)
-            throw new InvalidOperationException("The stream's input has one reader, which already waits.");
+            throw new InvalidOperationException("A read is already pending on the stream.");
     }
 
     private bool TryGetResult(out ReadResult result)

@@ -65,7 +65,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             return stream;
         var last = IsFromPeer(id) ? _lastPeerId : Volatile.Read(ref _nextId) - 1;
         if (id == 0 || id > last)
-            throw new ProtocolViolationException($"a frame is for stream {id}, which was never opened");
+            throw new ProtocolViolationException($"received a frame for stream {id}, which was never opened");
         return null;
     }
 
@@ -76,7 +76,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         lock (Sender.Gate)
         {
             if (!tunnel.IsOpen || _streamsBroken || _nextId > int.MaxValue)
-                throw new StreamException(_receivedGoAway ? StreamError.Draining : StreamError.TunnelLost, "the tunnel takes no new streams");
+                throw new StreamException(_receivedGoAway ? StreamError.Draining : StreamError.TunnelLost, "the tunnel is not accepting new streams");
             var windows = open.CarriesTunnel ? Resuming.StreamCarrier.WindowsOf(tunnel) : tunnel.Options;
             var stream = new TunnelStream(tunnel, _nextId, StreamPhase.Opening, windows, Budget)
             {
@@ -85,7 +85,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             };
             _nextId += 2;
             if (_nextId >= LastIds)
-                tunnel.GoAway(TunnelError.None, "the tunnel runs out of stream IDs");
+                tunnel.GoAway(TunnelError.None, "the tunnel is running out of stream IDs");
 
             Remember(stream);
             var length = MessageCodec.WriteOpen(payload, open, (uint)stream.ReceiveWindowSize);
@@ -144,7 +144,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             if (stream.OutputClosed)
                 return;
             if (stream.Phase != StreamPhase.Open || !stream.Pending.IsEmpty)
-                throw new InvalidOperationException("The stream was not accepted yet, or a write is pending.");
+                throw new InvalidOperationException("The stream has not been accepted yet, or a write is pending.");
             stream.OutputClosed = true;
             Sender.FlushProgress(stream.Leg);
             Sender.AppendControl(FrameType.Data, stream.Id, [], FrameHeader.Fin);
@@ -244,7 +244,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
         if (Find(id) is not { } stream)
             return;
         if (stream.Opened is null || stream.Phase != StreamPhase.Opening)
-            throw new ProtocolViolationException($"ACCEPT for stream {id}, which this side did not open or which was accepted");
+            throw new ProtocolViolationException($"ACCEPT for stream {id}, which this side did not open or which was already accepted");
         if (window > int.MaxValue)
         {
             Abort(stream, StreamError.FlowControl);
@@ -303,7 +303,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
             _streamsBroken = true;
             var streams = _streams.Values.ToList();
             foreach (var stream in streams)
-                BreakStream(stream, error, stream.PeerReason = $"the tunnel ended: {end.Message}");
+                BreakStream(stream, error, stream.PeerReason = $"the tunnel closed: {end.Message}");
             return streams;
         }
     }
@@ -319,7 +319,7 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     private static void RequireOffered(TunnelStream stream)
     {
         if (stream.Phase != StreamPhase.Offered)
-            throw new InvalidOperationException("The stream was answered already, or opened by this side.");
+            throw new InvalidOperationException("The stream was already accepted or refused, or was opened by this side.");
     }
 
     /// <summary>

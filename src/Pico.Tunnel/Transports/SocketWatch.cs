@@ -101,7 +101,7 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
         else if (standsStill && !_isReadToEnd && FindBreak() is { } error) // 2
             Fire(new SocketException((int)error));
         else if (now - _movedAt > patience && TcpState.IsKnownToBeOver(socket)) // 3
-            Fire(new TimeoutException($"the client has closed, and its service has not finished within {patience.TotalSeconds:0} s"));
+            Fire(new TimeoutException($"the client closed the connection, and the service did not finish within {patience.TotalSeconds:0} s"));
         else if (standsStill && !_isReadToEnd)
             OnStandstill?.Invoke();
         return wasUsed || isWaiting || delivery is { IsPending: true };

@@ -200,11 +200,11 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
     private void Begin(WebSocketFrame frame)
     {
         if (frame.IsMasked == isClient)
-            throw Violation(isClient ? "the server masks what it sends" : "the client does not mask what it sends");
+            throw Violation(isClient ? "the server sent a masked frame" : "the client sent an unmasked frame");
         if (frame.Opcode == WebSocketOpcode.Text)
             throw Violation("the peer sent a text message; tunnels use binary ones");
         if (frame.Opcode != (_isInMessage ? WebSocketOpcode.Continuation : WebSocketOpcode.Binary))
-            throw Violation("the peer sent a WebSocket frame that is none of a binary message");
+            throw Violation("the peer sent a WebSocket frame that is not part of a binary message");
         _isInMessage = !frame.IsFinal;
         _frame = frame;
         _remaining = frame.Length;
@@ -221,7 +221,7 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
 
         payload = payload[..(int)frame.Length];
         if (frame.IsMasked == isClient || frame.Opcode > WebSocketOpcode.Pong)
-            throw Violation("the peer sent a WebSocket control frame that it may not send");
+            throw Violation("the peer sent an invalid WebSocket control frame");
         skip += payload.Length;
         if (frame.IsMasked)
             WebSocketFrame.ApplyMask(payload, frame.Mask);
@@ -240,12 +240,12 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
         if (code == MessageTooBig) // 5
         {
             LimitMessages(Limit.Size == 0 ? LargestPiece : Limit.Size / 4);
-            reason += $", so the next messages have at most {Limit.Size} bytes";
+            reason += $", so messages are now limited to {Limit.Size} bytes";
         }
 
         // Pico itself closes with the normal code and no text.
         if (code != NormalClosure || text.Length > 0)
-            _closeReason = $"a gateway on the way closed the WebSocket with the code {code}{reason}";
+            _closeReason = $"an intermediate gateway closed the WebSocket with code {code}{reason}";
         EndReceiving();
     }
 

@@ -40,7 +40,7 @@ internal sealed partial class StatusCheck(SoakContext context, SoakCluster clust
         Check(endpoint, "healthy", [StandingAgents.RenewingEcho]);
     }
 
-    [GeneratedRegex(@"^(?<count>\d+) connections? to (?<endpoint>\S+) \w+ cut when a server(?<stopped> stopped)?")]
+    [GeneratedRegex(@"^(?<count>\d+) connections? to (?<endpoint>\S+) \w+ dropped when a server(?<stopped> stopped)?")]
     private static partial Regex Cut();
 
     private void Check(JsonNode item, string goodState, string[] endpoints)

@@ -4,7 +4,7 @@ namespace Pico.ClusterTests.Charts;
 public sealed class IneffectiveValueTests
 {
     [Theory]
-    [InlineData("auth: {clients: {publicKeyEntries: [clients.pub]}}", "auth.clients names entries, but no keysSecret")]
+    [InlineData("auth: {clients: {publicKeyEntries: [clients.pub]}}", "auth.clients lists entries, but no keysSecret")]
     [InlineData("networkPolicy: {proxyFrom: [{podSelector: {}}]}", "networkPolicy.proxyFrom has no effect")]
     [InlineData("networkPolicy: {enabled: true, adminFrom: [{namespaceSelector: {matchLabel: {a: b}}, podselector: {}}]}", "key matchLabel, podselector.")]
     [InlineData("networkPolicy: {enabled: true, upstreamFrom: [{ipBlock: {cidr: 10.0.0.0/8, exept: [10.1.0.0/16]}}]}", "unknown key exept.")]

@@ -62,7 +62,7 @@ public sealed class LingerChartTests
     [Theory]
     [InlineData("server: {sessionGracePeriod: 25h}", "at most 24h")]
     [InlineData("{server: {sessionGracePeriod: 1h}, cluster: {kubernetesDiscovery: false}, auth: {serviceAccounts: {enabled: false}}}", "Kubernetes API")]
-    [InlineData("server: {sessionGracePeriod: 1h, config: {proxy: {auth: {revoked-file: /mine}}}}", "renews no file")]
+    [InlineData("server: {sessionGracePeriod: 1h, config: {proxy: {auth: {revoked-file: /mine}}}}", "does not update files")]
     [InlineData("server: {config: {session-grace-period: 1h}}", "set server.sessionGracePeriod")]
     [InlineData("server: {tls: {upstreamServerName: agents.example.com}}", "set server.tls.upstreamSecret")]
     [InlineData("server: {upstream: {proxyProtocol: true}}", "server.upstream.trustedProxies")]

@@ -39,7 +39,7 @@ public sealed class NotesTests
     {
         var notes = await Helm.NotesAsync(values);
 
-        Assert.Equal(customers, notes.Contains("* reach the Services of your customers", StringComparison.Ordinal));
+        Assert.Equal(customers, notes.Contains("* reach your customers' Services", StringComparison.Ordinal));
         Assert.Equal(proxy, notes.Contains("* use the proxy port", StringComparison.Ordinal));
         Assert.Equal(admin, notes.Contains("* read the admin port", StringComparison.Ordinal));
     }
@@ -78,7 +78,7 @@ public sealed class NotesTests
             """);
 
         Assert.StartsWith("Pico ", notes, StringComparison.Ordinal);
-        Assert.Contains("pico.dev/forward: 5432=acme-db.\nnetworkPolicy.proxyFrom must admit them.", notes, StringComparison.Ordinal);
+        Assert.Contains("pico.dev/forward: 5432=acme-db.\nnetworkPolicy.proxyFrom must allow them.", notes, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -37,7 +37,7 @@ public sealed class WebhookTests
         var able = Rendering.Parse((await Helm.TryAsync(Values, "--kube-version", "1.28.0")).Succeeded().Text);
 
         Assert.NotEqual(0, old.ExitCode);
-        Assert.Contains("would then refuse all pods", old.Error, StringComparison.Ordinal);
+        Assert.Contains("would then reject all pods", old.Error, StringComparison.Ordinal);
         Assert.Equal("Fail", (string?)Assert.Single(able.Of("MutatingWebhookConfiguration")).Json["webhooks"]![0]!["failurePolicy"]);
     }
 

@@ -34,7 +34,7 @@ public sealed class CustomerConditionsTests(PicoRelease pico)
 
         // Both agents freeze, but acme's only for 20 s. Then the servers roll.
         await Task.WhenAll(acme.FreezeAsync(), globex.FreezeAsync());
-        var noticed = UntilNotReadyAsync("globex", "NotConnected", "do not answer", TimeSpan.FromSeconds(75));
+        var noticed = UntilNotReadyAsync("globex", "NotConnected", "are not responding", TimeSpan.FromSeconds(75));
         await Task.Delay(TimeSpan.FromSeconds(20), TimeProvider.System, TestContext.Current.CancellationToken);
         acme.Signal(Continue);
         await noticed;
@@ -50,7 +50,7 @@ public sealed class CustomerConditionsTests(PicoRelease pico)
         acme.Signal(Terminate);
         await globex.DisposeAsync();
         await UntilNotReadyAsync("acme", "NotConnected", "closed its connection");
-        await UntilNotReadyAsync("globex", "NotConnected", "connection broke");
+        await UntilNotReadyAsync("globex", "NotConnected", "connection was lost");
         await scene.Kubectl.RunAsync("delete", "pcu/globex", "--namespace", Home);
 
         // A wrong port.
@@ -66,7 +66,7 @@ public sealed class CustomerConditionsTests(PicoRelease pico)
         await scene.InviteAsync("globex");
         await UntilNotReadyAsync("globex", "NotConnected", "No agent has connected");
         scene.StartAgent("earlier");
-        await UntilNotReadyAsync("globex", "Refused", "belongs to an earlier record");
+        await UntilNotReadyAsync("globex", "Refused", "belongs to an earlier PicoCustomer");
         scene.StartAgent("globex");
         await scene.UntilReadyAsync("globex");
     }

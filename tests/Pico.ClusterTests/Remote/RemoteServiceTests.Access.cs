@@ -37,7 +37,7 @@ public sealed partial class RemoteServiceTests
             (await scene.Kubectl.CreateTokenAsync(scene.Tenant.Name, "pico"), "ServiceAccount"),
             (await scene.Kubectl.CreateTokenAsync(Home, "pico"), "ServiceAccount"),
             (await scene.MintAsync("other-db"), "does not permit 'globex-db'"),
-            (await scene.MintAsync("globex-*"), "in full"),
+            (await scene.MintAsync("globex-*"), "exact ID"),
         ];
 
         foreach (var (token, reason) in strangers)

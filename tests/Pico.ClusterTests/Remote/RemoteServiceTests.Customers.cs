@@ -54,9 +54,9 @@ public sealed partial class RemoteServiceTests
         var token = await ConnectByTokenAsync("revoked");
         (string Name, Func<BackgroundProcess> Start, Func<Task> Disconnect, string Refusal)[] ways =
         [
-            ByRecord("deleted", "kubectl delete picocustomer", "no customer's record"),
+            ByRecord("deleted", "kubectl delete picocustomer", "not in any PicoCustomer"),
             ByRecord("suspended", "kubectl patch picocustomer", "is suspended"),
-            ByRecord("removed", "kubectl patch pcu", "no customer's record"),
+            ByRecord("removed", "kubectl patch pcu", "not in any PicoCustomer"),
             ("revoked", () => scene.StartAgent(token, $"revoked-db/tcp://localhost:{scene.Customer.DatabasePort}"), () => RevokeAsync("revoked"), "was revoked"),
         ];
         await Task.WhenAll(ways[..^1].Select(way => scene.InviteAsync(way.Name)));
@@ -141,15 +141,15 @@ public sealed partial class RemoteServiceTests
         const string Secret = "pico_secret_0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
         (string Name, string Spec, string Message)[] cases =
         [
-            ("a.b", "suspended: true", "the name begins each endpoint ID"),
+            ("a.b", "suspended: true", "the name is the prefix of each endpoint ID"),
             (new string('a', 61), "endpoints: [{name: db}]", "at most 63 characters"),
             ("1st", "endpoints: [{name: db, port: 1}]", "must begin with a letter"),
-            ("a", "endpoints: [{name: my-db}]", "without a hyphen"),
+            ("a", "endpoints: [{name: my-db}]", "without hyphens"),
             ("b", "endpoints: [{name: db}, {name: db}]", "Duplicate value"),
-            ("c", "endpoints: [{name: db, from: [{podSelector: {}}]}]", "give port too"),
-            ("d", "endpoints: [{name: db, protocol: TCP, hostHeader: a}]", "are for HTTP"),
-            ("e", "endpoints: [{name: web, origin: local}]", "only the agent knows"),
-            ("f", "endpoints: [{name: web, idleTimeout: 2d}]", "give a duration up to 24h"),
+            ("c", "endpoints: [{name: db, from: [{podSelector: {}}]}]", "set port too"),
+            ("d", "endpoints: [{name: db, protocol: TCP, hostHeader: a}]", "apply only to HTTP"),
+            ("e", "endpoints: [{name: web, origin: local}]", "only the agent can resolve"),
+            ("f", "endpoints: [{name: web, idleTimeout: 2d}]", "must be a duration up to 24h"),
             ("g", $"credentials: [{{sha256: {Secret}}}]", "never the secret itself"),
         ];
         await scene.StartAsync();

@@ -29,7 +29,7 @@ public sealed partial class RemoteServiceTests
             var rollout = hooli.ShellAsync("kubectl rollout status deployment --timeout 45s 2>&1 || echo failed");
             await hooli.RefreshAsync();
             await Eventually.TrueAsync("status fails with the cause", Patience, async _ => await hooli.ShellAsync($"{status} || echo failed") is var said
-                && said.Contains("no customer's record", StringComparison.Ordinal) && said.Contains("failed", StringComparison.Ordinal));
+                && said.Contains("not in any PicoCustomer", StringComparison.Ordinal) && said.Contains("failed", StringComparison.Ordinal));
 
             await RotateAsync();
 

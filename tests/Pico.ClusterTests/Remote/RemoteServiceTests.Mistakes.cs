@@ -50,6 +50,6 @@ public sealed partial class RemoteServiceTests
         await using var withToken = scene.StartAgent(await scene.MintAsync("prefix-*"), $"prefix-db/tcp://localhost:{scene.Customer.DatabasePort}");
 
         await UntilShownAsync(Page.Command("kubectl describe", "expired"), @"Warning +Refused .*expired");
-        await UntilShownAsync($"kubectl describe pep prefix-db --namespace {Home}", "a server refused the agent from .*in full");
+        await UntilShownAsync($"kubectl describe pep prefix-db --namespace {Home}", "a server refused the agent from .*exact ID");
     }
 }

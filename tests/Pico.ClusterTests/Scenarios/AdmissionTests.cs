@@ -40,7 +40,7 @@ public sealed partial class AdmissionTests(PicoRelease pico)
 
         await scene.Kubectl.RunAsync("rollout", "restart", "deployment/web", "--namespace", scene.Name);
 
-        await UntilEventAsync(scene, "which have a sidecar of Pico");
+        await UntilEventAsync(scene, "which have a Pico sidecar");
         Assert.Equal(pod, $"{Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods"))["metadata"]!["name"]}");
         await scene.UntilAllServeAsync(scene.Endpoint("web"), Patience);
     }

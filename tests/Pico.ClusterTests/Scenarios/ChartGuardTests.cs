@@ -48,7 +48,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
     [Fact]
     public async Task SecretOfKeys_ThatIsMissing_IsNamedInTheNotes_AndStopsNoInstallOrUpgrade()
     {
-        const string Named = "auth.clients.keysSecret names the Secret pico-clients";
+        const string Named = "auth.clients.keysSecret refers to the Secret pico-clients";
         string[] values = [.. NoPods, "auth.clients.keysSecret=pico-clients", "auth.clients.publicKeyEntries={clients.pub}"];
         await using var scene = await pico.CreateNamespaceAsync();
         await using var release = new SmallRelease(scene);
@@ -87,12 +87,12 @@ public sealed class ChartGuardTests(PicoRelease pico)
         await using var release = new SmallRelease(scene);
         Assert.DoesNotContain("offline", await NotesAsync([]), StringComparison.Ordinal);
 
-        Assert.Matches("^WARNING: The proxy port gets TLS", await NotesAsync(["server.tls.proxySecret=tls"], "--dry-run=server"));
-        Assert.Matches("^WARNING: The upstream port gets TLS, so running sidecars go offline.*needs configmap/pico-ca", await NotesAsync(tls));
+        Assert.Matches("^WARNING: The proxy port now uses TLS", await NotesAsync(["server.tls.proxySecret=tls"], "--dry-run=server"));
+        Assert.Matches("^WARNING: The upstream port now uses TLS, so running sidecars go offline.*needs configmap/pico-ca", await NotesAsync(tls));
         Assert.DoesNotContain("offline", await NotesAsync(tls, "--dry-run=server"), StringComparison.Ordinal);
-        Assert.Matches("^WARNING: The upstream port loses TLS", await NotesAsync([], "--dry-run=server"));
+        Assert.Matches("^WARNING: The upstream port drops TLS", await NotesAsync([], "--dry-run=server"));
         foreach (var change in (string[])["server.tls.upstreamServerName=a.example.com", "injector.agent.serverCa=configmap/other"])
-            Assert.Matches("^WARNING: The upstream port gets another name or CA", await NotesAsync([.. tls, change], "--dry-run=server"));
+            Assert.Matches("^WARNING: The upstream port has a new name or CA", await NotesAsync([.. tls, change], "--dry-run=server"));
 
         async Task<string> NotesAsync(string[] values, params string[] options) =>
             Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync([.. NoPods, .. values], options)));

@@ -23,8 +23,8 @@ public sealed class SilentSidecarTests(PicoRelease pico)
         await UntilInjectedAsync(scene, "ws://");
         await RunAsync(scene, "plain");
         await SwitchOnTlsAsync(scene, release);
-        await UntilToldAsync(scene, "plain", "SidecarOutdated", "pico-agent", "now want TLS");
-        await UntilToldAsync(scene, "plain", "SidecarOutdated", "pico-forward", "now want TLS");
+        await UntilToldAsync(scene, "plain", "SidecarOutdated", "pico-agent", "now require TLS");
+        await UntilToldAsync(scene, "plain", "SidecarOutdated", "pico-forward", "now require TLS");
 
         await UntilInjectedAsync(scene, "wss://");
         await RunAsync(scene, "without-ca");

@@ -40,7 +40,7 @@ public sealed class SignUpTests(SignUpScene scene) : IClassFixture<SignUpScene>
 
         await page.WaitForSelectorAsync("#status[data-state=Ready]");
         await page.WaitForSelectorAsync("#summary:not(:has-text('Asking'))");
-        Assert.Equal($"It answers with the status 200. {Greeting}", $"{await page.InnerTextAsync("#summary")} {await page.InnerTextAsync("#answer")}");
+        Assert.Equal($"It responded with status 200. {Greeting}", $"{await page.InnerTextAsync("#summary")} {await page.InnerTextAsync("#answer")}");
         await agent.WaitForLogAsync($"\"endpoint\":\"{customer}-app\"");
         await scene.UntilWorkerReachesAsync(worker, customer);
         await scene.InviteAsync("byhand");

@@ -81,7 +81,7 @@ public sealed class IisTests(SharedServer shared)
 
         var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => app.StartAsync(_ => { }));
 
-        Assert.Matches("^ListenOnPico does not work inside .*OutOfProcess", failure.Message);
+        Assert.Matches("^ListenOnPico does not work with IIS in-process .*OutOfProcess", failure.Message);
     }
 
     private static async Task<TunneledApp> ConnectAsync(ServerProcess server)

@@ -13,21 +13,21 @@ public sealed class OptionsTests(SharedServer shared)
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
     [Theory]
-    [InlineData("Pico:Server", "", "No server is given: set Pico:Server")]
-    [InlineData("Pico:Server", "ftp://localhost", "Pico:Server: \"ftp://localhost\" is no server")]
-    [InlineData("Pico:PathPrefix", "/api", "Pico:PathPrefix: This is no option")]
-    [InlineData("Pico:PathPrefixes:0", "api", "\"api\" is no path prefix")]
+    [InlineData("Pico:Server", "", "No server is configured: set Pico:Server")]
+    [InlineData("Pico:Server", "ftp://localhost", "Pico:Server: \"ftp://localhost\" is not a valid server")]
+    [InlineData("Pico:PathPrefix", "/api", "Pico:PathPrefix: This is not a known option")]
+    [InlineData("Pico:PathPrefixes:0", "api", "\"api\" is not a valid path prefix")]
     [InlineData("Pico:PathPrefixes", "", "Pico:PathPrefixes: The list is empty")]
-    [InlineData("Pico:PathPrefixes", "/api/*", "\"/api/*\" is no path prefix")]
+    [InlineData("Pico:PathPrefixes", "/api/*", "\"/api/*\" is not a valid path prefix")]
     [InlineData("Pico:Endpoints:other:Protocol", "H2C", "Pico:Endpoints:other: The application does not listen on this endpoint")]
-    [InlineData("Pico:Protocol", "tcp", "Pico:Protocol: \"tcp\" is no protocol")]
+    [InlineData("Pico:Protocol", "tcp", "Pico:Protocol: \"tcp\" is not a supported protocol")]
     [InlineData("Pico:Connections", "17", "The number of connections is 17")]
-    [InlineData("Pico:CongestionControl", "very fast", "\"very fast\" is no congestion control")]
-    [InlineData("Pico:OpenPorts", "no", "Pico:OpenPorts: \"no\" is no switch")]
-    [InlineData("Pico:Token", "Bearer secret", "Token must be visible ASCII")]
-    [InlineData("Pico:Token", "/bin/sh", "Token is the path of a file")]
+    [InlineData("Pico:CongestionControl", "very fast", "\"very fast\" is not a valid congestion control")]
+    [InlineData("Pico:OpenPorts", "no", "Pico:OpenPorts: \"no\" is not a boolean")]
+    [InlineData("Pico:Token", "Bearer secret", "Token must be printable ASCII")]
+    [InlineData("Pico:Token", "/bin/sh", "Token is a file path")]
     [InlineData("Pico:CaFile", "ca.pem", "No server begins with wss://")]
-    [InlineData("Pico:Settings:host", "local", "\"host\" is no setting")]
+    [InlineData("Pico:Settings:host", "local", "\"host\" is not a known setting")]
     [InlineData("Pico:Settings:idle-timeout", "long", "idle-timeout is \"long\"")]
     public async Task Start_WithAWrongValue_FailsAndSaysWhatWouldBeRight(string key, string value, string expected)
     {
@@ -106,7 +106,7 @@ public sealed class OptionsTests(SharedServer shared)
         app.Builder.Configuration["Pico:HttpProxy"] = proxy.Url;
         await app.StartAsync(web => web.MapGet("/", () => "served"));
 
-        var state = await app.WaitForProblemAsync("The server refuses 'forbidden'");
+        var state = await app.WaitForProblemAsync("The server rejected 'forbidden'");
 
         using var tunnel = app.Through(server);
         Assert.Equal(PicoStatus.Connecting, state.Status);

@@ -26,7 +26,7 @@ public sealed class BenchTests(SharedServer shared)
         Assert.Equal(200 * "hello\n".Length, result.RootElement.GetProperty("bytes").GetInt32());
         Assert.Equal(0, result.RootElement.GetProperty("failed").GetInt32());
         Assert.True(result.RootElement.GetProperty("latencyMilliseconds").GetProperty("p99").GetDouble() > 0);
-        Assert.Contains("This is real load", bench.Error, StringComparison.Ordinal);
+        Assert.Contains("Sending real load", bench.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("%", bench.Error, StringComparison.Ordinal); // no bar: nobody looks
     }
 
@@ -49,7 +49,7 @@ public sealed class BenchTests(SharedServer shared)
         await using var nginx = await NginxService.StartAsync("location / { return 200 'hello\\n'; }");
         await using var deployment = await Deployment.StartAsync($"web/127.0.0.1:{nginx.Port}");
         await using var bench = PicoProgram.Start("bench", "web", "--server", Address(deployment.Proxy), "--duration", "1h", "--connections", "2");
-        await bench.WaitUntilAsync("the run has begun", () => bench.Log.Contains("This is real load", StringComparison.Ordinal));
+        await bench.WaitUntilAsync("the run has begun", () => bench.Log.Contains("Sending real load", StringComparison.Ordinal));
         // With two connections, a third request shows that the program has counted an answer.
         await bench.WaitUntilAsync("nginx was asked three times", async _ =>
             Regex.IsMatch(await Readiness.GetAsync(new(deployment.Server.Admin, "/metrics")), @"(?m)^pico_requests_total\{.*\} ([3-9]|\d\d)"));

@@ -12,7 +12,7 @@ public sealed class CheckTests(SharedServer shared)
 
         var check = await PicoProgram.RunAsync("check", "--server", $"{server.Upstream}", "--proxy", $"{server.Proxy}", "--requests", "3", "--endpoint", "my-check");
 
-        Assert.Contains("3 requests to the endpoint my-check came back", check.Succeeded().Text, StringComparison.Ordinal);
+        Assert.Contains("3 requests to the endpoint my-check succeeded", check.Succeeded().Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -23,7 +23,7 @@ public sealed class CheckTests(SharedServer shared)
         var check = await PicoProgram.RunAsync("check", "--server", $"ws://localhost:{Ports.Free()}", "--proxy", $"{server.Proxy}", "--timeout", "10s");
 
         Assert.Equal(1, check.ExitCode);
-        Assert.Contains("did not pass 10 requests in a row", check.Error, StringComparison.Ordinal);
+        Assert.Contains("did not complete 10 consecutive requests ", check.Error, StringComparison.Ordinal);
         Assert.Contains("no_available_upstreams", check.Error, StringComparison.Ordinal);
     }
 
@@ -48,7 +48,7 @@ public sealed class CheckTests(SharedServer shared)
         var bench = await PicoProgram.RunAsync("bench", ["nobody", "--server", ports[3], .. login, .. ofProxy, "--duration", "1s"]);
 
         Assert.Equal(1, oneName.ExitCode);
-        Assert.Contains("Last: its certificate is for another name than agents.example.com", oneName.Error, StringComparison.Ordinal);
+        Assert.Contains("Last: its certificate does not match agents.example.com", oneName.Error, StringComparison.Ordinal);
         Assert.Contains("no_available_upstreams", bench.Text + bench.Error, StringComparison.Ordinal);
 
         string[] Tls(string port, CertificateFiles files) =>

@@ -18,7 +18,7 @@ public sealed class DemoTests
         var (proxy, admin) = (Ports.Free(), Ports.Free());
         await using var demo = PicoProgram.Start(
             "demo", "--proxy.bind-addr", $"localhost:{proxy}", "--upstream.bind-addr", "localhost:0", "--admin.bind-addr", $"localhost:{admin}");
-        await demo.WaitUntilAsync("the demo is up", _ => Task.FromResult(demo.Log.Contains("Ctrl-C ends it.", StringComparison.Ordinal)));
+        await demo.WaitUntilAsync("the demo is up", _ => Task.FromResult(demo.Log.Contains("Ctrl-C to stop.", StringComparison.Ordinal)));
 
         Assert.Contains("GET /hello through the tunnel: 200", demo.Log, StringComparison.Ordinal);
         Assert.Contains($"curl -H \"x-pico-endpoint: demo\" localhost:{proxy}", demo.Log, StringComparison.Ordinal);
@@ -94,7 +94,7 @@ public sealed class DemoTests
 
         await using var demo = PicoProgram.Start("demo", Surroundings.Here with { Programs = new(["unshare", .. isolated, .. PicoProgram.Pico], null) }, []);
 
-        await demo.WaitForLogAsync("Ctrl-C ends it.");
+        await demo.WaitForLogAsync("Ctrl-C to stop.");
         Assert.Contains("http://[::1]:8003/", demo.Log, StringComparison.Ordinal);
         Assert.Contains("GET /hello through the tunnel: 200", demo.Log, StringComparison.Ordinal);
         Assert.Contains(SecondAnswer, demo.Log, StringComparison.Ordinal);
@@ -113,7 +113,7 @@ public sealed class DemoTests
         var demo = PicoProgram.Start("demo", "--proxy.bind-addr", "localhost:0", "--upstream.bind-addr", upstream, "--admin.bind-addr", "localhost:0");
         try
         {
-            await demo.WaitForLogAsync("Ctrl-C ends it.");
+            await demo.WaitForLogAsync("Ctrl-C to stop.");
             return demo;
         }
         catch

@@ -84,7 +84,7 @@ public sealed class ExitCodeTests
         var result = await PicoProgram.RunAsync("status", "--server", $"http://127.0.0.1:{Ports.Free()}");
 
         Assert.Equal((1, ""), (result.ExitCode, result.Text));
-        Assert.Contains("cannot be asked", result.Error, StringComparison.Ordinal);
+        Assert.Contains("cannot be reached", result.Error, StringComparison.Ordinal);
         Assert.Contains("kubectl -n pico port-forward service/pico-admin 8003", result.Error, StringComparison.Ordinal);
     }
 

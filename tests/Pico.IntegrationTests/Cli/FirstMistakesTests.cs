@@ -27,13 +27,13 @@ public sealed class FirstMistakesTests(SharedServer shared) : IDisposable
         await using var agent = await AgentProcess.StartAsync(server.Upstream, $"pg/localhost:5432,my/localhost:3306,web/127.0.0.1:{web.Port}");
         string[] ids = ["pg", "my", "web"];
         await Task.WhenAll(ids.Select(id => agent.Process.WaitForLogAsync($"Registered {id}/")));
-        await agent.Process.WaitForLogAsync("Write tcp://localhost:5432");
+        await agent.Process.WaitForLogAsync("Use tcp://localhost:5432");
 
         foreach (var named in (string[])["pg", "*"])
         {
             await using var forward = await ForwardProcess.StartAsync(server.Proxy, "pg", "--token", _issuer.Mint(TimeSpan.FromHours(1), named));
             Assert.Equal(2, (await Psql.RunAsync(forward.Port, "select 1")).ExitCode);
-            await forward.Process.WaitForLogAsync("For a database, begin its address at the agent with tcp://");
+            await forward.Process.WaitForLogAsync("For a database, use a tcp:// address in the agent");
         }
 
         await using var mySql = await ForwardProcess.StartAsync(server.Proxy, "my", "--token", _issuer.Mint(TimeSpan.FromHours(1), "my"));
@@ -55,7 +55,7 @@ public sealed class FirstMistakesTests(SharedServer shared) : IDisposable
     [Fact]
     public async Task EmptySecret_Starts_AndStatusAndCheckWarn_ButAStrangerIsNotTold()
     {
-        const string Warning = "proxy.auth.secret was given empty, so the proxy port asks for no token";
+        const string Warning = "proxy.auth.secret is empty, so the proxy port requires no token";
         await using var server = await ServerProcess.StartAsync(
             "--proxy.auth.secret", "", "--upstream.auth.secret", "", "--upstream.auth.public-key-files", _folder.Write("agents.pem", TokenIssuer.Pem(_issuer)));
         var token = _folder.Write("token", _issuer.Mint(TimeSpan.FromHours(1), "pico-check"));

@@ -61,7 +61,7 @@ public sealed class FirstNodeTests
         await using var first = await ServerProcess.StartAsync("--cluster.bind-addr", gossip);
         await using var second = await ServerProcess.StartAsync("--cluster.bind-addr", gossip);
 
-        await second.Process.WaitForLogAsync("another process listens there");
+        await second.Process.WaitForLogAsync("the address is already in use");
         Assert.Equal(["ready"], await ClusterProcesses.StatesAsync(second));
     }
 

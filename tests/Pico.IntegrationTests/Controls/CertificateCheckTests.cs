@@ -38,8 +38,8 @@ public sealed class CertificateCheckTests : IAsyncLifetime
 
         foreach (var (shown, reason) in new (CertificateFiles?, string)[]
         {
-            (null, "requires a client certificate, and the client has shown none"),
-            (forServers, "CN=acme, but its certificate is not valid for this use: it or its issuer lacks the usage clientAuth"),
+            (null, "requires a client certificate, but the client did not present one"),
+            (forServers, "CN=acme, but its certificate is not valid for this use: it or its issuer lacks the clientAuth usage"),
             (stranger, "CN=globex, but its certificate is not trusted"),
         })
         {
@@ -58,7 +58,7 @@ public sealed class CertificateCheckTests : IAsyncLifetime
 
         var text = await CheckAsync(server.Proxy.Port, _root.File, "--server-tls.certificate-file", shown.Certificate, "--server-tls.key-file", shown.Key);
 
-        AssertFails(text, "acme.pem lacks the usage clientAuth", "Get a valid client certificate");
+        AssertFails(text, "acme.pem lacks the clientAuth usage", "Get a valid client certificate");
     }
 
     [Fact]
@@ -71,18 +71,19 @@ public sealed class CertificateCheckTests : IAsyncLifetime
 
         foreach (var (content, finding) in new[]
         {
-            (other + trusted, "(TRUSTED CERTIFICATE) is not read; convert it with 'openssl x509 -in FILE'"),
-            (other + pkcs7, "(PKCS7) is not read; convert it with 'openssl pkcs7 -print_certs -in FILE'"),
-            (trusted, "it is a certificate in OpenSSL's own form"),
-            (pkcs7, "it is a PKCS #7 file of certificates"),
-            ("no certificate", "is no PEM file"),
+            (other + trusted, "(TRUSTED CERTIFICATE) is ignored; convert it with 'openssl x509 -in FILE'"),
+            (other + pkcs7, "(PKCS7) is ignored; convert it with 'openssl pkcs7 -print_certs -in FILE'"),
+            (trusted, "it is a certificate in OpenSSL's own format"),
+            (pkcs7, "it is a PKCS #7 certificate bundle"),
+            ("no certificate", "is not a valid PEM certificate file"),
         })
         {
             AssertFails(await CheckAsync(server.Upstream.Port, _folder.Write("bundle.pem", content)), finding, "Correct that file");
         }
 
         AssertFails(
-            await CheckAsync(server.Upstream.Port, _root.File, "--server-tls.server-name", "wrong.test"), "another name", "The certificate is for localhost.");
+            await CheckAsync(server.Upstream.Port, _root.File, "--server-tls.server-name", "wrong.test"),
+            "a different name", "The certificate is for localhost.");
     }
 
     [Fact]
@@ -96,7 +97,7 @@ public sealed class CertificateCheckTests : IAsyncLifetime
 
         var text = await CheckAsync(server.Upstream.Port, _root.File, "--server-connect-timeout", "12s");
 
-        AssertFails(text, "chain is incomplete: it has not sent the certificate of \"CN=issuing\"", "send the whole chain");
+        AssertFails(text, "chain is incomplete: it did not send the certificate of \"CN=issuing\"", "send the full chain");
         await server.Process.WaitForLogAsync("the chain is incomplete");
     }
 
@@ -121,8 +122,8 @@ public sealed class CertificateCheckTests : IAsyncLifetime
             Ports.Free(), _root.File, "--endpoints", $"good/{address}{Shown(_own)},stranger/{address}{Shown(stranger)},none/{address}");
 
         Assert.Matches("ok +service +good: ", text);
-        Assert.Matches(@"FAILED +service +stranger: .*refuses the client certificate \S+stranger.pem \(unknown CA\)\n +→ Give the endpoint a certif", text);
-        Assert.Matches("FAILED +service +none: .*wants? a client certificate", text);
+        Assert.Matches(@"FAILED +service +stranger: .*rejected the client certificate \S+stranger.pem \(unknown CA\)\n +→ Set the endpoint's client-", text);
+        Assert.Matches("FAILED +service +none: .*requires? a client certificate", text);
 
         static string Shown(CertificateFiles files) => $"&client-certificate={files.Certificate}&client-key={files.Key}";
     }

@@ -22,7 +22,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
             ["name", "TCP", "proxy", "TLS", "WebSocket", "credential", "packets", "permission", "service"],
             text.Split('\n').Where(line => line.StartsWith("ok ", StringComparison.Ordinal)).Select(line => line[8..20].Trim()));
         Assert.Contains("issued by CN=vendor-authority", text, StringComparison.Ordinal);
-        Assert.Matches(@"\nnote +service +acme-web: the service at 127\S+ will take the vendor for a local user", text);
+        Assert.Matches(@"\nnote +service +acme-web: the service at 127\S+ will treat the vendor as a local user", text);
         Assert.DoesNotContain(TinyProxyService.Password, text, StringComparison.Ordinal);
         Assert.DoesNotContain(vendor.Secret, text, StringComparison.Ordinal);
     }
@@ -41,7 +41,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
 
         Assert.True(result.ExitCode == exitCode && result.Text.Contains(outcome, StringComparison.Ordinal), result.Text);
         Assert.Contains($"the content of {login} is sent to {vendor.Server.Upstream.GetLeftPart(UriPartial.Authority)}", result.Text, StringComparison.Ordinal);
-        Assert.Equal(answer == "y", result.Text.Contains("takes connections", StringComparison.Ordinal));
+        Assert.Equal(answer == "y", result.Text.Contains("accepts connections", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
 
         var result = await site.RunAsync($"{program} check web/4000 --server wss://agents.example.com");
 
-        AssertFails((result.ExitCode, result.Text), "name", "agents.example.com cannot be resolved", "let this machine's DNS resolve agents.example.com");
+        AssertFails((result.ExitCode, result.Text), "name", "agents.example.com cannot be resolved", "this machine can resolve agents.example.com");
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
     {
         await using var proxy = await TinyProxyService.StartAsync();
 
-        AssertFails(await CheckAsync("--http-proxy", $"http://127.0.0.1:{proxy.Port}"), "proxy", "wants a user and password", "http://USER:PASSWORD@");
+        AssertFails(await CheckAsync("--http-proxy", $"http://127.0.0.1:{proxy.Port}"), "proxy", "requires a username and password", "http://USER:PASSWORD@");
     }
 
     [Fact]
@@ -104,13 +104,13 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
     {
         await using var proxy = await NginxService.StartAsync(vendor.PassOn, tls: vendor.Certificate);
 
-        AssertFails(await CheckAsync("--server", $"wss://127.0.0.1:{proxy.Port}"), "WebSocket", "without its Upgrade header", "pass WebSockets");
+        AssertFails(await CheckAsync("--server", $"wss://127.0.0.1:{proxy.Port}"), "WebSocket", "without its Upgrade header", "Allow WebSockets");
     }
 
     [Fact]
     public async Task Check_WithAWrongSecret_NamesThatStep() =>
         AssertFails(
-            await CheckAsync("--token", CustomerSecret.Create()), "credential", "is in no customer's record", "Ask the server's operator for a new file");
+            await CheckAsync("--token", CustomerSecret.Create()), "credential", "is not in any PicoCustomer", "Ask the server's operator for a new file");
 
     [Fact]
     public async Task Check_OfASuspendedCustomer_SaysThatNothingIsWrongHere() =>
@@ -122,7 +122,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
         var result = await CheckAsync("--endpoints", $"acme-web/{vendor.Service.Port},acme-wiki/{vendor.Service.Port}");
 
         AssertFails(result, "permission", "acme-wiki: ", "ask the server's operator to permit it");
-        Assert.Contains("acme-web may be registered", result.Text, StringComparison.Ordinal);
+        Assert.Contains("acme-web can be registered", result.Text, StringComparison.Ordinal);
     }
 
     [Fact]

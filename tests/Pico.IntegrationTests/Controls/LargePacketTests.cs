@@ -33,7 +33,7 @@ public sealed class LargePacketTests
 
         var check = await customer.RunAsync($"{program} check web/tcp://127.0.0.1:80 --server ws://{address}:8001");
 
-        Assert.Contains("FAILED  packets     small messages pass", check.Text, StringComparison.Ordinal);
+        Assert.Contains("FAILED  packets     small messages get through", check.Text, StringComparison.Ordinal);
         Assert.Contains("tcp_mtu_probing=1", check.Text, StringComparison.Ordinal);
     }
 
@@ -72,8 +72,8 @@ public sealed class LargePacketTests
         var check = await customer.RunAsync(string.Join(' ', [.. program, "check", .. options]));
 
         Assert.Equal($"{Size}", download.Succeeded().Text.Trim());
-        Assert.Contains("the TLS handshake hangs; the next dials use smaller packets", agent.Log, StringComparison.Ordinal);
-        Assert.Contains("FAILED  packets     small messages pass, but the TLS handshake loses its large ones", check.Text, StringComparison.Ordinal);
+        Assert.Contains("the TLS handshake stalled; further attempts use smaller packets", agent.Log, StringComparison.Ordinal);
+        Assert.Contains("FAILED  packets     small messages get through, but large TLS handshake messages are lost", check.Text, StringComparison.Ordinal);
         Assert.Contains("tcp_mtu_probing=1", check.Text, StringComparison.Ordinal);
     }
 

@@ -87,10 +87,10 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         WriteFile($"token: {_secret}\n{taken}");
         await RunAsync("mkdir /etc/pico-agent; cp acme.yaml /etc/pico-agent");
         var before = await RunAsync(AllFiles);
-        await RunAsync("./pico-agent install /etc/pico-agent/acme.yaml", exitCode: 1, "Nothing is installed");
+        await RunAsync("./pico-agent install /etc/pico-agent/acme.yaml", exitCode: 1, "Nothing was installed");
         Assert.Equal(before, await RunAsync(AllFiles));
         WriteFile($"token: {_secret}");
-        await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "/etc/pico-agent/acme.yaml is in the way");
+        await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "/etc/pico-agent/acme.yaml already exists");
         await RunAsync("rm /etc/pico-agent/acme.yaml; ./pico-agent install acme.yaml");
 
         WriteFile($"token: {_secret}\n{taken}");
@@ -186,7 +186,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("test $(stat -c %a%U /etc/pico-agent/acme.*.secret) = 600root; if journalctl | grep -f /etc/pico-agent/acme.*.secret; then false; fi");
 
         // Another vendor's file of the same name gets neither the service nor the secret.
-        await RunAsync("mkdir more; sed s/localhost/127.0.0.1/ acme.yaml >more/acme.yaml; ./pico-agent install more/acme.yaml", exitCode: 1, "give --replace");
+        await RunAsync("mkdir more; sed s/localhost/127.0.0.1/ acme.yaml >more/acme.yaml; ./pico-agent install more/acme.yaml", exitCode: 1, "use --replace");
         await RunAsync("pico-agent check --config more/acme.yaml", exitCode: 1, "The file has no secret");
 
         // Another agent comes and goes, and the command stays.
@@ -210,12 +210,12 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
             Surroundings.Here with { Programs = released }, "invite",
             ["acme", $"web/{_web.Port}", "--server", $"wss://localhost:{_server.Upstream.Port}", "--out", _root.File("/root/acme.yaml")])).Succeeded();
         await RunAsync($"sed -i 's/^token: .*/token: {_secret}/' acme.yaml; ./released install acme.yaml; ./pico-agent status");
-        await RunAsync($"echo '    until: 2099-01-01T00:00Z' >>{Installed}; ./pico-agent status", exitCode: 1, "NOT IN FORCE");
+        await RunAsync($"echo '    until: 2099-01-01T00:00Z' >>{Installed}; ./pico-agent status", exitCode: 1, "NOT IN EFFECT");
         await RunAsync($"./pico-agent check --config {Installed}", exitCode: 1, "FAILED  in force");
         await StopWithARunningRequestAsync();
 
         await RunAsync("./pico-agent install acme.yaml --if-wider refuse", exitCode: 1, "WIDENS   acme-web: until 2099");
-        await RunAsync("echo n | script -qec './pico-agent install acme.yaml' /dev/null", exitCode: 1, "is stopped, and starts again");
+        await RunAsync("echo n | script -qec './pico-agent install acme.yaml' /dev/null", exitCode: 1, "is stopped, and will be started again");
         await RunAsync($"./pico-agent install {Installed}; ./pico-agent status", part: "until 2099");
         await RequestAsync();
 
@@ -266,7 +266,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         Assert.Equal(["check", "install", "status", "stop", "uninstall"], printed.Select(command => command.Split(' ')[2]));
         var before = await RunAsync(AllFiles);
 
-        await RunAsync($"{Sudo}; {printed[0]}; {printed[1]}", part: "systemd 239 may drop lines of the connection log");
+        await RunAsync($"{Sudo}; {printed[0]}; {printed[1]}", part: "systemd 239 may drop connection log lines");
         await RequestAsync();
 
         await RunAsync("if grep LoadCredential /etc/systemd/system/pico-agent@acme.service; then false; fi");
@@ -290,7 +290,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         WriteFile("");
         var before = await RunAsync(AllFiles);
 
-        var text = await RunAsync("./pico-agent install acme.yaml", exitCode: 2, "this machine has systemd 219, and install needs 239 or later");
+        var text = await RunAsync("./pico-agent install acme.yaml", exitCode: 2, "this machine has systemd 219, but install needs 239 or later");
 
         Assert.DoesNotContain("WebSocket", text, StringComparison.Ordinal);
         Assert.Equal(before, await RunAsync(AllFiles));
@@ -353,9 +353,9 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("./pico-agent install acme.yaml; sleep 2", part: "renamed");
         var running = await RunAsync(Process);
         WriteFile($"token: {CustomerSecret.Create()}");
-        await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "the step credential has failed");
+        await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "the credential step failed");
         WriteFile("");
-        await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "is connected, and stays as it is");
+        await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "is connected, and was left unchanged");
         await RunAsync("grep renamed /etc/pico-agent/acme.yaml");
         await load.StopAsync();
 

@@ -18,7 +18,7 @@ public sealed class DisconnectTests(ITestOutputHelper output)
     public async Task EachWayToDisconnect_EndsPsqlAtAllNodes_HoldsAfterARestart_AndCostsAnotherCustomerNothing()
     {
         (string Customer, string Refusal)[] ways =
-            [("deleted", "is in no customer's record"), ("suspended", "is suspended"), ("rotated", "is in no customer's record"), ("revoked", "was revoked")];
+            [("deleted", "is not in any PicoCustomer"), ("suspended", "is suspended"), ("rotated", "is not in any PicoCustomer"), ("revoked", "was revoked")];
         await using var postgres = await PostgresService.StartAsync();
         await using var web = await WebService.StartAsync(app => app.MapGet("/", () => "ok"));
         await using var vendor = new Vendor();

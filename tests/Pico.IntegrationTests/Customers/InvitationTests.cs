@@ -25,7 +25,7 @@ public sealed class InvitationTests(ITestOutputHelper output)
         // Refusals are where a secret would be quoted: a damaged one, one in the place of its hash, and one that no longer admits.
         var secret = vendor.SecretOf("acme");
         var damaged = vendor.StartAgent("--token-file", vendor.Folder.Write("damaged", secret[..^1]), "acme-db/tcp://127.0.0.1:1");
-        await damaged.WaitForLogAsync("the secret is damaged");
+        await damaged.WaitForLogAsync("the secret is malformed");
         var record = vendor.Records["acme"];
         vendor.Records["acme"] = record + "  suspended: true\n";
         vendor.Apply();
@@ -56,7 +56,7 @@ public sealed class InvitationTests(ITestOutputHelper output)
 
         vendor.Records.Clear();
         vendor.Apply();
-        await agent.WaitForLogAsync("is in no customer's record");
+        await agent.WaitForLogAsync("is not in any PicoCustomer");
         await vendor.UntilAsync("its tunnels are gone", async _ => await vendor.SumAsync("pico_tunnels") == 0);
     }
 

@@ -59,7 +59,7 @@ public sealed class DoorIsolationTests
         {
             Assert.Equal("503", await ConnectStatusAsync(network, endpoint, ofOthers));
             Assert.Equal(ProxyError, (await network.RunAsync($"curl -sS {BySocks(endpoint)}", ofOthers)).ExitCode);
-            await network.Door.WaitForLogAsync($"The agents of '{endpoint}', or the nodes that hold their tunnels, are older than 0.3.0");
+            await network.Door.WaitForLogAsync($"The agents of '{endpoint}', or the servers that hold their tunnels, are older than 0.3.0");
             Assert.Equal("407", await ConnectStatusAsync(network, endpoint, ofAcme));
             Assert.Equal("400", await ConnectStatusAsync(network, endpoint, ofAcme, port: 8200));
         }

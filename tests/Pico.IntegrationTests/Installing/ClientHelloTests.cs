@@ -78,8 +78,8 @@ public sealed class ClientHelloTests : IDisposable
     {
         var check = await CheckBehindTheFirewallAsync(HeldOpenSsl.With());
 
-        Assert.Contains("FAILED  TLS         no answer within 5 s to the first TLS message", check, StringComparison.Ordinal);
-        Assert.Matches("FAILED  service .* no answer within 5 s to the first TLS message", check);
+        Assert.Contains("FAILED  TLS         no response within 5 s to the first TLS message", check, StringComparison.Ordinal);
+        Assert.Matches("FAILED  service .* no response within 5 s to the first TLS message", check);
         Assert.DoesNotContain("key exchange", check, StringComparison.Ordinal);
     }
 

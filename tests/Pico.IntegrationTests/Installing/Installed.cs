@@ -19,7 +19,7 @@ internal static class Installed
     public static async Task AssertDemoAsync(TempFolder folder, string command)
     {
         await using var demo = BackgroundProcess.Start("env", ["--chdir", folder.Path, "bash", "-c", $"exec {command}"]);
-        await Eventually.TrueAsync("the demo is up", Patience, () => demo.HasExited || demo.Log.Contains("Ctrl-C ends it.", StringComparison.Ordinal));
+        await Eventually.TrueAsync("the demo is up", Patience, () => demo.HasExited || demo.Log.Contains("Ctrl-C to stop.", StringComparison.Ordinal));
         Assert.True(demo.Log.Contains("GET /hello through the tunnel: 200", StringComparison.Ordinal), demo.Log);
     }
 }

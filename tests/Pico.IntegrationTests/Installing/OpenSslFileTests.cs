@@ -67,7 +67,7 @@ public sealed class OpenSslFileTests : IDisposable
 
         Assert.All([.. logs, check.Succeeded().Text], said =>
         {
-            var warning = Assert.Single(said.Split('\n'), line => line.Contains($"{file} has mistakes, which are passed over", StringComparison.Ordinal));
+            var warning = Assert.Single(said.Split('\n'), line => line.Contains($"{file} has errors, which are ignored", StringComparison.Ordinal));
             Assert.Contains(named, warning, StringComparison.Ordinal);
         });
     }

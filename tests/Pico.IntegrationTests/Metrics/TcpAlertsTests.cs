@@ -29,22 +29,22 @@ public sealed class TcpAlertsTests(Browser browser)
         var starved = await scene.Prometheus.QueryAsync("""max_over_time(pico_cluster_peers_down_total{reason="failed"}[1h]) > 0""");
         Assert.DoesNotContain(fired.Select(alert => alert.Labels["alertname"]), name => name != "PicoNodeFailed" || starved.Count == 0);
         await using var page = await browser.OpenAsync(scene.Nodes[0].Admin);
-        await page.ShowsAsync("#problems-head:has-text('Everything works')", Patience);
+        await page.ShowsAsync("#problems-head:has-text('Everything is healthy')", Patience);
 
         await FiresAsync(scene, "PicoConnectionsFail", """cause="unknown_endpoint" """, meanwhile: () => ScanAsync(scene, scene.Token));
         await page.ShowsAsync("#problem-list li:has-text('jobs/sync'):has-text('made-up-19')", Patience);
 
         await LockOutAsync(scene);
-        const string LockedOut = "The account jobs/sync is not among the record's clients";
+        const string LockedOut = "ServiceAccount jobs/sync is not in the PicoCustomer's clients";
         await page.ShowsAsync($"#problem-list li:has-text('acme'):has-text(\"{LockedOut}\")", Patience);
-        await page.ShowsAsync("#customers tr[data-state=connected]:has-text('client not admitted')", Patience);
+        await page.ShowsAsync("#customers tr[data-state=connected]:has-text('client not allowed')", Patience);
         await StatusAsync(scene, $@"customer acme +warning [^\n]*{LockedOut}");
         await StatusAsync(scene, $"warning: +{LockedOut}", "endpoint", "acme-db");
 
         await CrashUnderAServiceAsync(scene);
         await FiresAsync(scene, "PicoConnectionsCut", """customer="bolt", endpoint="bolt-db", cause="node_lost" """);
         await FiresAsync(scene, "PicoNodeFailed", """job="cluster" """);
-        await page.ShowsAsync("#problem-list li:has-text('12 connections to bolt-db were cut when a server')", Patience);
+        await page.ShowsAsync("#problem-list li:has-text('12 connections to bolt-db were dropped when a server')", Patience);
         await page.AssertIsAccessibleAsync("warnings about connections");
 
         // No other node sees this one crash, as when all crash together.

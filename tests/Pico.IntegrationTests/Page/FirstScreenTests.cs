@@ -17,7 +17,7 @@ public sealed class FirstScreenTests(Browser browser)
         await using var status = await browser.OpenAsync(fleet.Nodes[0].Admin, width: 1280);
         status.Expected = "503"; // a starved server asks the page to try again
         var page = status.Page;
-        await status.ShowsAsync("#problems-title:text-is('Everything works')", BackgroundProcess.StartPatience);
+        await status.ShowsAsync("#problems-title:text-is('Everything is healthy')", BackgroundProcess.StartPatience);
         await status.ShowsAsync("#customers tbody tr:first-child[data-state=connected]", BackgroundProcess.StartPatience);
 
         await Eventually.TrueAsync("the tab counts all tunnels", BackgroundProcess.StartPatience, _ => page.EvaluateAsync<bool>(TunnelCountsAgree));

@@ -70,7 +70,7 @@ public sealed class FleetPageTests(Browser browser, ITestOutputHelper output)
 
         await page.Page.ClickAsync("#problem-list a:text-is('upstream_unreachable')");
 
-        await page.ShowsAsync("#details:has-text('502: The service could not be reached'):has-text('Check that the service runs')", Patience);
+        await page.ShowsAsync("#details:has-text('502: The service could not be reached'):has-text('Check that the service listens')", Patience);
         page.AssertIsClean();
     }
 

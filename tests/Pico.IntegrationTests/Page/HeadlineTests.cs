@@ -35,7 +35,7 @@ public sealed class HeadlineTests(Browser browser)
         await using var server = await ServerProcess.StartAsync("--proxy.auth.secret", "");
         await using var page = await browser.OpenAsync(server.Admin, width: 1300);
 
-        await page.ShowsAsync("#problem-list:has-text('the proxy port asks for no token')", TimeSpan.FromSeconds(60));
+        await page.ShowsAsync("#problem-list:has-text('the proxy port requires no token')", TimeSpan.FromSeconds(60));
     }
 
     [Fact]
@@ -45,14 +45,14 @@ public sealed class HeadlineTests(Browser browser)
         (await PicoProgram.RunAsync("check", "--server", $"{server.Upstream}", "--proxy", $"{server.Proxy}", "--endpoint", "pico-helm-test")).Succeeded();
         await using var page = await browser.OpenAsync(server.Admin, width: 1300);
 
-        await page.ShowsAsync("#problems-head[data-state=healthy]:has-text('Everything works')", TimeSpan.FromSeconds(60));
+        await page.ShowsAsync("#problems-head[data-state=healthy]:has-text('Everything is healthy')", TimeSpan.FromSeconds(60));
         Assert.Equal(
             [
-                "1 customer has trouble, 2 other things need attention",
-                "20 customers are offline, 1 other thing needs attention",
-                "12 customers are offline, 1 other thing needs attention",
+                "1 customer is degraded, 2 other items need attention",
+                "20 customers are offline, 1 other item needs attention",
+                "12 customers are offline, 1 other item needs attention",
                 "1 endpoint is offline",
-                "1 thing needs attention",
+                "1 item needs attention",
             ],
             await page.Page.EvaluateAsync<string[]>(Headlines));
         Assert.Equal(0, await page.Page.EvaluateAsync<int>(CutNotes));

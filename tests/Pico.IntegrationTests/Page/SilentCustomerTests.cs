@@ -33,7 +33,7 @@ public sealed class SilentCustomerTests
         await Task.WhenAll(noticed, request);
 
         TestContext.Current.TestOutputHelper?.WriteLine($"Not ready after {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F0} s");
-        Assert.Contains("do not answer", WholeConditions("idle"), StringComparison.Ordinal);
+        Assert.Contains("are not responding", WholeConditions("idle"), StringComparison.Ordinal);
         Assert.Equal("unresponsive", (string?)(await scene.GetAsync("/status/customers?customer=idle"))["items"]![0]!["cause"]);
         Assert.Equal(before, WholeConditions("brief"));
         idle.Signal(Sigcont);

@@ -71,15 +71,15 @@ public sealed class StatusPageTests(Browser browser)
     {
         await using var server = await ServerProcess.StartAsync();
         await using var page = await browser.OpenAsync(server.Admin);
-        await page.ShowsAsync("#problems-title:has-text('Everything works')", Patience);
+        await page.ShowsAsync("#problems-title:has-text('Everything is healthy')", Patience);
 
         await server.Process.DisposeAsync();
 
         await ShowsChangeAsync(page, "#problems-head[data-state=failing]:has-text('No status from the server')");
-        Assert.DoesNotMatch("Everything works|all ready|all healthy", await page.Page.InnerTextAsync("body"));
+        Assert.DoesNotMatch("Everything is healthy|all ready|all healthy", await page.Page.InnerTextAsync("body"));
         await page.AssertIsAccessibleAsync("without its server");
         await server.RestartAsync();
-        await ShowsChangeAsync(page, "body:not(.outdated) #problems-title:has-text('Everything works')");
+        await ShowsChangeAsync(page, "body:not(.outdated) #problems-title:has-text('Everything is healthy')");
     }
 
     [Fact]

@@ -77,7 +77,7 @@ public sealed class StatusPageViewsTests(Browser browser, SharedServer shared)
         await page.ShowsAsync("#endpoints tbody:not(:has-text('users')):has-text('payments')", Patience);
         Assert.Equal(1, await page.Page.Locator("#endpoints tbody tr").CountAsync());
         await page.Page.FillAsync("#search", "nothing");
-        await page.ShowsAsync("#endpoints .empty:has-text('No endpoint matches')", Patience);
+        await page.ShowsAsync("#endpoints .empty:has-text('No matching endpoints')", Patience);
         page.AssertIsClean();
     }
 

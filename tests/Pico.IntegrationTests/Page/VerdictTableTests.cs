@@ -22,14 +22,14 @@ public sealed class VerdictTableTests(Browser browser)
         new("well", (s, n) => s.Connect(n).WhenReady, "connected", "", "1/1", "gateway", Ready),
         new("absent", (_, _) => Task.CompletedTask, "offline", "never_seen", "0/1", "No agent has connected", "Connected=False NotConnected 0/1 NotConnected"),
         new("paused", Suspend, "suspended", "suspended", "0/1", "Suspended", "Connected=False Suspended 0/1 NotConnected"),
-        new("expired", Expire, "offline", "no_credential", "0/1", "no secret that is valid", "Connected=False NoCredential 0/1 NotConnected"),
+        new("expired", Expire, "offline", "no_credential", "0/1", "no currently valid secret", "Connected=False NoCredential 0/1 NotConnected"),
         new("dead", FailAsync, "degraded", "service_unreachable", "0/1", "dead-web is", "Connected=True ServiceUnreachable 0/1 ServiceUnreachable"),
         new("half", FailOneOfTwoAsync, "(connected|degraded)", "(requests_fail)?", "1/1", "gateway|half-web is degraded", Ready) { NeedsNewController = true },
         new("empty", Mistype, "offline", "not_registered", "0/1", "was not registered", "Connected=False NotRegistered 0/1 NotConnected")
         {
             NeedsNewController = true,
         },
-        new("token", (s, n) => s.Connect(n, s.Nodes[0].Upstream, byToken: true).WhenReady, "connected", "served_by_token", "1/1", "served by a token",
+        new("token", (s, n) => s.Connect(n, s.Nodes[0].Upstream, byToken: true).WhenReady, "connected", "served_by_token", "1/1", "served with a token",
             $"{Ready} ServedByToken") { NeedsNewController = true },
         new("cloned", CloneAsync, "connected", "cloned_agent", "1/1", "cloned agent", $"{Ready} ClonedAgent") { NeedsNewController = true },
         new("old", LaunchOldAsync, "connected", "old_agent", "1/1", "old agent", $"{Ready} OldAgent") { NeedsNewController = true },
@@ -42,9 +42,9 @@ public sealed class VerdictTableTests(Browser browser)
     // These are facts of the second node, and the first is asked. They change no resource, which the rows above show.
     private static readonly ClusterRow[] Troubles =
     [
-        new("certificate", "proxy.tls", "warning", "proxy port at pico-1 ends at", """pico_certificate_remaining_seconds\{[^}]*port="proxy"\} 8\d{5}\s"""),
+        new("certificate", "proxy.tls", "warning", "proxy port on pico-1 expires at", """pico_certificate_remaining_seconds\{[^}]*port="proxy"\} 8\d{5}\s"""),
         new("file", "proxy.auth.revoked-file", "failed", "At pico-1: ", """pico_list_broken\{[^}]*list="proxy.auth.revoked-file"\} 1\s"""),
-        new("file", "upstream.auth.revoked-file", "differs", "one at pico-0; another at pico-1", """pico_list_digest\{[^}]*list="upstream[^}]*\} [1-9]"""),
+        new("file", "upstream.auth.revoked-file", "differs", "one on pico-0; another on pico-1", """pico_list_digest\{[^}]*list="upstream[^}]*\} [1-9]"""),
     ];
 
     [Fact]

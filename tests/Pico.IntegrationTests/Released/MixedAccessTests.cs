@@ -22,7 +22,7 @@ public sealed class MixedAccessTests
         await using var strict = await AgentProcess.StartAsync(holding.Upstream, closed);
         await using var atOld = AgentProcess.Launch(old.Upstream, closed);
 
-        await atOld.Process.WaitUntilAsync("the agent keeps the endpoint from the old node", () => atOld.Process.Log.Contains("would let everybody in", StringComparison.Ordinal));
+        await atOld.Process.WaitUntilAsync("the agent keeps the endpoint from the old node", () => atOld.Process.Log.Contains("would allow all clients", StringComparison.Ordinal));
         await UntilAsync(old, "web", 502);
         await UntilAsync(relaying, "web", 403);
         for (var i = 0; i < 5; i++)

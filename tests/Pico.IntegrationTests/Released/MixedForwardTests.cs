@@ -34,13 +34,13 @@ public sealed class MixedForwardTests
         var asked = await Command.RunAsync(Tool.Curl, "-sS", "--noproxy", "", "-x", $"socks5://127.0.0.1:{refused}", $"http://{target}");
         Assert.NotEqual(0, asked.ExitCode);
         await atOld.WaitForLogAsync($"net/{target}: the server (pico/0.3.0");
-        Assert.Contains("is too old for a destination", atOld.Log, StringComparison.Ordinal);
+        Assert.Contains("is too old to support destinations", atOld.Log, StringComparison.Ordinal);
         await using var first = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{plain}"));
         await using var second = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{relayed}"));
         Assert.Equal(("hello", "hello"), (await first.ReadTextAsync(5), await second.ReadTextAsync(5)));
 
         var listed = (await PicoProgram.RunAsync("status", "connections", "--server", $"{today.Admin}")).Succeeded().Text;
-        Assert.Matches($@"\nnet +{target} .* forward +today .*\nincomplete: +no answer from then \(nodes before 0.4.0", listed);
+        Assert.Matches($@"\nnet +{target} .* forward +today .*\nincomplete: +no response from then \(servers before 0.4.0", listed);
         var unknown = await PicoProgram.RunAsync("status", "connections", "--server", $"{then.Admin}");
         Assert.Contains("older than this pico", unknown.Error, StringComparison.Ordinal);
     }

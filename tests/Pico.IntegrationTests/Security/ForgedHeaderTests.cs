@@ -71,7 +71,7 @@ public sealed class ForgedHeaderTests(ForgedHeaderTests.Stage stage) : IClassFix
 
         // x-pico-authorization is for clients; agents have Authorization alone, and this one has none.
         reply.IsPicoError(401, "unauthorized");
-        Assert.Contains("a token is needed", reply.Text, StringComparison.Ordinal);
+        Assert.Contains("a token is required", reply.Text, StringComparison.Ordinal);
         await server.Process.WaitUntilAsync("the refusal is logged", () => server.Process.Log.Contains("An agent at 127.0.0.1 was refused", StringComparison.Ordinal));
         Assert.DoesNotContain(Forged, server.Process.Log, StringComparison.Ordinal);
     }

@@ -41,7 +41,7 @@ public sealed class CorporateNetworkTests(SharedServer shared)
         await using var forward = await ForwardProcess.StartAsync(server.Proxy, "db", options);
         await ConnectAsync(forward);
 
-        await agent.Process.WaitForLogAsync("it offers only NTLM for the login (HTTP 407), and Pico speaks only Basic");
+        await agent.Process.WaitForLogAsync("it offers only NTLM authentication (HTTP 407), and Pico supports only Basic");
         await forward.Process.WaitForLogAsync("it offers only NTLM");
     }
 
@@ -65,9 +65,9 @@ public sealed class CorporateNetworkTests(SharedServer shared)
     }
 
     [Theory(Timeout = 120_000)]
-    [InlineData("return 403;", "a proxy, firewall or load balancer (nginx) answers HTTP 403")]
-    [InlineData("proxy_pass http://SERVER;", "a proxy on the way does not pass WebSockets")]
-    [InlineData("return 301 https://pico.invalid:8443$request_uri;", "give --server wss://pico.invalid:8443 instead")]
+    [InlineData("return 403;", "a proxy, firewall or load balancer (nginx) returned HTTP 403")]
+    [InlineData("proxy_pass http://SERVER;", "an intermediate proxy does not forward WebSockets")]
+    [InlineData("return 301 https://pico.invalid:8443$request_uri;", "use --server wss://pico.invalid:8443 instead")]
     public async Task Agent_BehindABalancerThatDoesNotPassIt_SaysWhatStandsInTheWay(string rule, string expected)
     {
         var server = await shared.StartedAsync();
@@ -93,8 +93,8 @@ public sealed class CorporateNetworkTests(SharedServer shared)
         await using var forward = await ForwardProcess.StartAsync(new($"ws://{server.Proxy.Authority}"), "db");
         await ConnectAsync(forward);
 
-        await agent.Process.WaitForLogAsync("this port speaks TLS. Use https:// or wss://");
-        await forward.Process.WaitForLogAsync("this port speaks TLS. Use https:// or wss://");
+        await agent.Process.WaitForLogAsync("sent to a TLS port. Use https:// or wss://");
+        await forward.Process.WaitForLogAsync("sent to a TLS port. Use https:// or wss://");
     }
 
     // The forwarder dials only for a client.

@@ -39,7 +39,7 @@ public sealed class HttpProxyTests(SharedServer shared)
         var server = await shared.StartedAsync();
         await using var agent = AgentProcess.Launch(server.Upstream, "web/80", "--http-proxy", $"http://{TinyProxyService.User}:wrong-2846@127.0.0.1:{proxy.Port}");
 
-        await agent.Process.WaitUntilAsync("it says why", () => agent.Process.Log.Contains("refuses the user and password of its URL", StringComparison.Ordinal));
+        await agent.Process.WaitUntilAsync("it says why", () => agent.Process.Log.Contains("rejected the username and password in its URL", StringComparison.Ordinal));
 
         Assert.DoesNotContain("wrong-2846", agent.Process.Log, StringComparison.Ordinal);
     }

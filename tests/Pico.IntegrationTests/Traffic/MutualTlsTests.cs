@@ -41,7 +41,7 @@ public sealed class MutualTlsTests
         (await Curl.RunAsync([.. admin, $"{pico.Server.Admin}ready"])).Succeeded();
         (await Curl.RunAsync([.. admin, $"{pico.Server.Admin}status"])).IsPicoError(403, "client_certificate_required");
         var without = await PicoProgram.RunAsync("status", "--server", $"{pico.Server.Admin}", "--server-tls.ca-file", root.File);
-        Assert.Contains("it wants a client certificate; give --server-tls.certificate-file", without.Error, StringComparison.Ordinal);
+        Assert.Contains("a client certificate is required; use --server-tls.certificate-file", without.Error, StringComparison.Ordinal);
         Assert.Contains("web", (await PicoProgram.RunAsync("status", ["--server", $"{pico.Server.Admin}", .. shown])).Succeeded().Text, StringComparison.Ordinal);
     }
 

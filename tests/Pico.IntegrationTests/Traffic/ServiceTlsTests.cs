@@ -63,7 +63,7 @@ public sealed class ServiceTlsTests(SharedServer shared)
 
         await using var agent = AgentProcess.Launch(server.Upstream, $"old-strict/{address}&health=tcp,old-legacy/{address}&ciphers=legacy");
 
-        await agent.Process.WaitForLogAsync("have only older cipher suites: add ?ciphers=legacy");
+        await agent.Process.WaitForLogAsync("support only older cipher suites: add ?ciphers=legacy");
         await agent.Process.WaitForLogAsync("Registered old-legacy");
         Assert.Equal("ECDHE-ECDSA-AES128-SHA", (await Curl.RunAsync(["-H", "x-pico-endpoint: old-legacy", $"{server.Proxy}"])).Succeeded().Text);
     }

@@ -18,15 +18,15 @@ public sealed class BalancedKeyTests(ITestOutputHelper output)
         await cluster.StopAsync(2);
         cluster.SetKeys(2, cluster.Key);
         var wrong = cluster.Launch(2);
-        await wrong.Process.WaitUntilAsync("it names the key", () => wrong.Process.Log.Contains("has another gossip key", StringComparison.Ordinal));
+        await wrong.Process.WaitUntilAsync("it names the key", () => wrong.Process.Log.Contains("has a different gossip key", StringComparison.Ordinal));
         var enough = load.Count + (15 * BalancedRestartTests.Rate);
         await wrong.Process.WaitUntilAsync("the join time-out and two checks of HAProxy are over", () => load.Count > enough);
 
         await load.StopAsync();
         output.WriteLine($"{load.Failures.Count} of {load.Count} requests failed.");
         Assert.Empty(load.Failures);
-        Assert.Matches("(?s)^HTTP/1.1 503.*has another gossip key", (await Curl.RunAsync(["-i", $"{wrong.Admin}ready"])).Text);
-        Assert.Matches("not ready: .*has another gossip key", (await PicoProgram.RunAsync("status", "--server", wrong.Admin.ToString())).Text);
+        Assert.Matches("(?s)^HTTP/1.1 503.*has a different gossip key", (await Curl.RunAsync(["-i", $"{wrong.Admin}ready"])).Text);
+        Assert.Matches("not ready: .*has a different gossip key", (await PicoProgram.RunAsync("status", "--server", wrong.Admin.ToString())).Text);
     }
 
     private static async Task RotateAsync(BalancedCluster cluster)

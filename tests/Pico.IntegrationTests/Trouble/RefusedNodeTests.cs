@@ -16,13 +16,13 @@ public sealed class RefusedNodeTests
         await using var later = await ServerProcess.StartAsync("--node-id", "twin", "--cluster.join", _first);
 
         Assert.Equal(1, await replaced.Process.WaitForExitAsync(TimeSpan.FromMinutes(1)));
-        Assert.Contains("Give each node its own node-id, and check this machine's clock", replaced.Process.Log, StringComparison.Ordinal);
+        Assert.Contains("Give each server a unique node-id, and check this host's clock", replaced.Process.Log, StringComparison.Ordinal);
     }
 
     [Theory(Timeout = 900_000)]
     [Slow(OnlyWaits = true)]
     [InlineData(ReleasedPrograms.First, "the same gossip key")]
-    [InlineData(ReleasedPrograms.Second, "has another gossip key")]
+    [InlineData(ReleasedPrograms.Second, "has a different gossip key")]
     public async Task Node_WithAnotherKeyThanAReleasedNode_IsNotReady(string release, string message)
     {
         await using var first = Launch(await ReleasedPrograms.GetAsync(release), _first, "1s", "--cluster.key", BalancedCluster.NewKey());

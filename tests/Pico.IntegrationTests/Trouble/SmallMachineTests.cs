@@ -24,7 +24,7 @@ public sealed class SmallMachineTests
         using var crowd = new Crowd();
         await crowd.AddAsync(forward.Port, 400);
 
-        await (limited == "agent" ? agent.Process : forward.Process).WaitForLogAsync("a heap of 24 MiB carries 384 connections");
+        await (limited == "agent" ? agent.Process : forward.Process).WaitForLogAsync("a heap of 24 MiB supports 384 connections");
         await AskAsync(kept);
     }
 

@@ -36,9 +36,9 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
     {
         var (line, echoPort) = await InviteAsync();
         var file = Path.Combine(wine.Drive, "acme.yaml");
-        await RunAsync([Agent, "check", "--config", "acme.yaml"], part: "acme-web may be registered");
+        await RunAsync([Agent, "check", "--config", "acme.yaml"], part: "acme-web can be registered");
 
-        await InstallAsync("acme.yaml", part: "pico-agent-acme runs, and starts at each boot");
+        await InstallAsync("acme.yaml", part: "pico-agent-acme is running, and starts at boot");
         await RunAsync(["sc", "query", "pico-agent-acme"], part: "RUNNING");
         await RunAsync(["reg", "query", ServiceKey("acme")], part: @"NT SERVICE\pico-agent-acme");
         await RequestAsync();
@@ -61,14 +61,14 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         await File.AppendAllTextAsync(file, $"bind-addr: 127.0.0.1:{echoPort}\n");
         await InstallAsync("acme.yaml", exitCode: 1, "cannot listen on");
         await RequestAsync();
-        await RunAsync([Agent, "check", "--config", @"C:\ProgramData\pico-agent-acme\acme.yaml"], part: "pico-agent-acme runs with this file");
+        await RunAsync([Agent, "check", "--config", @"C:\ProgramData\pico-agent-acme\acme.yaml"], part: "pico-agent-acme is running with this file");
 
         await StopWithAnOpenSessionAsync();
         var results = ReadConnectionLog().Select(entry => $"{entry["endpoint"]} {entry["result"]}").ToArray();
         Assert.Superset(new HashSet<string> { "acme-echo closed", "acme-net closed", "acme-net forbidden" }, results.ToHashSet());
         Assert.Contains(results, result => result.StartsWith("acme-web", StringComparison.Ordinal));
 
-        await InstallAsync(@"C:\ProgramData\pico-agent-acme\acme.yaml", part: "is stopped, and starts again");
+        await InstallAsync(@"C:\ProgramData\pico-agent-acme\acme.yaml", part: "is stopped, and will be started again");
         await RequestAsync();
 
         // The vendor's file still has the first secret.
@@ -76,7 +76,7 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         await File.WriteAllTextAsync(Path.Combine(wine.Drive, "acme.token"), CustomerSecret.Create());
         await InstallAsync("acme.token", part: "has the new secret");
         File.Delete(Path.Combine(wine.Drive, "acme.token"));
-        await RunAsync([Wine.Installer, Agent, "install", "acme.yaml", "--if-wider", "refuse"], exitCode: 1, "brings back a secret that was replaced before");
+        await RunAsync([Wine.Installer, Agent, "install", "acme.yaml", "--if-wider", "refuse"], exitCode: 1, "restores a secret that was already replaced");
         await RunAsync([Agent, "uninstall", "acme"]);
         await AssertNothingIsLeftAsync("acme");
     }
@@ -110,7 +110,7 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         await InstallAsync(@"C:\ProgramData\pico-agent-initech\initech.yaml", exitCode: 1, "was edited in place, and still has your edits");
 
         var removal = await wine.RunInAsync("ProgramData/pico-agent-initech", @".\pico-agent.exe", "uninstall", "initech");
-        Assert.Contains("is removed", removal.Succeeded().Text, StringComparison.Ordinal);
+        Assert.Contains("was removed", removal.Succeeded().Text, StringComparison.Ordinal);
         await RunAsync(["wineboot"]); // the next boot deletes the program
         await AssertNothingIsLeftAsync("initech");
     }
@@ -212,7 +212,7 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         Assert.Contains(ReadConnectionLog(), entry => (string?)entry["endpoint"] == "acme-echo" && (string?)entry["reason"] == "the agent has stopped");
         await RunAsync(["sc", "query", "pico-agent-acme"], part: "STOPPED");
         await RunAsync(["reg", "query", ServiceKey("acme"), "/v", "Start"], part: "0x4");
-        await RunAsync([Agent, "status", "acme"], exitCode: 1, "It does not seem to run");
+        await RunAsync([Agent, "status", "acme"], exitCode: 1, "It does not appear to be running");
     }
 
     private async Task AssertNothingIsLeftAsync(string name)

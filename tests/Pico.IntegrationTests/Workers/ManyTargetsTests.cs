@@ -45,14 +45,14 @@ public sealed class ManyTargetsTests : IAsyncDisposable
         Assert.Distinct(addresses);
         Assert.Equal(addresses[^1], await PostAsync("c4999"));
         Assert.Contains("5000 are known", sidecar.Log, StringComparison.Ordinal);
-        Assert.StartsWith("429 a forwarder holds 5000 targets. DELETE", await AskAsync(HttpMethod.Post, "more"), StringComparison.Ordinal);
+        Assert.StartsWith("429 a forwarder supports at most 5000 targets. DELETE", await AskAsync(HttpMethod.Post, "more"), StringComparison.Ordinal);
         await AskAsync(HttpMethod.Delete, "c0");
         Assert.DoesNotContain(await PostAsync("more"), addresses);
     }
 
     [Theory(Timeout = 600_000)]
-    [InlineData("1800000", null, "its limit of 32 MiB of memory. DELETE the targets that you no longer need, or raise it")]
-    [InlineData(HeapOf128MiB, 512, "its limit of 512 file descriptors. DELETE the targets that you no longer need, or raise it (ulimit -n)")]
+    [InlineData("1800000", null, "its limit of 32 MiB of memory. DELETE the targets that you no longer need, or raise the limit")]
+    [InlineData(HeapOf128MiB, 512, "its limit of 512 file descriptors. DELETE the targets that you no longer need, or raise the limit (ulimit -n)")]
     public async Task Sidecar_WithTooLittleRoom_RefusesFurtherTargets_AndStillCarriesConnections(string heap, int? openFiles, string advice)
     {
         var server = Own(await ServerProcess.StartAsync());
@@ -85,7 +85,7 @@ public sealed class ManyTargetsTests : IAsyncDisposable
 
         for (var i = 0; i < 50; i++)
             await EchoAsync(await ConnectAsync(await PostAsync("well")));
-        await sidecar.WaitForLogAsync("kept for others; close some, or raise the limit of file descriptors");
+        await sidecar.WaitForLogAsync("reserved for other endpoints; close some, or raise the file descriptor limit");
     }
 
     [Fact(Timeout = 600_000)]

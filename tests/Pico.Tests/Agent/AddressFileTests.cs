@@ -122,11 +122,11 @@ public sealed class AddressFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("edited", "its line 2 is damaged", 1)]
-    [InlineData("torn", "its line 3 is damaged", 1)]
-    [InlineData("beheaded", "its beginning is lost", 2)]
+    [InlineData("edited", "line 2 is damaged", 1)]
+    [InlineData("torn", "line 3 is damaged", 1)]
+    [InlineData("beheaded", "its beginning is missing", 2)]
     [InlineData("empty", "it is empty", 0)]
-    [InlineData("zeros", "its line 1 is damaged", 0)]
+    [InlineData("zeros", "line 1 is damaged", 0)]
     public void Store_WithADamagedFile_WarnsOnce_AndKeepsWhatIsWhole(string damage, string warning, int kept)
     {
         var before = Fill();
@@ -207,10 +207,10 @@ public sealed class AddressFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("missing/ports", "no such file or folder")]
-    [InlineData("folder", "it is a folder")]
-    [InlineData("pipe", "it is no regular file")]
-    [InlineData("large", "it has more than 10 MiB")]
+    [InlineData("missing/ports", "no such file or directory")]
+    [InlineData("folder", "it is a directory")]
+    [InlineData("pipe", "it is not a regular file")]
+    [InlineData("large", "it is larger than 10 MiB")]
     public async Task Store_WithAFileOfNoUse_RefusesToStart_AndSaysWhy(string name, string cause)
     {
         Directory.CreateDirectory(_folder.File("folder"));

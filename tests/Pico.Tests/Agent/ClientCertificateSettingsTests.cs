@@ -17,11 +17,11 @@ public sealed class ClientCertificateSettingsTests
     }
 
     [Theory]
-    [InlineData("erp/https://erp.corp?client-certificate=me.pem", "belong together")]
-    [InlineData("erp/https://erp.corp?client-key=me.key", "belong together")]
+    [InlineData("erp/https://erp.corp?client-certificate=me.pem", "must both be set")]
+    [InlineData("erp/https://erp.corp?client-key=me.key", "must both be set")]
     [InlineData("erp/https://erp.corp?client-certificate=me.pem&client-key=", "client-key is empty")]
-    [InlineData("erp/8080?client-certificate=me.pem&client-key=me.key", "is for https services only")]
-    [InlineData("erp/https://erp.corp?client-certificate=me.pem&client-key=-----BEGIN PRIVATE KEY-----s3cret", "give its path")]
+    [InlineData("erp/8080?client-certificate=me.pem&client-key=me.key", "applies only to https services")]
+    [InlineData("erp/https://erp.corp?client-certificate=me.pem&client-key=-----BEGIN PRIVATE KEY-----s3cret", "must be a path")]
     public void Mistake_IsNamed_WithoutAKey(string text, string expected)
     {
         var errors = new List<string>();

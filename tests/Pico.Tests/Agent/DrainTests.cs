@@ -93,7 +93,7 @@ public sealed class DrainTests
         var (exitCode, _, error) = await CommandLine.RunAsync("drain", "--bind-addr", "localhost:1");
 
         Assert.Equal(1, exitCode);
-        Assert.Contains("the agent at 127.0.0.1:1 (--bind-addr) is not reached", error, StringComparison.Ordinal);
+        Assert.Contains("the agent at 127.0.0.1:1 (--bind-addr) cannot be reached", error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -71,22 +71,22 @@ public sealed class EndpointFileParserTests
     }
 
     [Theory]
-    [InlineData("endpoint: []", 1, "\"endpoint\" is unknown here")]
-    [InlineData("- a/4000", 1, "give a mapping")]
+    [InlineData("endpoint: []", 1, "\"endpoint\" is not a known key")]
+    [InlineData("- a/4000", 1, "expected a mapping")]
     [InlineData("endpoints: {a: b}", 1, "must be a list")]
     [InlineData("endpoints:\n- [a/4000]", 2, "must be a mapping")]
-    [InlineData("endpoints:\n- id: a\n  address: 4000\n  colour: red", 4, "\"colour\" is unknown here")]
+    [InlineData("endpoints:\n- id: a\n  address: 4000\n  colour: red", 4, "\"colour\" is not a known key")]
     [InlineData("endpoints:\n- id: a\n  address: 4000\n  health: [/x, /y]", 4, "health must be a single value")]
     [InlineData("endpoints:\n- id: a\n  address: 4000\n  tls: {ca: x}", 4, "tls must be a single value")]
-    [InlineData("endpoints:\n- id: a\n  id: b\n  address: 4000", 3, "id is given twice")]
+    [InlineData("endpoints:\n- id: a\n  id: b\n  address: 4000", 3, "id is specified twice")]
     [InlineData("endpoints:\n- address: 4000", 2, "has no id")]
     [InlineData("endpoints:\n- id: a", 2, "has no address")]
     [InlineData("endpoints:\n- id: a\n  address: localhost:99999", 3, "no valid port")]
-    [InlineData("endpoints:\n- id: a\n  address: 1\n  protocol: udp", 4, "is no protocol")]
+    [InlineData("endpoints:\n- id: a\n  address: 1\n  protocol: udp", 4, "is not a supported protocol")]
     [InlineData("endpoints:\n- id: a\n  address: http://h:1\n  protocol: tcp", 4, "begins with http://")]
-    [InlineData("endpoints: []\nendpoints: []", 2, "given twice")]
+    [InlineData("endpoints: []\nendpoints: []", 2, "specified twice")]
     [InlineData("endpoints: []\n---\nendpoints: []", 2, "second document")]
-    [InlineData("endpoints: [\n", 2, "no YAML")]
+    [InlineData("endpoints: [\n", 2, "invalid YAML")]
     public void BrokenFile_IsRefusedWithTheLine(string yaml, int line, string expected)
     {
         var (_, errors) = Parse(yaml);

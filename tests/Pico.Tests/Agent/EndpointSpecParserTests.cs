@@ -66,26 +66,26 @@ public sealed class EndpointSpecParserTests
     }
 
     [Theory]
-    [InlineData("4000", "give ID/ADDRESS")]
-    [InlineData("-a/4000", "is no endpoint ID")]
+    [InlineData("4000", "use ID/ADDRESS")]
+    [InlineData("-a/4000", "is not a valid endpoint ID")]
     [InlineData("a/localhost", "has no port")]
-    [InlineData("a/4000?response-timeout=10", "give a duration up to 24h")]
-    [InlineData("a/tcp://host:1?response-timeout=10s", "is for HTTP services only")]
+    [InlineData("a/4000?response-timeout=10", "expected a duration up to 24h")]
+    [InlineData("a/tcp://host:1?response-timeout=10s", "applies only to HTTP services")]
     [InlineData("a/localhost:0", "no valid port")]
     [InlineData("a/65536", "no valid port")]
-    [InlineData("a/ftp://host:21", "is no protocol")]
+    [InlineData("a/ftp://host:21", "is not a supported protocol")]
     [InlineData("a/tcp://host", "has no port")]
     [InlineData("a/http://host:80/path", "has a path")]
-    [InlineData("a/me@host", "has a user name")]
-    [InlineData("a/https://h?ciphers=old", "give modern or legacy")]
+    [InlineData("a/me@host", "has a username")]
+    [InlineData("a/https://h?ciphers=old", "use modern or legacy")]
     [InlineData("a/h2c://h:1?ciphers=legacy", "h2:// for HTTP/2")]
-    [InlineData("a/http://ho st:80", "is no host")]
-    [InlineData("a/4000?ca=/x.pem", "for https services only")]
-    [InlineData("a/https://h?insecure=perhaps", "give true or false")]
+    [InlineData("a/http://ho st:80", "is not a valid host")]
+    [InlineData("a/4000?ca=/x.pem", "applies only to https services")]
+    [InlineData("a/https://h?insecure=perhaps", "use true or false")]
     [InlineData("a/4000?health=ready", "begins with /")]
     [InlineData("a/4000?health-interval=1s", "without health")]
-    [InlineData("a/4000?health=tcp&health-interval=1", "give a duration")]
-    [InlineData("a/tcp://h:1?health=/x", "give tcp")]
+    [InlineData("a/4000?health=tcp&health-interval=1", "specify a duration")]
+    [InlineData("a/tcp://h:1?health=/x", "use tcp")]
     [InlineData("a/4000?health=tcp&healthy-threshold=0", "from 1 to 100")]
     public void WrongEndpoint_IsRefusedWithWhatWouldBeRight(string text, string expected)
     {
@@ -111,14 +111,14 @@ public sealed class EndpointSpecParserTests
 
         Assert.Empty(EndpointSpecParser.Parse([text], errors));
 
-        Assert.Contains("has a user name", Assert.Single(errors), StringComparison.Ordinal);
+        Assert.Contains("has a username", Assert.Single(errors), StringComparison.Ordinal);
         Assert.DoesNotContain("geh", errors[0], StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("db/postgres://db:5432/app?user=ann&password=geheim", "\"password\" is no setting")]
-    [InlineData("postgres://db:5432/app?password=geheim", "is no endpoint")]
-    [InlineData("a/4000?colour=geheim", "\"a/4000?…\": \"colour\" is no setting")]
+    [InlineData("db/postgres://db:5432/app?user=ann&password=geheim", "\"password\" is not a known setting")]
+    [InlineData("postgres://db:5432/app?password=geheim", "is not a valid endpoint")]
+    [InlineData("a/4000?colour=geheim", "\"a/4000?…\": \"colour\" is not a known setting")]
     public void Query_WithUnknownSettings_IsNotQuoted(string text, string expected)
     {
         var errors = new List<string>();
@@ -137,7 +137,7 @@ public sealed class EndpointSpecParserTests
         EndpointSpecParser.Parse(["-/x,ok/1", "ok/2,a/ftp://h:1"], errors);
 
         Assert.Equal(4, errors.Count);
-        Assert.Contains(errors, e => e.Contains("\"ok\" is given twice", StringComparison.Ordinal));
+        Assert.Contains(errors, e => e.Contains("\"ok\" is defined twice", StringComparison.Ordinal));
     }
 
     private static EndpointSpec ParseOne(string text)

@@ -116,7 +116,7 @@ public sealed class EndpointsFileTests : IDisposable
 
         Start(out var errors, new EndpointSpec { Id = "flag", Host = "localhost", Port = 9 });
 
-        Assert.Contains("\"flag\" is given twice", Assert.Single(errors), StringComparison.Ordinal);
+        Assert.Contains("\"flag\" is defined twice", Assert.Single(errors), StringComparison.Ordinal);
     }
 
     public void Dispose()

@@ -126,7 +126,7 @@ public sealed class ForwardOutageTests : IAsyncDisposable
 
         await tunnel.CloseAsync(TunnelError.Internal, "broken on purpose");
 
-        await _log.WaitForAsync("Lost 1 open connection to db through node-1: the tunnel ended: broken on purpose", Patience);
+        await _log.WaitForAsync("Lost 1 open connection to db through node-1: the tunnel closed: broken on purpose", Patience);
     }
 
     [Fact(Timeout = 180_000)]

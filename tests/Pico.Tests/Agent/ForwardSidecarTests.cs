@@ -121,7 +121,7 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
         var (exitCode, _, error) = await CommandLine.RunAsync(probe);
 
         Assert.Equal(1, exitCode);
-        Assert.Contains("refuses the credential", error, StringComparison.Ordinal);
+        Assert.Contains("rejected the credential", error, StringComparison.Ordinal);
         Assert.Equal(0, (await CommandLine.RunAsync(probe)).ExitCode);
     }
 

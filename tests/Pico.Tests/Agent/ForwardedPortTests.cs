@@ -40,16 +40,16 @@ public sealed class ForwardedPortTests
     }
 
     [Theory]
-    [InlineData("5432=net/db.corp", "a destination is a host and a port")]
-    [InlineData("5432=net/db.corp:0", "a destination is a host and a port")]
-    [InlineData("5432=net/", "a destination is a host and a port")]
-    [InlineData("5432=db.corp:5432", "a destination follows it after a slash")]
-    [InlineData("db=5432", "give PORT=ENDPOINT or")]
+    [InlineData("5432=net/db.corp", "a destination must be a host and a port")]
+    [InlineData("5432=net/db.corp:0", "a destination must be a host and a port")]
+    [InlineData("5432=net/", "a destination must be a host and a port")]
+    [InlineData("5432=db.corp:5432", "a destination goes after a slash")]
+    [InlineData("db=5432", "expected PORT=ENDPOINT or")]
     [InlineData("5432=", "PORT=ENDPOINT or")]
     [InlineData("5432=a 6379=b 80=-", "'80=-' is not allowed")]
-    [InlineData("5432=a 5432=b", "localhost:5432 is given 2 times")]
+    [InlineData("5432=a 5432=b", "localhost:5432 is specified 2 times")]
     [InlineData("5432=a 6379 b", "6379")]
-    [InlineData("5432 net/db.corp:5432", "write PORT=ENDPOINT/HOST:PORT")]
+    [InlineData("5432 net/db.corp:5432", "use PORT=ENDPOINT/HOST:PORT")]
     public async Task Forward_WithAWrongPort_SaysWhatWouldBeRight(string arguments, string advice)
     {
         var (exitCode, _, error) = await CommandLine.RunAsync(["forward", .. arguments.Split(' ')]);

@@ -14,13 +14,13 @@ public sealed class HealthCheckTests
     [Theory]
     [InlineData("HTTP/1.1 200 OK\r\n\r\n", null)]
     [InlineData("HTTP/1.0 204 No Content\r\n\r\n", null)]
-    [InlineData("HTTP/1.1 503 Service Unavailable\r\n\r\n", "answered with 503")]
-    [InlineData("HTTP/1.1 302 Found\r\nLocation: /login\r\n\r\n", "GET /ready was answered with 302: give the path that it redirects to")]
-    [InlineData("HTTP/1.1 404 Not Found\r\n\r\n", "answered with 404")]
+    [InlineData("HTTP/1.1 503 Service Unavailable\r\n\r\n", "returned 503")]
+    [InlineData("HTTP/1.1 302 Found\r\nLocation: /login\r\n\r\n", "GET /ready returned 302: specify the path that it redirects to")]
+    [InlineData("HTTP/1.1 404 Not Found\r\n\r\n", "returned 404")]
     [InlineData("HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\nHTTP/1.1 200 OK\r\n\r\n", null)]
-    [InlineData("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 500 Oops\r\n\r\n", "answered with 500")]
+    [InlineData("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 500 Oops\r\n\r\n", "returned 500")]
     [InlineData("220 mail.example ESMTP\r\n", "does not speak HTTP")]
-    [InlineData("HTTP/", "without an answer")]
+    [InlineData("HTTP/", "without responding")]
     public async Task HttpCheck_WantsASuccess(string answer, string? expected)
     {
         using var service = new TestService { Serve = socket => AnswerAsync(socket, answer) };
@@ -59,7 +59,7 @@ public sealed class HealthCheckTests
 
         var failure = await CheckAsync(service.Port, new HealthCheckSettings { Path = "/", Timeout = TimeSpan.FromMilliseconds(200) });
 
-        Assert.Equal("no answer within 0.2 s", failure);
+        Assert.Equal("no response within 0.2 s", failure);
     }
 
     [Fact]

@@ -13,7 +13,7 @@ public sealed class LoginPageTests
     [Theory(Timeout = 120_000)]
     [InlineData("login.hotel.test", false, "Otherwise check the server's address")]
     [InlineData("login.hotel.test", true, "If it is the server's own certificate, add --server-tls.server-name NAME")]
-    [InlineData(Host, false, "If the authority is the operator's or your own firewall's, add its certificate to the CA file")]
+    [InlineData(Host, false, "If the CA belongs to the operator or to your own firewall, add its certificate to the CA file")]
     public async Task Advice_IsToLogIn_AndNotToTrustThePage(string name, bool isTrusted, string otherwise)
     {
         var stop = TestContext.Current.CancellationToken;
@@ -29,7 +29,7 @@ public sealed class LoginPageTests
         var failure = await Assert.ThrowsAsync<TlsException>(async () =>
             await TlsClient.AuthenticateAsync(new NetworkStream(socket, ownsSocket: true), Host, new() { CaFile = caFile }, TlsAdvice.Server, stop));
 
-        Assert.EndsWith($"log in with a browser, and do not trust it. {otherwise}", failure.Message, StringComparison.Ordinal);
+        Assert.EndsWith($"log in with a browser, and do not trust its certificate. {otherwise}", failure.Message, StringComparison.Ordinal);
         var remedy = new Remedies(new($"wss://{Host}"), new(), proxy: null, DateTimeOffset.UnixEpoch, isWindows: false).Of(CheckStep.Tls, failure);
         Assert.Equal(name == Host, remedy.Contains("ca-file", StringComparison.Ordinal));
         await Record.ExceptionAsync(async () => await (await accepting).DisposeAsync());

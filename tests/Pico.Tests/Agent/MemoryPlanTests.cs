@@ -57,7 +57,7 @@ public sealed class MemoryPlanTests
 
         var refusal = await Assert.ThrowsAsync<StreamException>(agent.OpenAsync);
         Assert.Equal(StreamError.TooManyStreams, refusal.Error);
-        Assert.Contains($"carries {open.Length} connections", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"supports {open.Length} connections", refusal.Message, StringComparison.Ordinal);
 
         await open[0].WriteAsync("a"u8.ToArray(), Soon);
         Assert.Equal(1, await open[0].AsStream().ReadAsync(new byte[9], Soon));

@@ -72,7 +72,7 @@ public sealed class ResolvedNameTests
         await Assert.ThrowsAsync<SocketException>(() => FailAsync(SocketError.HostNotFound));
         var failure = await Assert.ThrowsAsync<SocketException>(() => FailAsync(SocketError.TryAgain));
 
-        Assert.Equal("app.test cannot be resolved: no resolver answers", failure.Message);
+        Assert.Equal("app.test cannot be resolved: no resolver responded", failure.Message);
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class ResolvedNameTests
     {
         var failure = await Assert.ThrowsAsync<SocketException>(() => _name.GetAsync(ConnectTimeout, new CancellationToken(canceled: true)).AsTask());
 
-        Assert.Equal("app.test cannot be resolved: the resolver did not answer in time", failure.Message);
+        Assert.Equal("app.test cannot be resolved: the resolver did not respond in time", failure.Message);
     }
 
     private Task<IPAddress[]> GetAsync() => _name.GetAsync(ConnectTimeout, TestContext.Current.CancellationToken).AsTask();

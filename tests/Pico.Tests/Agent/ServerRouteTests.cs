@@ -62,7 +62,7 @@ public sealed class ServerRouteTests : IDisposable
 
     [Theory]
     [InlineData("missing.crt", "cannot be read")]
-    [InlineData("tls.key", "no certificate")]
+    [InlineData("tls.key", "no PEM certificate")]
     public async Task CaFile_ThatIsNone_IsNamed(string file, string expected)
     {
         await using var node = new TestNode { Tls = new() { ServerCertificateContext = TestTls.Context(_certificate) } };
@@ -102,13 +102,13 @@ public sealed class ServerRouteTests : IDisposable
     }
 
     [Theory]
-    [InlineData("407 Proxy Authentication Required", "geheim", "refuses the user and password")]
-    [InlineData("407 Proxy Authentication Required", "", "wants a user and password")]
+    [InlineData("407 Proxy Authentication Required", "geheim", "rejected the username and password")]
+    [InlineData("407 Proxy Authentication Required", "", "requires a username and password")]
     [InlineData("407 No\r\nProxy-Authenticate: Negotiate\r\nProxy-Authenticate: NTLM", "geheim", "offers only Negotiate and NTLM")]
     [InlineData("407 No\r\nProxy-Authenticate: Digest realm=\"a, Basic b\", qop=auth, NTLM", "", "offers only Digest and NTLM")]
-    [InlineData("407 No\r\nProxy-Authenticate: NTLM, basic realm=\"x\"", "geheim", "refuses the user and password")]
-    [InlineData("403 Forbidden", "geheim", "not allowed (HTTP 403)")]
-    [InlineData("502 Bad Gateway", "geheim", "cannot reach it (HTTP 502)")]
+    [InlineData("407 No\r\nProxy-Authenticate: NTLM, basic realm=\"x\"", "geheim", "rejected the username and password")]
+    [InlineData("403 Forbidden", "geheim", "denied (HTTP 403)")]
+    [InlineData("502 Bad Gateway", "geheim", "the target is unreachable (HTTP 502)")]
     [InlineData("301 Moved", "geheim", "HTTP 301")]
     public async Task Proxy_ThatRefuses_IsExplainedWithoutThePassword(string answer, string password, string expected)
     {
@@ -118,7 +118,7 @@ public sealed class ServerRouteTests : IDisposable
         var failure = await Assert.ThrowsAsync<TunnelException>(
             () => Dialer(new Uri("ws://inner.invalid"), TlsSettings.Default, new() { Url = $"http://{user}127.0.0.1:{proxy.Port}" }).DialAsync(Cancel));
 
-        Assert.Contains($"the proxy http://127.0.0.1:{proxy.Port} does not connect to inner.invalid:80", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"the proxy http://127.0.0.1:{proxy.Port} failed to connect to inner.invalid:80", failure.Message, StringComparison.Ordinal);
         Assert.Contains(expected, failure.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", failure.Message, StringComparison.Ordinal);
     }

@@ -72,7 +72,7 @@ public sealed class ServiceTlsTests : IDisposable
     {
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => ConnectAsync(new TlsSettings { ServerName = Name }));
 
-        Assert.StartsWith("its certificate is not trusted: add ?ca=FILE, or ?insecure=true to try", failure.Message, StringComparison.Ordinal);
+        Assert.StartsWith("its certificate is not trusted: add ?ca=FILE, or ?insecure=true for testing", failure.Message, StringComparison.Ordinal);
         using var service = await ConnectAsync(new TlsSettings { Insecure = true });
     }
 
@@ -81,7 +81,7 @@ public sealed class ServiceTlsTests : IDisposable
     {
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => ConnectAsync(new TlsSettings { CaFile = _caFile }));
 
-        Assert.Contains("its certificate is for another name: add ?server-name=NAME", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("its certificate is for a different name: add ?server-name=NAME", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -89,7 +89,7 @@ public sealed class ServiceTlsTests : IDisposable
     {
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => ConnectAsync(new TlsSettings { CaFile = _caFile, ServerName = "other.example" }));
 
-        Assert.Equal("its certificate is for another name than other.example, which is set as the server name", failure.Message);
+        Assert.Equal("its certificate does not match other.example, the configured server name", failure.Message);
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class ServiceTlsTests : IDisposable
 
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => ConnectAsync(new TlsSettings { CaFile = _caFile, ServerName = Name }));
 
-        Assert.Contains($"it comes from \"CN={Name}\", which is not in the CA file", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"it was issued by \"CN={Name}\", which is not in the CA file", failure.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("?ca=", failure.Message, StringComparison.Ordinal);
     }
 

@@ -46,7 +46,7 @@ public sealed class SharedEndpointsTests : IDisposable
         Assert.Equal(["a", "e"], specs!.Select(s => s.Id));
         Assert.Equal(2, errors.Count);
         Assert.Contains(errors, e => e.Contains("endpoints.yaml:3", StringComparison.Ordinal));
-        Assert.Contains(errors, e => e.Contains("\"Near\" is no operator", StringComparison.Ordinal));
+        Assert.Contains(errors, e => e.Contains("\"Near\" is not a valid selector operator", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class SharedEndpointsTests : IDisposable
         using var yaml = new StringReader("endpoints:\n- {id: a, address: 1, selector: {matchLabels: {app: web}}}\n");
 
         Assert.Empty(EndpointFileParser.Parse(yaml, "f", errors));
-        Assert.Contains("give --pod-labels-file", Assert.Single(errors), StringComparison.Ordinal);
+        Assert.Contains("use --pod-labels-file", Assert.Single(errors), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class SharedEndpointsTests : IDisposable
         _table.Update([flag]);
         var file = new EndpointsFile(FilePath, LabelsPath, [flag], PacedClock.Shared, _log);
         void Serve() => _table.Update([flag, .. file.Endpoints]);
-        Assert.Contains("\"flag\" is given otherwise already", Assert.Single(file.Load()), StringComparison.Ordinal);
+        Assert.Contains("\"flag\" is already defined elsewhere", Assert.Single(file.Load()), StringComparison.Ordinal);
         Serve();
         Assert.Equal(["flag", "web"], _table.Endpoints.Keys.Order());
         Assert.Equal(9, _table.Endpoints["flag"].Spec.Port);

@@ -151,7 +151,7 @@ public sealed class TokenRotationTests : IDisposable
         Assert.False(handler.Deregistered.Reader.TryRead(out _));
         var state = await AgentState.AskAsync(agent.Agent.LocalAddress!, "/status", Soon);
         Assert.Equal((true, false), (state.IsRegistered, state.IsWell));
-        Assert.Matches("The new token in .* is rejected: .*HTTP 401", state.Json);
+        Assert.Matches("The new token in .* was rejected: .*HTTP 401", state.Json);
 
         await old.CloseAsync(TunnelError.None, "the node stops");
         Assert.Contains(first, await node.Requests.Reader.ReadAsync(Soon), StringComparison.Ordinal);
@@ -176,7 +176,7 @@ public sealed class TokenRotationTests : IDisposable
 
         node.Judge = _ => "Not yours.";
         await ChangeAsync(node, foreign);
-        await _logger.WaitForAsync("may register none", TimeSpan.FromMinutes(1));
+        await _logger.WaitForAsync("does not permit any", TimeSpan.FromMinutes(1));
 
         await (await old.OpenAsync(new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol }, Soon)).DisposeAsync();
         Assert.DoesNotContain(_logger.Messages, m => m.Message.Contains("replacing the tunnels", StringComparison.Ordinal));
@@ -230,7 +230,7 @@ public sealed class TokenRotationTests : IDisposable
         Assert.True(credential.Replaced.IsCompleted);
         Assert.Equal(("opaque", (DateTimeOffset?)null), (source.Current.Token, source.Current.Expires));
         Assert.Single(_logger.Messages, m => m.Message.Contains("not been renewed", StringComparison.Ordinal));
-        Assert.Single(_logger.Messages, m => m.Message.Contains("holds no token", StringComparison.Ordinal));
+        Assert.Single(_logger.Messages, m => m.Message.Contains("does not contain a token", StringComparison.Ordinal));
         await stop.CancelAsync();
         await watching.WaitAsync(Soon);
     }

@@ -16,29 +16,29 @@ public sealed class TunnelDialerTests
 
     [Theory]
     [InlineData("HTTP/1.1 401 Unauthorized\r\nX-Pico-Error: unauthorized\r\n\r\n", TunnelError.Unauthorized, "HTTP 401")]
-    [InlineData("HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"x\"\r\n\r\n", TunnelError.TransportLost, "wants a login of its own")]
+    [InlineData("HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"x\"\r\n\r\n", TunnelError.TransportLost, "requires its own login")]
     [InlineData("HTTP/1.1 401 Unauthorized\r\nX-Pico-Error: token_expired\r\n\r\n", TunnelError.TokenExpired, "expired")]
     [InlineData("HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Bearer realm=\"pico\", error_description=\"no key fits\"\r\n\r\n", TunnelError.Unauthorized, "no key fits")]
     [InlineData("HTTP/1.1 403 Forbidden\r\nX-Pico-Error: forbidden\r\n\r\n", TunnelError.Unauthorized, "HTTP 403")]
-    [InlineData("HTTP/1.1 403 Forbidden\r\nServer: awselb/2.0\r\n\r\n", TunnelError.TransportLost, "load balancer (awselb/2.0) answers HTTP 403 in place of")]
-    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", TunnelError.TransportLost, "if this port speaks TLS, give wss://")]
-    [InlineData("HTTP/1.1 200 OK\r\n\r\n", TunnelError.TransportLost, "must pass WebSockets")]
-    [InlineData("HTTP/1.1 426 Upgrade Required\r\nX-Pico-Error: upgrade_required\r\n\r\n", TunnelError.TransportLost, "does not pass WebSockets")]
-    [InlineData("HTTP/1.1 301 Moved\r\nLocation: https://a.test/in/pico/v1/tunnel\r\n\r\n", TunnelError.ProtocolError, "give --server wss://a.test/in instead")]
+    [InlineData("HTTP/1.1 403 Forbidden\r\nServer: awselb/2.0\r\n\r\n", TunnelError.TransportLost, "load balancer (awselb/2.0) returned HTTP 403 in place of")]
+    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", TunnelError.TransportLost, "if this port uses TLS, use wss://")]
+    [InlineData("HTTP/1.1 200 OK\r\n\r\n", TunnelError.TransportLost, "must forward WebSockets")]
+    [InlineData("HTTP/1.1 426 Upgrade Required\r\nX-Pico-Error: upgrade_required\r\n\r\n", TunnelError.TransportLost, "does not forward WebSockets")]
+    [InlineData("HTTP/1.1 301 Moved\r\nLocation: https://a.test/in/pico/v1/tunnel\r\n\r\n", TunnelError.ProtocolError, "use --server wss://a.test/in instead")]
     [InlineData("HTTP/1.1 302 Found\r\nLocation: /pico/v1/tunnel\r\n\r\n", TunnelError.ProtocolError, "may be a login page")]
     [InlineData("HTTP/1.1 307 Moved\r\nLocation: /in/pico/v1/tunnel\r\n\r\n", TunnelError.ProtocolError, "/in instead")]
     [InlineData("HTTP/1.1 302 Found\r\nLocation: https://a.test/login?key=1\r\n\r\n", TunnelError.ProtocolError, "to https://a.test/login (HTTP 302)")]
     [InlineData(
         "HTTP/1.1 400 Bad Request\r\nX-Pico-Error: bad_request\r\nContent-Type: application/problem+json\r\n\r\n14\r\n{\"detail\":\"Do this\"}\r\n0\r\n\r\n",
         TunnelError.TransportLost, "(HTTP 400, bad_request): Do this")]
-    [InlineData("HTTP/1.1 404 Not Found\r\n\r\n", TunnelError.ProtocolError, "the right port?")]
+    [InlineData("HTTP/1.1 404 Not Found\r\n\r\n", TunnelError.ProtocolError, "the right port of a Pico server?")]
     [InlineData("HTTP/1.1 302 Found\r\nLocation: https://login.example/\r\n\r\n", TunnelError.ProtocolError, "https://login.example/")]
     [InlineData("HTTP/1.1 503 Service Unavailable\r\n\r\n", TunnelError.Draining, "HTTP 503")]
     [InlineData("HTTP/1.1 500 Oops\r\n\r\n", TunnelError.TransportLost, "HTTP 500")]
     [InlineData("HTTP/1.1 101 Switching Protocols\r\nSec-WebSocket-Accept: bm8=\r\n\r\n", TunnelError.ProtocolError, "Sec-WebSocket-Accept")]
     [InlineData("SSH-2.0-OpenSSH_9.2\r\n\r\n", TunnelError.ProtocolError, "does not speak HTTP")]
-    [InlineData("HTTP/1.1 200", TunnelError.TransportLost, "within its answer")]
-    [InlineData("", TunnelError.TransportLost, "without an answer")]
+    [InlineData("HTTP/1.1 200", TunnelError.TransportLost, "in the middle of its response")]
+    [InlineData("", TunnelError.TransportLost, "without responding")]
     public async Task WrongAnswer_IsExplained(string answer, TunnelError error, string expected)
     {
         using var service = new TestService
@@ -120,7 +120,7 @@ public sealed class TunnelDialerTests
 
         var failure = await Assert.ThrowsAsync<TunnelException>(() => Dialer(hasty, $"ws://127.0.0.1:{service.Port}").DialAsync(TestContext.Current.CancellationToken));
 
-        Assert.Contains("did not answer within 1 s", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("did not respond within 1 s", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -187,7 +187,7 @@ public sealed class TunnelDialerTests
 
         var failure = await Assert.ThrowsAsync<TunnelException>(() => new TokenSource(file).ReadAsync(TestContext.Current.CancellationToken));
 
-        Assert.Contains($"{file} holds no token", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"{file} does not contain a token", failure.Message, StringComparison.Ordinal);
         File.Delete(file);
     }
 

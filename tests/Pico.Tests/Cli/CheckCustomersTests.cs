@@ -6,10 +6,10 @@ public sealed class CheckCustomersTests
         + "  credentials: [{sha256: 9f2c000000000000000000000000000000000000000000000000000000000000}]\n";
 
     [Theory]
-    [InlineData("  endpoints: [&db {name: db, port: \"5432\"}, {<<: *db, name: copy}]\n", 0, "is right. Customers: 1, suspended: 0, endpoints: 2.")]
-    [InlineData("  endpoints: [{name: db, prot: 5432}]\n", 1, "line 1, customer acme: spec.endpoints[0].prot is unknown", "acme-db would admit no client.")]
-    [InlineData("  suspended: ture\n", 1, "give true or false", "acme would be suspended.")]
-    [InlineData("---\nspec: {credentials: [\n", 2, "line ", "a server does not start")]
+    [InlineData("  endpoints: [&db {name: db, port: \"5432\"}, {<<: *db, name: copy}]\n", 0, "is valid. Customers: 1, suspended: 0, endpoints: 2.")]
+    [InlineData("  endpoints: [{name: db, prot: 5432}]\n", 1, "line 1, customer acme: spec.endpoints[0].prot is unknown", "acme-db would reject all clients.")]
+    [InlineData("  suspended: ture\n", 1, "expected true or false", "acme would be suspended.")]
+    [InlineData("---\nspec: {credentials: [\n", 2, "line ", "a server would not start")]
     public async Task File_IsJudgedAsAServerWould(string appended, int exitCode, params string[] words)
     {
         using var folder = new TempFolder();
@@ -21,8 +21,8 @@ public sealed class CheckCustomersTests
     }
 
     [Theory]
-    [InlineData("", "has no record")]
-    [InlineData("# nobody yet\n", "has no record")]
+    [InlineData("", "has no PicoCustomer")]
+    [InlineData("# nobody yet\n", "has no PicoCustomer")]
     [InlineData(Acme, "The last secret of acme expired at 2001-01-31T18:00:00Z")]
     public async Task File_ThatAdmitsNobody_GetsAWarning_AndStillPasses(string text, string warning)
     {
@@ -33,7 +33,7 @@ public sealed class CheckCustomersTests
 
         Assert.Equal(0, code);
         Assert.Contains(warning, error, StringComparison.Ordinal);
-        Assert.DoesNotContain("is right", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("is valid", output, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -20,12 +20,12 @@ public sealed class InviteAccessTests : IDisposable
     [Theory]
     [InlineData("db/tcp://10.0.0.5:5432 --namespace edge", "acme-db has the Service acme-db.edge:5432 in Kubernetes. Every pod can use it WITHOUT A TOKEN")]
     [InlineData("web/4000 --from shop,etl/app=sync+tier=1,10.0.0.0/8", "Clients in shop or etl/app=sync+tier=1 or 10.0.0.0/8 can use it WITHOUT A TOKEN.")]
-    [InlineData("web/4000 --no-services", "acme-web has no Service. At the proxy port, a client needs a token that names it.")]
+    [InlineData("web/4000 --no-services", "acme-web has no Service. On the proxy port, a client needs a token that names it.")]
     [InlineData("web/4000 --no-services --public web", "acme-web has no Service. It is public")]
-    [InlineData("db/tcp://10.0.0.5:5432 --client jobs/sync,etl/*", "pods of the ServiceAccount jobs/sync, every pod of the namespace etl.")]
+    [InlineData("db/tcp://10.0.0.5:5432 --client jobs/sync,etl/*", "pods with the ServiceAccount jobs/sync, every pod in namespace etl.")]
     [InlineData("db/tcp://10.0.0.5:5432 --client jobs/sync", "the annotation pico.dev/forward: 5432=acme-db")]
-    [InlineData("db/tcp://localhost:5432", "acme-db: the service at localhost:5432 will take the vendor for a local user")]
-    [InlineData(Proxy, "the Service of acme-net leads to its whole allow list")]
+    [InlineData("db/tcp://localhost:5432", "acme-db: the service at localhost:5432 will treat the vendor as a local user")]
+    [InlineData(Proxy, "the Service of acme-net exposes its whole allow list")]
     public async Task NewRecord_IsDescribed(string arguments, string expected)
     {
         var (_, error) = await InviteAsync([.. arguments.Split(' '), Server, "--out", Out]);
@@ -42,7 +42,7 @@ public sealed class InviteAccessTests : IDisposable
         var (third, _) = await InviteAsync(["web/4000", "--record", _folder.Write("2.yaml", second), "--keep-secret"]);
         var (fourth, _) = await InviteAsync(["api/4001", "--record", _folder.Write("3.yaml", third), "--keep-secret", "--client", "jobs/sync"]);
 
-        Assert.Contains("clients does not guard the Service of acme-db", warning, StringComparison.Ordinal);
+        Assert.Contains("clients list does not protect the Service of acme-db", warning, StringComparison.Ordinal);
         Assert.DoesNotContain("add this to its file", warning, StringComparison.Ordinal);
         Assert.Equal(["jobs/sync", "etl/*"], Read(fourth).Clients);
         Assert.Equal(Read(first).Credentials, Read(fourth).Credentials);
@@ -51,7 +51,7 @@ public sealed class InviteAccessTests : IDisposable
 
     [Theory]
     [InlineData("--client acme-sync", "NAMESPACE/SERVICEACCOUNT")]
-    [InlineData("--client jobs/sync --from shop", "leave out one of the two")]
+    [InlineData("--client jobs/sync --from shop", "omit one of the two")]
     public async Task Client_WithAMistake_IsRefused(string arguments, string expected)
     {
         var (exitCode, output, error) = await CommandLine.RunAsync(["invite", "acme", "web/4000", Server, "--out", Out, .. arguments.Split(' ')]);
@@ -61,7 +61,7 @@ public sealed class InviteAccessTests : IDisposable
     }
 
     [Theory]
-    [InlineData("access: {token: true}", "Its access asks for a token.")]
+    [InlineData("access: {token: true}", "Its access rule requires a token.")]
     [InlineData("access: {networks: [10.1.0.0/16]}", "Every pod with an address in 10.1.0.0/16 can use it WITHOUT A TOKEN")]
     [InlineData("from: [{podSelector: {}}]", """Clients in {"podSelector":{}} can use it""")]
     [InlineData("from: [{ipBlock: {cidr: 10.0.0.0/8, except: [10.1.0.0/16]}}]", "\"except\":[\"10.1.0.0/16\"]")]
@@ -123,15 +123,15 @@ public sealed class InviteAccessTests : IDisposable
         var (yaml, error) = await InviteAsync("web/4000", "--record", record, "--keep-secret", "--from", "shop");
 
         Assert.True(Read(yaml) is { Credentials: [], Endpoints: [{ HasFrom: true }] });
-        Assert.Contains("If its file has acme-web already", error, StringComparison.Ordinal);
+        Assert.Contains("If its file already has acme-web", error, StringComparison.Ordinal);
         Assert.Contains("acme has no valid secret", error, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("web/80", "give --record")]
-    [InlineData("--record r.yaml", "name the customer's services")]
-    [InlineData("web/80 --record r.yaml --new-secret", "leaves the record's secrets as they are")]
-    [InlineData("web/80 --record r.yaml --expires 1d", "leaves the record's secrets as they are")]
+    [InlineData("web/80", "add --record")]
+    [InlineData("--record r.yaml", "list the customer's services")]
+    [InlineData("web/80 --record r.yaml --new-secret", "leaves the existing secrets unchanged")]
+    [InlineData("web/80 --record r.yaml --expires 1d", "leaves the existing secrets unchanged")]
     [InlineData("web/80 --record r.yaml --out acme.yaml --force", "writes no file")]
     public async Task KeepSecret_WithWhatContradictsIt_IsRefused(string arguments, string problem)
     {

@@ -94,15 +94,15 @@ public sealed class InviteForApplicationsTests : IDisposable
         var (exitCode, _, error) = await CommandLine.RunAsync("invite", "acme", "web/80", Server, "--record", record, "--no-services", "--out", Out);
 
         Assert.Equal(0, exitCode);
-        Assert.Contains("earlier entries keep their Services", error, StringComparison.Ordinal);
+        Assert.Contains("existing endpoints keep their Services", error, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("12345 web/80", "Service 12345-web must begin with a letter")]
+    [InlineData("12345 web/80", "Service name 12345-web must begin with a letter")]
     [InlineData("acme web/80 web/81", "web")]
     [InlineData("a23456789012345678901234567890123456789012345678901234567890 web/80", "63 characters")]
     [InlineData("acme web/80 --output wide", "yaml or json")]
-    [InlineData("acme web/80 --from shop --no-services", "leave out --no-services")]
+    [InlineData("acme web/80 --from shop --no-services", "omit --no-services")]
     [InlineData("acme web/80 --from app=etl", "a namespace such as shop")]
     [InlineData("acme web/80 --from shop/etl", "a namespace such as shop")]
     [InlineData("acme web/80 --from shop/a=1+a=2", "a namespace such as shop")]

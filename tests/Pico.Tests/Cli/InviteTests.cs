@@ -141,13 +141,13 @@ public sealed class InviteTests : IDisposable
     }
 
     [Theory]
-    [InlineData("acme --server wss://a.example", "name the customer's services")]
-    [InlineData("acme web/4000", "give the upstream port")]
-    [InlineData("Acme web/4000 --server wss://a.example", "lower-case letters")]
-    [InlineData("acme my-web/4000 --server wss://a.example", "without a hyphen")]
+    [InlineData("acme --server wss://a.example", "list the customer's services")]
+    [InlineData("acme web/4000", "specify the upstream port")]
+    [InlineData("Acme web/4000 --server wss://a.example", "lowercase letters")]
+    [InlineData("acme my-web/4000 --server wss://a.example", "without hyphens")]
     [InlineData("acme web/4000 --server wss://a.example --public db", "'db' is not the NAME")]
     [InlineData("acme web/4000 --server wss://a.example --for kubernetes", "the agent's own pod")]
-    [InlineData("acme web/4000 --server wss://a.example --record /dev/null", "has no PicoCustomer with the name acme")]
+    [InlineData("acme web/4000 --server wss://a.example --record /dev/null", "has no PicoCustomer named acme")]
     [InlineData("acme web/4000 --server wss://a.example pico_secret_0123456789abcdef", "unexpected argument")]
     public async Task Mistake_IsNamed_AndNeitherFileNorRecordIsWritten(string arguments, string problem)
     {

@@ -66,7 +66,7 @@ public sealed class KubernetesJointTests : IDisposable
         await using var server = await StartAsync(port);
         await using var shop = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: _accounts.Token(Now, "shop"));
 
-        Assert.Contains("not known yet", await shop.RegisterAsync("orders"), StringComparison.Ordinal);
+        Assert.Contains("has not been able to read PicoEndpoints yet", await shop.RegisterAsync("orders"), StringComparison.Ordinal);
         Assert.Contains(_log.Messages, m => m.Message.Contains("list and watch on picoendpoints", StringComparison.Ordinal));
     }
 
@@ -124,13 +124,13 @@ public sealed class KubernetesJointTests : IDisposable
 
     [Theory]
     [InlineData("- name: eu", "keys for each issuer")]
-    [InlineData("- {name: eu, kubernetes-keys: true}\n      - {name: eu, kubernetes-keys: true}", "a name for each issuer")]
+    [InlineData("- {name: eu, kubernetes-keys: true}\n      - {name: eu, kubernetes-keys: true}", "a unique name for each issuer")]
     [InlineData("- {name: eu, kubernetes-key: true}", "unknown key 'kubernetes-key'")]
-    [InlineData("- {name: eu, kubernetes-keys: true, namespaces: {shop: [orders]}}", "either this cluster's")]
+    [InlineData("- {name: eu, kubernetes-keys: true, namespaces: {shop: [orders]}}", "either local or kubernetes-keys")]
     [InlineData("- {name: eu, jwks-url: 'https://x.example/', namespaces: {shop: ['*-x']}}", "'*-x'")]
-    [InlineData("- {name: eu, name: us}", "given twice")]
-    [InlineData("- {name: eu, kubernetes-keys: true, issuer: [https://eu.example]}", "issuer is [\"https://eu.example\"]; it must be text")]
-    [InlineData("- {name: eu, kubernetes-keys: true, audience: {a: b}}", "audience is {\"a\":\"b\"}; it must be text")]
+    [InlineData("- {name: eu, name: us}", "specified twice")]
+    [InlineData("- {name: eu, kubernetes-keys: true, issuer: [https://eu.example]}", "issuer is [\"https://eu.example\"]; it must be a string")]
+    [InlineData("- {name: eu, kubernetes-keys: true, audience: {a: b}}", "audience is {\"a\":\"b\"}; it must be a string")]
     [InlineData("- eu", "objects")]
     public async Task Issuers_ThatAreWrong_AreRefusedWithWhatIsWrong(string issuers, string problem)
     {

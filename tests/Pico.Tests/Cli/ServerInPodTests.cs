@@ -41,7 +41,7 @@ public sealed class ServerInPodTests : IAsyncDisposable
         _api.Intercept = _ => new(HttpStatusCode.ServiceUnavailable) { Content = new StringContent(page) };
         await using var cluster = await TestCluster.StartAsync(1);
         await using var server = await StartAsync(cluster, o => (o.Proxy.ServicePorts, o.Upstream.Auth.Secret) = ("1024-65535", TokenMint.Secret));
-        const string Cause = "The node cannot read the Kubernetes API, so it refuses connections to customers' Services: 503 no healthy upstream";
+        const string Cause = "The server cannot read the Kubernetes API, so it refuses connections to customers' Services: 503 no healthy upstream";
 
         foreach (var node in new[] { cluster[0], server })
         {

@@ -40,7 +40,7 @@ public sealed class ShortTokenTests : IDisposable
     }
 
     [Theory]
-    [InlineData("RS256", 1, "Use a key for ES256")]
+    [InlineData("RS256", 1, "Use an ES256 key")]
     [InlineData("ES256", 100, "Shorten its subject")]
     public async Task Token_ThatDoesNotFit_IsNotMade_AndTheErrorSaysWhatHelps(string algorithm, int subjectLength, string advice)
     {
@@ -50,15 +50,15 @@ public sealed class ShortTokenTests : IDisposable
             "token", "mint", "--key", key, "--subject", new string('s', subjectLength), "--short", "--out", file);
 
         Assert.Equal((2, "", false), (exitCode, output, File.Exists(file)));
-        Assert.Contains("a SOCKS5 password has at most 255", error, StringComparison.Ordinal);
+        Assert.Contains("a SOCKS5 password is limited to 255", error, StringComparison.Ordinal);
         Assert.Contains(advice, error, StringComparison.Ordinal);
         Assert.DoesNotContain("eyJ", error, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData(null, "the door will refuse this token")]
-    [InlineData("acme-*", "the door will refuse this token")]
-    [InlineData("acme-net,globex-*", "globex-* opens nothing at the door")]
+    [InlineData(null, "the SOCKS5 and HTTP proxy will reject this token")]
+    [InlineData("acme-*", "the SOCKS5 and HTTP proxy will reject this token")]
+    [InlineData("acme-net,globex-*", "globex-* has no effect on the SOCKS5 and HTTP proxy")]
     [InlineData("acme-net", null)]
     public async Task ShortToken_ThatDoesNotNameItsEndpointsInFull_IsMadeWithAWarning(string? endpoints, string? warning)
     {
@@ -67,7 +67,7 @@ public sealed class ShortTokenTests : IDisposable
         var (exitCode, token, error) = await CommandLine.RunAsync(["token", "mint", "--key", await MakeKeyAsync("ES256"), "--short", .. options]);
 
         Assert.Equal((0, 3), (exitCode, token.Split('.').Length));
-        Assert.Equal(warning is not null, error.Contains(warning ?? "door", StringComparison.Ordinal));
+        Assert.Equal(warning is not null, error.Contains(warning ?? "HTTP proxy", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -84,7 +84,7 @@ public sealed class TokenVerbTests : IDisposable
 
         var (exitCode, _, error) = await CommandLine.RunAsync("token", "mint", "--key", key, "--out", file, "--force");
 
-        Assert.Equal((0, mode, warns), (exitCode, File.GetUnixFileMode(file), error.Contains("everybody can read", StringComparison.Ordinal)));
+        Assert.Equal((0, mode, warns), (exitCode, File.GetUnixFileMode(file), error.Contains("is world-readable", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class TokenVerbTests : IDisposable
             await File.WriteAllTextAsync(encrypted, rsa.ExportEncryptedPkcs8PrivateKeyPem("pw", new(System.Security.Cryptography.PbeEncryptionAlgorithm.Aes256Cbc, System.Security.Cryptography.HashAlgorithmName.SHA256, 1)), TestContext.Current.CancellationToken);
         var weak = _folder.File("weak");
         await File.WriteAllTextAsync(weak, "hunter2", TestContext.Current.CancellationToken);
-        foreach (var (file, expected) in new[] { (pair[1], "no private key"), (pair[2], "JSON"), (encrypted, "encrypted"), (weak, "has 7 bytes") })
+        foreach (var (file, expected) in new[] { (pair[1], "no PEM private key"), (pair[2], "JSON"), (encrypted, "encrypted"), (weak, "has 7 bytes") })
         {
             var (exitCode, output, error) = await CommandLine.RunAsync("token", "mint", "--key", file);
             Assert.Equal((2, ""), (exitCode, output));

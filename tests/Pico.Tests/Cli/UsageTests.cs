@@ -5,11 +5,11 @@ public sealed class UsageTests
     [Theory]
     [InlineData("--proxy.bind-adr :1", "--proxy.bind-adr: no such option; did you mean --proxy.bind-addr?")]
     [InlineData("--proxy.bind-addr", "proxy.bind-addr (--proxy.bind-addr): has no value")]
-    [InlineData("--proxy.bind-addr :1 --proxy.bind-addr :2", "given 2 times; only one value is allowed")]
+    [InlineData("--proxy.bind-addr :1 --proxy.bind-addr :2", "specified 2 times; only one value is allowed")]
     [InlineData("--proxy.proxy-protocol=maybe", "proxy.proxy-protocol (--proxy.proxy-protocol): 'maybe' is not allowed; allowed: true or false")]
     [InlineData("surplus", "surplus (command line): unexpected argument")]
-    [InlineData("--admin.bind-addr :8000", "admin.bind-addr (--admin.bind-addr): ':8000' is not allowed; allowed: an address of its own")]
-    [InlineData("--proxy.tls.key-file /nowhere", "allowed: the path of a file that exists")]
+    [InlineData("--admin.bind-addr :8000", "admin.bind-addr (--admin.bind-addr): ':8000' is not allowed; allowed: a unique address")]
+    [InlineData("--proxy.tls.key-file /nowhere", "allowed: the path to an existing file")]
     public async Task Server_WithAMistake_IsRefusedWithExitCode2(string commandLine, string expected)
     {
         var (exitCode, output, error) = await CommandLine.RunAsync(["server", .. commandLine.Split(' ')]);
@@ -32,11 +32,12 @@ public sealed class UsageTests
     }
 
     [Theory]
-    [InlineData("agent", "endpoints: nothing to serve; give --endpoints or --endpoints-file")]
-    [InlineData("agent --endpoints a/1,a/2,b", "Endpoint \"a\" is given twice")]
-    [InlineData("agent --endpoints a/1,a/2,b", "\"b\" is no endpoint")]
-    [InlineData("agent --endpoints a/1 --server tcp://host", "server (--server): 'tcp://host' is not allowed; allowed: a list, each item a URL ws://host:port")]
-    [InlineData("agent --endpoints a/1 --reconnect.min-delay 1m", "reconnect.max-delay: less than reconnect.min-delay")]
+    [InlineData("agent", "endpoints: nothing to serve; use --endpoints or --endpoints-file")]
+    [InlineData("agent --endpoints a/1,a/2,b", "Endpoint \"a\" is defined twice")]
+    [InlineData("agent --endpoints a/1,a/2,b", "\"b\" is not a valid endpoint")]
+    [InlineData("agent --endpoints a/1 --server tcp://host",
+        "server (--server): 'tcp://host' is not allowed; allowed: a list, each item a URL like ws://host:port")]
+    [InlineData("agent --endpoints a/1 --reconnect.min-delay 1m", "reconnect.max-delay: must not be less than reconnect.min-delay")]
     [InlineData("forward 5432", "<endpoint>: is missing")]
     [InlineData("forward port DB-", "<port>: 'port' is not allowed")]
     [InlineData("forward port DB-", "<endpoint>: 'DB-' is not allowed")]
@@ -47,19 +48,19 @@ public sealed class UsageTests
     [InlineData("status check", "<id>: is missing")]
     [InlineData("status check DB-", "<id>: 'DB-' is not allowed")]
     [InlineData("status endpoint", "<id>: is missing")]
-    [InlineData("status nodes web", "<id>: 'web' is too much")]
-    [InlineData("status nodes --state failing", "--state is not for this list; it takes --search, --zone")]
-    [InlineData("status --search x", "--search is not for this list; it takes no filter")]
-    [InlineData("token", "pico token: a verb is missing")]
-    [InlineData("token mnt", "pico token: no such verb: mnt; did you mean mint?")]
+    [InlineData("status nodes web", "<id>: 'web' is unexpected")]
+    [InlineData("status nodes --state failing", "--state does not apply to this list, which accepts --search, --zone")]
+    [InlineData("status --search x", "--search does not apply to this list, which accepts no filter")]
+    [InlineData("token", "pico token: missing command")]
+    [InlineData("token mnt", "pico token: no such command: mnt; did you mean mint?")]
     [InlineData("token key --algorithm none", "algorithm (--algorithm): 'none' is not allowed; allowed: HS256")]
     [InlineData("token key --name ../x", "name (--name): '../x' is not allowed")]
     [InlineData("token mint", "key: is missing")]
     [InlineData("token mint --endpoints -bad", "endpoints (--endpoints): '-bad' is not allowed")]
-    [InlineData("token inspect", "give the token, or - for standard input, or --file")]
-    [InlineData("token inspect a.b.c --file /etc/hostname", "and only one of these")]
-    [InlineData("sevrer", "no such verb: sevrer; did you mean server?")]
-    [InlineData("", "a verb is missing")]
+    [InlineData("token inspect", "specify exactly one of: the token, - for standard input, or --file")]
+    [InlineData("token inspect a.b.c --file /etc/hostname", "specify exactly one of")]
+    [InlineData("sevrer", "no such command: sevrer; did you mean server?")]
+    [InlineData("", "missing command")]
     public async Task Verb_WithAMistake_IsRefusedWithExitCode2(string commandLine, string expected)
     {
         var (exitCode, _, error) = await CommandLine.RunAsync(commandLine.Split(' ', StringSplitOptions.RemoveEmptyEntries));

@@ -88,8 +88,8 @@ public sealed class OrdinaryYamlTests : IDisposable
     }
 
     [Theory]
-    [InlineData("color: *blue", "names no anchor")]
-    [InlineData("group: &self {inner: *self}", "names no anchor")]
+    [InlineData("color: *blue", "does not match an earlier anchor")]
+    [InlineData("group: &self {inner: *self}", "does not match an earlier anchor")]
     [InlineData("color: &c blue\ngroup: {<<: *c}", "<< takes a mapping")]
     [InlineData("x-a: &a {sise: 1}\ngroup: *a", "did you mean group.size?")]
     [InlineData("x-a: {size: 1}", "no such option")]
@@ -97,7 +97,7 @@ public sealed class OrdinaryYamlTests : IDisposable
         Assert.Contains(reason, Assert.Single(SampleOptions.Problems(yaml: yaml)), StringComparison.Ordinal);
 
     [Theory]
-    [InlineData(9, "stand for more than 1024 KiB")]
+    [InlineData(9, "expand to more than 1024 KiB")]
     [InlineData(1, "nested too deeply")]
     public void Aliases_ThatGrowWithoutEnd_AreRefused(int width, string reason)
     {

@@ -92,7 +92,7 @@ public sealed class PrintedConfigTests : IDisposable
     {
         _folder.Write("printed.yaml", await _folder.ExpectAsync($"pico {verb} {options} --print-config", 0, "# default"));
 
-        var error = await _folder.ExpectAsync($"pico {verb} --config @printed.yaml --print-config", 2, "--print-config has hidden a secret here");
+        var error = await _folder.ExpectAsync($"pico {verb} --config @printed.yaml --print-config", 2, "--print-config redacted this secret");
 
         Assert.Matches($"^pico {verb}: the configuration is not valid:\n.*{variable}\n", error);
     }

@@ -91,7 +91,7 @@ public sealed class SecretTests : IDisposable
     {
         using var closed = PortClients.Reserve(out var port);
 
-        AssertHasNoSecret(await _folder.ExpectAsync($"pico status --server http://127.0.0.1:{port}/hunter2@pico.example", 1, "cannot be asked"));
+        AssertHasNoSecret(await _folder.ExpectAsync($"pico status --server http://127.0.0.1:{port}/hunter2@pico.example", 1, "cannot be reached"));
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class SecretTests : IDisposable
         var (exitCode, _, error) = await Cli.CommandLine.RunAsync("agent", "a/1", "--token hunter2");
 
         Assert.Equal(2, exitCode);
-        Assert.Contains("--token and its value as two words", error, StringComparison.Ordinal);
+        Assert.Contains("--token and its value as separate arguments", error, StringComparison.Ordinal);
         AssertHasNoSecret(error);
     }
 

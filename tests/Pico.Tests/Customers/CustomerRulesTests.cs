@@ -54,7 +54,7 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
     {
         var record = Read($"{{credentials: [{{sha256: {Hash}}}], endpoints: [{{name: db}}], clients: [etl/*, {item}, jobs/acme.sync]}}");
 
-        Assert.Matches(@"^spec.clients\[1\] is .*: give NAMESPACE/SERVICEACCOUNT", Assert.Single(record.Problems));
+        Assert.Matches(@"^spec.clients\[1\] is .*: expected NAMESPACE/SERVICEACCOUNT", Assert.Single(record.Problems));
         Assert.Equal(["etl/*", "jobs/acme.sync"], record.Clients);
         Assert.Equal((false, false, 1, 1), (record.IsSuspended, record.HasUnknownIds, record.Credentials.Count, record.Endpoints.Count));
     }
@@ -73,22 +73,22 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
         Assert.NotEqual(new CustomerList([Read("clients: [jobs/a]")]).Digest, new CustomerList([Read("clients: [jobs/b]")]).Digest);
 
     [Theory]
-    [InlineData("{name: my-db}", "name is \"my-db\": give lower-case letters and digits, without a hyphen")]
+    [InlineData("{name: my-db}", "name is \"my-db\": expected lowercase letters and digits, without hyphens")]
     [InlineData("{name: Db}", "name is \"Db\"")]
     [InlineData("{port: 80}", "name is missing")]
-    [InlineData("{name: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}", "may have 63 characters")]
-    [InlineData("{name: good}", "a second time")]
-    [InlineData("{name: db, port: 0}", "port is 0: give a number from 1 to 65535")]
-    [InlineData("{name: db, protocol: tcp}", "protocol is \"tcp\": give one of HTTP")]
-    [InlineData("{name: db, public: perhaps}", "give true or false")]
+    [InlineData("{name: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}", "is limited to 63 characters")]
+    [InlineData("{name: good}", "is a duplicate")]
+    [InlineData("{name: db, port: 0}", "port is 0: expected a number from 1 to 65535")]
+    [InlineData("{name: db, protocol: tcp}", "protocol is \"tcp\": expected one of HTTP")]
+    [InlineData("{name: db, public: perhaps}", "expected true or false")]
     [InlineData("{name: db, acess: {token: true}}", "acess is unknown")]
-    [InlineData("{name: db, access: }", "access names no rule")]
+    [InlineData("{name: db, access: }", "access has no rules")]
     [InlineData("{name: db, access: {tokn: true}}", "access.tokn is unknown")]
-    [InlineData("{name: db, protocol: TCP, hostHeader: x}", "leave it out with protocol TCP")]
-    [InlineData("{name: db, hostHeader: local}", "only the agent knows")]
-    [InlineData("{name: db, sessionPersistence: cookie}", "give an object")]
-    [InlineData("{name: db, from: [{podSelector: {}}]}", "give port too")]
-    [InlineData("db", "give an object")]
+    [InlineData("{name: db, protocol: TCP, hostHeader: x}", "omit it with protocol TCP")]
+    [InlineData("{name: db, hostHeader: local}", "only the agent can resolve")]
+    [InlineData("{name: db, sessionPersistence: cookie}", "expected an object")]
+    [InlineData("{name: db, from: [{podSelector: {}}]}", "set port, or remove from")]
+    [InlineData("db", "expected an object")]
     public void Entry_WithAMistake_IsNamedAndLeftOut(string entry, string problem)
     {
         var record = Read($"endpoints: [{{name: good}}, {entry}]");
@@ -101,8 +101,8 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
     [Theory]
     [InlineData("{sha256: 9f2c}", "64 hexadecimal digits")]
     [InlineData("{sha256: pico_secret_" + Hash + "}", "(secret)")]
-    [InlineData("{sha256: " + Hash + ", expires: 2027-01-31}", "give a date, a time and a zone")]
-    [InlineData("{sha256: " + Hash + ", expires: 2027-01-31T18:00:00}", "give a date, a time and a zone")]
+    [InlineData("{sha256: " + Hash + ", expires: 2027-01-31}", "expected a date and time with a time zone")]
+    [InlineData("{sha256: " + Hash + ", expires: 2027-01-31T18:00:00}", "expected a date and time with a time zone")]
     [InlineData("{sha256: " + Hash + ", expire: 2027-01-31T18:00:00Z}", "expire is unknown")]
     public void Credential_WithAMistake_AdmitsNobody_AndNoSecretIsRepeated(string credential, string problem)
     {
@@ -124,8 +124,8 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
         var acme = Read($"credentials: [{{sha256: {Hash}}}]");
         var list = new CustomerList([acme, acme with { Name = "globex" }]);
 
-        Assert.Contains("globex has too", Assert.Single(list.ProblemsOf(acme)), StringComparison.Ordinal);
-        Assert.Contains("acme has too", Assert.Single(list.ProblemsOf(list.Find("globex")!)), StringComparison.Ordinal);
+        Assert.Contains("with customer globex", Assert.Single(list.ProblemsOf(acme)), StringComparison.Ordinal);
+        Assert.Contains("with customer acme", Assert.Single(list.ProblemsOf(list.Find("globex")!)), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -137,16 +137,16 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
         Assert.Equal(names, string.Join(' ', CustomerDocuments.Read(YamlDocuments.Read(text)).Select(record => record.Name).Order()));
 
     [Theory]
-    [InlineData("name: acme", "line 1: give a document with apiVersion")]
+    [InlineData("name: acme", "line 1: expected a document with apiVersion")]
     [InlineData(Head + "metadata: {name: Acme}\nspec: {}", "metadata.name is \"Acme\"")]
     [InlineData(Head + "metadata: {name: a}", "spec is missing")]
-    [InlineData(Head + "metadata: {name: a}\nspec: {}\nsuspended: true", "suspended is unknown here")]
-    [InlineData(Head + "metadata: {name: a}\nspec: {}\n---\n" + Head + "metadata: {name: a}\nspec: {}", "line 6, customer a: it stands a second time")]
-    [InlineData(Head + "metadata: {name: a}\nspec: {}\n" + Head + "metadata: {name: b}\nspec: {}", "a line --- separates documents")]
-    [InlineData(Head + "metadata:\n\tname: a", "line 4: a tab")]
+    [InlineData(Head + "metadata: {name: a}\nspec: {}\nsuspended: true", "suspended is not a top-level field")]
+    [InlineData(Head + "metadata: {name: a}\nspec: {}\n---\n" + Head + "metadata: {name: a}\nspec: {}", "line 6, customer a: it is defined twice")]
+    [InlineData(Head + "metadata: {name: a}\nspec: {}\n" + Head + "metadata: {name: b}\nspec: {}", "separate documents with a --- line")]
+    [InlineData(Head + "metadata:\n\tname: a", "line 4: found a tab")]
     [InlineData(Head + "metadata: {name: a\n", "line ")]
     [InlineData("a: &x 1\nb: *y", "line 2: this alias")]
-    [InlineData("---\n\0---\nname: a", "line 2: a zero byte")]
+    [InlineData("---\n\0---\nname: a", "line 2: found a NUL byte")]
     [InlineData("[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]", "nested too deeply")]
     public void File_WithAMistake_IsRefusedWithItsPlace(string text, string problem) =>
         Assert.Contains(problem, Assert.Throws<FormatException>(() => CustomerDocuments.Read(YamlDocuments.Read(text))).Message, StringComparison.Ordinal);
@@ -165,7 +165,7 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
         Assert.Equal(10_000, list.All.Count);
         Assert.Equal("c9999", list.FindEndpoint("C9999-DB")?.Customer.Name);
         Assert.Equal("c9", Assert.Single(list.HoldersOf($"{9:x64}")).Name);
-        Assert.StartsWith("line 110001: a tab", YamlDocuments.Read($"{text}\tx: 1")[^1].Mistake, StringComparison.Ordinal);
+        Assert.StartsWith("line 110001: found a tab", YamlDocuments.Read($"{text}\tx: 1")[^1].Mistake, StringComparison.Ordinal);
     }
 
     private static CustomerRecord Read(string spec) => CustomerRules.Read("acme", YamlDocuments.Read(spec)[0].Value);

@@ -41,7 +41,7 @@ public sealed class HabitTests : IDisposable
     [InlineData("pico-agent a/1 --server tunnel.example.com:8001 --print-config", "'ws://tunnel.example.com:8001'")]
     [InlineData("pico-agent a/1 --server tunnel.example.com:443 --print-config", "'wss://tunnel.example.com'")]
     [InlineData("pico status --server [::1]:8003 --print-config", "'http://[::1]:8003'")]
-    [InlineData("pico help", "explains a verb")]
+    [InlineData("pico help", "for details and examples")]
     [InlineData("pico help server", "'pico server --help all' shows")]
     [InlineData("pico server help", "'pico server --help all' shows")]
     [InlineData("pico server --help all", "--proxy.max-connections <")]
@@ -65,7 +65,7 @@ public sealed class HabitTests : IDisposable
     [InlineData("pico server --gossip.bind-addr :1", "--cluster.bind-addr")]
     [InlineData("pico server --jwks-url x", "--proxy.auth.jwks-url or --admin.auth.jwks-url or --upstream.auth.jwks-url")]
     public async Task Line_GetsOneHint(string line, string hint) =>
-        Assert.DoesNotContain("things", await _folder.ExpectAsync(line + " --print-config", 2, $"did you mean {hint}?"), StringComparison.Ordinal);
+        Assert.DoesNotContain("configuration has", await _folder.ExpectAsync(line + " --print-config", 2, $"did you mean {hint}?"), StringComparison.Ordinal);
 
     [Fact]
     public async Task ShortHelp_HasTheCommonOptionsAlone()
@@ -98,7 +98,7 @@ public sealed class HabitTests : IDisposable
 
         await _folder.ExpectAsync($"pico status --server {upstream}", 1, "this is the port for agents; the admin port is 8003");
         await _folder.ExpectAsync($"pico status --server {proxy}", 1, "this is the proxy port; the admin port is 8003");
-        await _folder.ExpectAsync($"pico status --server https://{admin}", 1, "it does not speak TLS there: give http://");
+        await _folder.ExpectAsync($"pico status --server https://{admin}", 1, "it does not speak TLS on that port: use http://");
         foreach (var (port, path, advice) in new[]
         {
             (proxy, "tunnel", "this is the proxy port; the port for agents is 8001"),
@@ -117,7 +117,7 @@ public sealed class HabitTests : IDisposable
     [Fact]
     public void NamesOfResources_BecomeWords()
     {
-        Assert.Equal("it does not speak TLS there: give ws://", TlsAdvice.Server.Explain(new AuthenticationException("net_frame_read_size")).Message);
+        Assert.Equal("it does not speak TLS on that port: use ws://", TlsAdvice.Server.Explain(new AuthenticationException("net_frame_read_size")).Message);
         Assert.Equal("no such file: f", Cause.Of(new FileNotFoundException("IO_FileNotFound_FileName, f", "f")));
         Assert.Equal("the connection was closed", Cause.Of(new IOException("net_io_eof")));
         Assert.Equal("my_host cannot be resolved", Cause.Of(new IOException("my_host cannot be resolved")));

@@ -46,7 +46,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
         var injection = Inject($"pico.dev/endpoints: 'db/{address}'");
 
         Assert.Equal(InjectionOutcome.Injected, injection.Outcome);
-        Assert.All([said, $"{log}", string.Concat(injection.Problems)], text => Assert.Equal(warns ? 1 : 0, text.AsSpan().Count("Write tcp://")));
+        Assert.All([said, $"{log}", string.Concat(injection.Problems)], text => Assert.Equal(warns ? 1 : 0, text.AsSpan().Count("Use tcp://")));
     }
 
     [Theory]
@@ -63,7 +63,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
         await AgentVerbs.CreateProgram().RunAsync(
             ["check", $"db/{address}", "--server", $"{node.Url}"], new Dictionary<string, string>(), output, output, PacedClock.Shared);
 
-        Assert.Equal(warns, $"{output}".Contains("Write tcp://127.0.0.105:", StringComparison.Ordinal));
+        Assert.Equal(warns, $"{output}".Contains("Use tcp://127.0.0.105:", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -86,7 +86,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
     [InlineData("forward", "token", "token-file")]
     public async Task PathInThePlaceOfASecret_IsRefused_FromEachSource(string verb, string option, string twin)
     {
-        var (path, line, advice) = (_folder.Write("upstream-hmac.secret", "x"), $"pico {verb} --print-config", $"give the path to {twin}");
+        var (path, line, advice) = (_folder.Write("upstream-hmac.secret", "x"), $"pico {verb} --print-config", $"pass the path to {twin}");
         _folder.Write("pico.yaml", $"{option}: {path}");
 
         await _folder.ExpectAsync($"{line} --{option} {path}", 2, advice);
@@ -142,8 +142,8 @@ public sealed class OrdinaryMistakeTests : IDisposable
     [InlineData("pico agent --endpoints “a/localhost:4000”", 2, "“ is a curly quote")]
     [InlineData("pico forward ‘15432=*’", 2, "‘ is a curly quote")]
     [InlineData("pico agent --endpoints\u00A0a/1", 2, "no-break space")]
-    [InlineData("pico server --proxy.auth.secret “abcdefghijklmnopqrstuvwxyz0123456789”", 0, "curly quotes count as a part of the value")]
-    [InlineData("pico server --proxy.auth.secret /etc/pico/missing/upstream-hmac.secret", 0, "give a file to proxy.auth.secret-files")]
+    [InlineData("pico server --proxy.auth.secret “abcdefghijklmnopqrstuvwxyz0123456789”", 0, "curly quotes are treated as part of the value")]
+    [InlineData("pico server --proxy.auth.secret /etc/pico/missing/upstream-hmac.secret", 0, "for a file, use proxy.auth.secret-files")]
     [InlineData("pico-agent check acme.yaml", 2, "--config acme.yaml")]
     [InlineData("pico-agent acme.yaml", 2, "--config acme.yaml")]
     [InlineData("pico-agent agent acme.yaml", 2, "--config acme.yaml")]
@@ -165,12 +165,12 @@ public sealed class OrdinaryMistakeTests : IDisposable
     [InlineData("name: a\nconnections:\u00A02\ngrace-period: 1s", 2, "pico.yaml:2: a no-break space")]
     [InlineData("name: a\u00A0b # c:\u00A0d\nmax-bandwidth: 10\u00A0Mbit/s", 0, "name: 'a\u00A0b'")]
     [InlineData("name: |-\n  \u00A0a: b", 0, "name: '\u00A0a: b'")]
-    [InlineData("```yaml\nname: a\n```", 2, "pico.yaml:1: ``` belongs to Markdown")]
+    [InlineData("```yaml\nname: a\n```", 2, "pico.yaml:1: ``` is Markdown")]
     [InlineData("server: “wss://a.example.com”", 2, "curly quote")]
-    [InlineData("connection-log: off", 0, "To switch the log off, leave the option out. If you mean that file, write ./off")]
-    [InlineData("connection-log: none", 0, "write ./none")]
-    [InlineData("connection-log: false", 0, "write ./false")]
-    [InlineData("connection-log: STDOUT", 0, "For standard output, write stdout")]
+    [InlineData("connection-log: off", 0, "To disable the log, omit the option. If you mean that file, use ./off")]
+    [InlineData("connection-log: none", 0, "use ./none")]
+    [InlineData("connection-log: false", 0, "use ./false")]
+    [InlineData("connection-log: STDOUT", 0, "For standard output, use stdout")]
     [InlineData("listeners:\n- endpoint_id: a", 2, "did you mean endpoints?")]
     [InlineData("connect:\n  url: http://a:1", 2, "did you mean server or token?")]
     public Task File_GetsItsAdvice(string yaml, int exitCode, string advice) =>
@@ -182,7 +182,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
 
     [Theory]
     [InlineData("pico.dev/endpoints: “web/8080”", "curly quote")]
-    [InlineData("pico.dev/endpoints: web/8080, pico.dev/connection-log: 'off'", "write ./off")]
+    [InlineData("pico.dev/endpoints: web/8080, pico.dev/connection-log: 'off'", "use ./off")]
     public void Annotation_GetsItsAdvice(string annotations, string advice) =>
         Assert.Contains(advice, Assert.Single(Inject(annotations).Problems), StringComparison.Ordinal);
 
@@ -222,7 +222,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
         AuthLog.KeysLoaded(log, "a.pem", 1);
 
         Assert.Equal("a.pem: 1 key is in use", $"{log}");
-        Assert.Equal("server-tls.ca=(a PEM text) (a.yaml)", $"{new EffectiveOption("server-tls.ca", "-----BEGIN CERTIFICATE----- MIIB", "a.yaml")}");
+        Assert.Equal("server-tls.ca=(PEM text) (a.yaml)", $"{new EffectiveOption("server-tls.ca", "-----BEGIN CERTIFICATE----- MIIB", "a.yaml")}");
     }
 
     [Fact]

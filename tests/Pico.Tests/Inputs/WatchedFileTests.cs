@@ -69,7 +69,7 @@ public sealed class WatchedFileTests : IDisposable
         using (var watcher = new FileWatcher(Interval, _clock, () => Interlocked.Increment(ref polls)))
         {
             Assert.Null(watcher.WatchFolderOf(_folder.File("later")));
-            Assert.Equal("no such folder", watcher.WatchFolderOf(_folder.File("nowhere/file")));
+            Assert.Equal("no such directory", watcher.WatchFolderOf(_folder.File("nowhere/file")));
 
             Directory.CreateDirectory(_folder.File("..data"));
             Assert.Equal(FileWatcher.SettleTime, await _clock.ElapseAsync(new(typeof(FileWatcher), "WatchFolderOf")));

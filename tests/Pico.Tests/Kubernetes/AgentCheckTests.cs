@@ -130,6 +130,18 @@ public sealed class AgentCheckTests
         Assert.DoesNotMatch("FILE", AgentAdvice.ForResource(new(Fault.NotConnected, TlsAdvice.Server.Trust), resource));
     }
 
+    [Theory]
+    [InlineData(Fault.Unreachable, "its certificate is not trusted: add ?ca=FILE, or ?insecure=true to try", "spec.tls.insecureSkipVerify")]
+    [InlineData(Fault.Unreachable, "it does not offer HTTP/2 over TLS (ALPN h2): give https:// for HTTP/1.1", "spec.protocol to HTTPS")]
+    [InlineData(Fault.Unreachable, "it does not speak TLS there: give http://", "spec.protocol to HTTP or H2C")]
+    [InlineData(Fault.NotConnected, "add --server-tls.ca-file FILE, or --server-tls.insecure to try", "injector.agent.config.server-tls.ca")]
+    public void Advice_OfAReleasedAgent_IsReplacedToo(string reason, string error, string remedy)
+    {
+        var resource = Manifests.Resource("serviceRef: {name: web, port: 443}");
+
+        Assert.EndsWith(remedy, AgentAdvice.ForResource(new(reason, error), resource), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Ready_WhenTheHealthCheckFails_IsFalse()
     {
@@ -154,7 +166,7 @@ public sealed class AgentCheckTests
         pod["status"]!["conditions"] = Manifests.Parse("of: [{type: ContainersReady, status: 'True'}, {type: Ready, status: 'False'}]")["of"]!.DeepClone();
         api.Put("/api/v1/namespaces/shop/pods/p1", pod);
 
-        Assert.Contains("its node does not answer", await leader.ReadyAsync("False", "AgentsNotReady"), StringComparison.Ordinal);
+        Assert.Contains("its node is not responding", await leader.ReadyAsync("False", "AgentsNotReady"), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -128,7 +128,7 @@ public sealed class AgentDefaultsTests
     [InlineData("config", """{"endpoints":["a/80"]}""", "endpoints: cannot be set here")]
     [InlineData("config", """{"token":"hunter2"}""", "token: cannot be set here")]
     [InlineData("config", """{"server-tls":{"ca-file":"ca.pem"}}""", "--set-file")]
-    [InlineData("config", """{"server-tls":{"ca":"ca.pem"}}""", "certificates in PEM form")]
+    [InlineData("config", """{"server-tls":{"ca":"ca.pem"}}""", "PEM certificates")]
     [InlineData("config", """{"server-tls":{"insecure":true}}""", "no server begins with wss://")]
     [InlineData("config", """{"reconnect":{"min-delay":"1h"}}""", "less than reconnect.min-delay")]
     [InlineData("config", """{"log":{"level":"warn"},"log.level":"info"}""", "unique keys")]

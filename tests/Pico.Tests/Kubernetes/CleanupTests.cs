@@ -58,7 +58,7 @@ public sealed class CleanupTests
 
         var failure = await Assert.ThrowsAsync<IOException>(() => RunAsync(api));
 
-        Assert.Contains("still at work", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("still running", failure.Message, StringComparison.Ordinal);
         Assert.NotNull(api.Get(Map));
     }
 
@@ -98,7 +98,7 @@ public sealed class CleanupTests
 
         var failure = await Assert.ThrowsAsync<IOException>(() => cleanup.RunAsync(TestContext.Current.CancellationToken));
 
-        Assert.Contains("at http://api/k8s/clusters/c-1, since a controller may still be at work: cannot stop the Deployment pico-controller: 404", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("at http://api/k8s/clusters/c-1, since a controller may still be running: cannot stop the Deployment pico-controller: 404", failure.Message, StringComparison.Ordinal);
         Assert.All(api.Requests, r => Assert.StartsWith("GET /k8s/clusters/c-1/api", r, StringComparison.Ordinal));
     }
 

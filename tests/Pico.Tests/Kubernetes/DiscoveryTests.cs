@@ -354,7 +354,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
 
         var failure = await Assert.ThrowsAsync<IOException>(() => Access().EvictAsync("pico", "server-0", "uid-a", TestContext.Current.CancellationToken));
 
-        Assert.Contains("the verb create on pods/eviction in the namespace pico", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("permission to create pods/eviction in the namespace pico", failure.Message, StringComparison.Ordinal);
     }
 
     void IServerPodObserver.OnPod(ServerPod pod) =>

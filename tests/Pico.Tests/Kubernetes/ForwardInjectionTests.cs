@@ -102,8 +102,8 @@ public sealed class ForwardInjectionTests
     }
 
     [Theory]
-    [InlineData("15432=*,15433=*", "", "15432=*", "'15433=*' is not allowed: one port with * leads to all targets, so give * only once")]
-    [InlineData("9090=*,15432=*", "", "15432=*", "'9090=*' is not allowed: the pod uses the port 9090 itself")]
+    [InlineData("15432=*,15433=*", "", "15432=*", "'15433=*' is not allowed: one port with * serves all targets, so specify * only once")]
+    [InlineData("9090=*,15432=*", "", "15432=*", "'9090=*' is not allowed: the pod already uses port 9090")]
     [InlineData("15432=*,5432=acme-db", "volumes: [{name: pico-forward-ports}], ", "5432=acme-db", "so rename the volume")]
     public void WrongPortForAll_IsToldInThePod_AndTheOtherWorks(string ports, string spec, string granted, string advice)
     {
@@ -196,13 +196,13 @@ public sealed class ForwardInjectionTests
     }
 
     [Theory]
-    [InlineData("acme-db:5432", "give PORT=ENDPOINT or")]
-    [InlineData("0.0.0.0:6379=acme-cache", "give the port without an address")]
+    [InlineData("acme-db:5432", "expected PORT=ENDPOINT or")]
+    [InlineData("0.0.0.0:6379=acme-cache", "specify the port without an address")]
     [InlineData("443=acme-web", "from 1024 to 65535")]
     [InlineData("0=acme-web", "from 1024 to 65535")]
-    [InlineData("9090=acme-web", "the pod uses the port 9090 itself")]
-    [InlineData("8080=acme-web", "the pod uses the port 8080 itself")]
-    [InlineData("5432=globex-db", "the port 5432 is given before")]
+    [InlineData("9090=acme-web", "the pod already uses port 9090")]
+    [InlineData("8080=acme-web", "the pod already uses port 8080")]
+    [InlineData("5432=globex-db", "port 5432 is listed twice")]
     [InlineData("8443=acme-net/wiki.corp", "a host and a port")]
     public void WrongPort_IsToldInThePod_AndTheOthersWork(string wrong, string advice)
     {
@@ -224,7 +224,7 @@ public sealed class ForwardInjectionTests
     }
 
     [Theory]
-    [InlineData("''", "pico-clients", "it names no port")]
+    [InlineData("''", "pico-clients", "no port specified")]
     [InlineData("5432=acme-db", "", "set auth.serviceAccounts.enabled")]
     public void Pod_ThatCanHaveNoPort_StartsWithoutTheSidecar_AndSaysWhy(string ports, string audience, string advice)
     {
@@ -238,11 +238,11 @@ public sealed class ForwardInjectionTests
     }
 
     [Theory]
-    [InlineData(Forwards, "hostNetwork: true, ", 34, "every program of the node")]
+    [InlineData(Forwards, "hostNetwork: true, ", 34, "every process on the node")]
     [InlineData(Forwards, "os: {name: windows}, ", 34, "Windows")]
     [InlineData(Forwards, "volumes: [{name: pico-forward-token}], ", 34, "rename the volume")]
-    [InlineData(Forwards, "", 28, "would keep the Job from completing")]
-    [InlineData("pico.dev/forwards: 5432=acme-db", "", 34, "write an annotation such as pico.dev/forward")]
+    [InlineData(Forwards, "", 28, "would prevent the Job from completing")]
+    [InlineData("pico.dev/forwards: 5432=acme-db", "", 34, "add an annotation such as pico.dev/forward")]
     public void JobsPod_ThatCannotHaveTheSidecar_IsLeftAsItIs(string annotations, string spec, int minor, string cause)
     {
         var (_, result) = Inject(annotations, spec + App, minor, owner: "Job");

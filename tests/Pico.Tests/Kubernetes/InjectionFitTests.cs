@@ -221,7 +221,8 @@ public sealed class InjectionFitTests : IDisposable
 
     [Fact]
     public async Task ShortPortAnnotation_WithoutAKnownServicePort_IsQuestioned() => Assert.Contains(
-        "the agent itself takes 8080", Assert.Single((await InjectAsync($"{Asks}, pico.dev/port: '8080'", App)).Result.Problems), StringComparison.Ordinal);
+        "sets the agent's own port to 8080 (use pico.dev/agent-port to confirm, or set the service's port",
+        Assert.Single((await InjectAsync($"{Asks}, pico.dev/port: '8080'", App)).Result.Problems), StringComparison.Ordinal);
 
     [Fact]
     public async Task PullSecrets_AreAddedToThePodsOwn()

@@ -102,8 +102,8 @@ public sealed class InjectionTests
     [Theory]
     [InlineData("kube-system", "", 34, "the namespace kube-system is excluded")]
     [InlineData("forbidden", "", 34, "the namespace forbidden is excluded")]
-    [InlineData("shop", "hostNetwork: true", 34, "it uses the host's network")]
-    [InlineData("shop", "restartPolicy: Never", 28, "it is a Job's")]
+    [InlineData("shop", "hostNetwork: true", 34, "it uses the host network")]
+    [InlineData("shop", "restartPolicy: Never", 28, "it belongs to a Job")]
     public void Pod_ThatCannotHaveAnAgent_IsLeftAlone_WithAReason(string @namespace, string spec, int minor, string reason)
     {
         var owner = spec.StartsWith("restartPolicy", StringComparison.Ordinal) ? "ownerReferences: [{kind: Job, name: j, uid: u, apiVersion: batch/v1}], " : "";
@@ -135,27 +135,27 @@ public sealed class InjectionTests
     }
 
     [Theory]
-    [InlineData("pico.dev/port", "80", "give a port from 1024 to 65535")]
-    [InlineData("pico.dev/image", "two words", "give an image")]
-    [InlineData("pico.dev/image-pull-policy", "Sometimes", "give Always, IfNotPresent or Never")]
-    [InlineData("pico.dev/memory-limit", "lots", "give a quantity")]
-    [InlineData("pico.dev/memory-limit", "1Mi", "is more than the limit, 1Mi")]
+    [InlineData("pico.dev/port", "80", "expected a port from 1024 to 65535")]
+    [InlineData("pico.dev/image", "two words", "expected an image")]
+    [InlineData("pico.dev/image-pull-policy", "Sometimes", "expected Always, IfNotPresent or Never")]
+    [InlineData("pico.dev/memory-limit", "lots", "expected a quantity")]
+    [InlineData("pico.dev/memory-limit", "1Mi", "exceeds the limit, 1Mi")]
     [InlineData("pico.dev/connections", "many", "a whole number from 1 to 16")]
-    [InlineData("pico.dev/endpoints", "orders", "is no endpoint: give ID/ADDRESS")]
-    [InlineData("pico.dev/endpoints", "web/8080?acess=token", "\"acess\" is no setting: give")]
-    [InlineData("pico.dev/endpoints", "web/8080?access=tokn", "access is \"tokn\": give token, basic")]
-    [InlineData("pico.dev/endpoints", "web/8080?access=token,10.0.0.0/8", "is no endpoint")]
-    [InlineData("pico.dev/endpoints", "db/tcp://localhost:5432?session=cookie", "session is for HTTP services only")]
-    [InlineData("pico.dev/server", "tcp://x", "a URL ws://host:port")]
-    [InlineData("pico.dev/token-secret", "Not A Name", "give the name of a Secret")]
+    [InlineData("pico.dev/endpoints", "orders", "is not a valid endpoint: use ID/ADDRESS")]
+    [InlineData("pico.dev/endpoints", "web/8080?acess=token", "\"acess\" is not a known setting: expected")]
+    [InlineData("pico.dev/endpoints", "web/8080?access=tokn", "access is \"tokn\": expected token, basic")]
+    [InlineData("pico.dev/endpoints", "web/8080?access=token,10.0.0.0/8", "is not a valid endpoint")]
+    [InlineData("pico.dev/endpoints", "db/tcp://localhost:5432?session=cookie", "session applies only to HTTP services")]
+    [InlineData("pico.dev/server", "tcp://x", "a URL like ws://host:port")]
+    [InlineData("pico.dev/token-secret", "Not A Name", "expected the name of a Secret")]
     [InlineData("pico.dev/token-file", "/etc/passwd", "there is no such setting")]
     [InlineData("pico.dev/token", "abc", "there is no such setting")]
     [InlineData("pico.dev/endpoint", "orders/8080", "there is no such setting")]
-    [InlineData("pico.dev/hold-stop", "yes", "give true or false")]
-    [InlineData("pico.dev/follow-readiness", "no", "give true or false")]
-    [InlineData("pico.dev/endpoints", "Orders:8080", "(write pico.dev/endpoints: \"orders/8080\")")]
-    [InlineData("pico.dev/endpoints", "a=1, b:localhost:2", "(write pico.dev/endpoints: \"a/1,b/localhost:2\")")]
-    [InlineData("pico.dev/endpoints", "8080", "(write pico.dev/endpoints: \"NAME/8080\")")]
+    [InlineData("pico.dev/hold-stop", "yes", "expected true or false")]
+    [InlineData("pico.dev/follow-readiness", "no", "expected true or false")]
+    [InlineData("pico.dev/endpoints", "Orders:8080", "(use pico.dev/endpoints: \"orders/8080\")")]
+    [InlineData("pico.dev/endpoints", "a=1, b:localhost:2", "(use pico.dev/endpoints: \"a/1,b/localhost:2\")")]
+    [InlineData("pico.dev/endpoints", "8080", "(use pico.dev/endpoints: \"NAME/8080\")")]
     public void BadAnnotation_IsTold_AndItsDefaultStands(string name, string value, string expected)
     {
         var good = Inject("metadata: {annotations: {pico.dev/inject: 'true'}}\nspec: {containers: [{name: a}]}", new(1, 34), out _);
@@ -195,8 +195,8 @@ public sealed class InjectionTests
     [Theory]
     [InlineData("pico.dev/server: wss://other.example.com", null, null)]
     [InlineData("pico.dev/server: wss://other.example.com, pico.dev/server-ca: configmap/other", "/etc/pico/server-ca/ca.crt", null)]
-    [InlineData("pico.dev/server: ws://other.example.com, pico.dev/server-ca: configmap/other", null, "pico.dev/server-ca: no server begins with wss://")]
-    [InlineData("pico.dev/server-ca: other", "/etc/pico/server-ca/ca.crt", "pico.dev/server-ca: \"other\" is not allowed: give configmap/NAME or secret/NAME")]
+    [InlineData("pico.dev/server: ws://other.example.com, pico.dev/server-ca: configmap/other", null, "pico.dev/server-ca: has no effect without a wss:// server")]
+    [InlineData("pico.dev/server-ca: other", "/etc/pico/server-ca/ca.crt", "pico.dev/server-ca: \"other\" is not allowed: expected configmap/NAME or secret/NAME")]
     public void Pod_WithAnotherServer_DoesNotTrustTheAuthoritiesOfTheFirst(string annotations, string? file, string? problem)
     {
         var template = new AgentTemplate { Server = "wss://pico-upstream.pico.svc:8001", ServerCa = "configmap/pico-ca" };

@@ -27,19 +27,19 @@ public sealed class PicoEndpointPolicyTests
     }
 
     [Theory]
-    [InlineData("forwarded: none", "spec.forwarded is \"none\": give address")]
-    [InlineData("protocol: TCP, forwarded: address", "spec.forwarded is for HTTP")]
-    [InlineData("hostHeader: a/b", "spec.hostHeader is \"a/b\": give local")]
+    [InlineData("forwarded: none", "spec.forwarded is \"none\": expected address")]
+    [InlineData("protocol: TCP, forwarded: address", "spec.forwarded applies only to HTTP")]
+    [InlineData("hostHeader: a/b", "spec.hostHeader is \"a/b\": expected local")]
     [InlineData("origin: localhost", "spec.origin is \"localhost\"")]
     [InlineData("responseTimeout: 25h", "spec.responseTimeout is \"25h\"")]
     [InlineData("maxStreams: 0", "spec.maxStreams is \"0\"")]
     [InlineData("sessionPersistence: {type: Url}", "spec.sessionPersistence.type is")]
     [InlineData("sessionPersistence: {type: Header}", "spec.sessionPersistence.sessionName is")]
-    [InlineData("protocol: TCP, hostHeader: local, idleTimeout: 1h", "spec.hostHeader is for HTTP")]
-    [InlineData("protocol: TCP, access: {basic: true}", "spec.access.basic is for HTTP")]
+    [InlineData("protocol: TCP, hostHeader: local, idleTimeout: 1h", "spec.hostHeader applies only to HTTP")]
+    [InlineData("protocol: TCP, access: {basic: true}", "spec.access.basic applies only to HTTP")]
     [InlineData("idleTimeout: long, access: {token: true}", "spec.idleTimeout is \"long\"")]
-    [InlineData("access: token", "spec.access names no rule")]
-    [InlineData("access: {}", "spec.access names no rule")]
+    [InlineData("access: token", "spec.access has no rules")]
+    [InlineData("access: {}", "spec.access has no rules")]
     [InlineData("access: {token: please}", "spec.access.token is \"please\"")]
     [InlineData("access: {token: true, network: [10.0.0.0/8]}", "spec.access.network is unknown")]
     [InlineData("access: {networks: []}", "spec.access.networks is []")]
@@ -69,7 +69,7 @@ public sealed class PicoEndpointPolicyTests
     {
         var resource = Manifests.Resource(Pods + $"access: {{networks: [{string.Join(", ", Enumerable.Range(100, 60).Select(i => $"192.168.{i}.0/24"))}]}}");
 
-        Assert.StartsWith("spec.access.networks: the settings have", Assert.Single(PicoEndpointRules.Problems(resource.Spec)), StringComparison.Ordinal);
+        Assert.StartsWith("spec.access.networks: the settings total", Assert.Single(PicoEndpointRules.Problems(resource.Spec)), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -64,7 +64,7 @@ public sealed class PodAdviceTests
         api.Put(Deployment, Manifests.Parse($"spec: {{replicas: 1, template: {Template} }}"));
         await SaysAsync("kubectl describe deployment web --namespace shop");
         api.Put(InjectedPods.Path + "web-1", Manifests.Parse(Template));
-        await SaysAsync("The pod web-1 asks for an agent, but was created without one");
+        await SaysAsync("The pod web-1 requests an agent, but was created without one");
         api.Remove(InjectedPods.Path + "web-1");
         api.Remove(Deployment);
         await SaysAsync("No pod matches spec.selector");

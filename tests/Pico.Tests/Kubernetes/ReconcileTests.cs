@@ -156,8 +156,8 @@ public sealed class ReconcileTests : IAsyncDisposable
         await WaitForAsync("orders", "Programmed", "True");
         await WaitForAsync("broken", "Accepted", "False");
 
-        Assert.Contains("spec.endpointId is \"Not-An-ID\": give 1 to 63 of a-z", Message("broken", "Accepted"), StringComparison.Ordinal);
-        Assert.Contains("give either spec.selector with spec.port, or spec.serviceRef", Message("broken", "Accepted"), StringComparison.Ordinal);
+        Assert.Contains("spec.endpointId is \"Not-An-ID\": use 1 to 63 characters: a-z", Message("broken", "Accepted"), StringComparison.Ordinal);
+        Assert.Contains("specify exactly one of spec.selector with spec.port, spec.serviceRef", Message("broken", "Accepted"), StringComparison.Ordinal);
         Assert.Equal(Message("broken", "Accepted"), Message("broken", "Ready"));
         Assert.DoesNotContain("Not-An-ID", Content(), StringComparison.Ordinal);
     }
@@ -175,7 +175,7 @@ public sealed class ReconcileTests : IAsyncDisposable
         _api.Put(Endpoints + "orders", Manifests.ForPods("orders", "orders"));
         await _api.WaitAsync(a => (string?)a.Get(Endpoints + "orders")!["status"]?["agents"] == "2/2", "the neighbour and its pods are known");
 
-        Assert.Equal($"spec.selector's operator {@operator} for app has no values: give some.", Message("broken", "Accepted"));
+        Assert.Equal($"spec.selector's operator {@operator} for app has no values: add at least one.", Message("broken", "Accepted"));
         Assert.Equal("0/0", (string?)_api.Get(Endpoints + "broken")!["status"]!["agents"]);
     }
 
@@ -232,7 +232,7 @@ public sealed class ReconcileTests : IAsyncDisposable
 
     [Theory]
     [InlineData("missing", "80", "ServiceNotFound", "There is no Service missing in this namespace")]
-    [InlineData("orders-svc", "grpc", "PortNotFound", "The Service orders-svc has no port grpc, it has http (80)")]
+    [InlineData("orders-svc", "grpc", "PortNotFound", "The Service orders-svc has no port grpc (available: http (80)")]
     public async Task EndpointForService_WithoutIt_SaysSo(string service, string port, string reason, string message)
     {
         _api.Put("/api/v1/namespaces/shop/services/orders-svc", """{"spec": {"ports": [{"name": "http", "port": 80}]}}""");
@@ -341,7 +341,7 @@ public sealed class ReconcileTests : IAsyncDisposable
 
         var events = _api.Objects("/events/").Select(e => ((string?)e["involvedObject"]!["name"], (string?)e["reason"], (string?)e["message"])).Order().ToArray();
         Assert.Equal([("bad", "InvalidAnnotation"), ("job", "InjectionSkipped"), ("missed", "InjectionMissed")], events.Select(e => (e.Item1, e.Item2)));
-        Assert.Contains("Kubernetes 1.20 has no sidecar containers", events[1].Item3, StringComparison.Ordinal);
+        Assert.Contains("Kubernetes 1.20 lacks sidecar containers", events[1].Item3, StringComparison.Ordinal);
     }
 
     public async ValueTask DisposeAsync()

@@ -112,7 +112,7 @@ public sealed class RestoredAgentsTests : IDisposable
         Restore(Accounts + Name, RunningLeader.Orders);
         await using var leader = new RunningLeader(_api, new());
 
-        Assert.Contains($"{Name} that is not this resource's", await leader.ReadyAsync("False", "NameTaken"), StringComparison.Ordinal);
+        Assert.Contains($"{Name} already exists and is not owned by this resource", await leader.ReadyAsync("False", "NameTaken"), StringComparison.Ordinal);
         Assert.Equal(0, _api.Count($"DELETE {Accounts}"));
     }
 

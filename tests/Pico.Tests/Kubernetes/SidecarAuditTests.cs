@@ -43,8 +43,8 @@ public sealed class SidecarAuditTests : IDisposable
     [InlineData("", false, null, "set injector.enabled")]
     [InlineData(":8443", true, null, "There is no MutatingWebhookConfiguration")]
     [InlineData(":8443", false, 1, "did not exist yet")]
-    [InlineData(":8443", false, -1, "was not reached")]
-    [InlineData(":8443", false, null, "was not reached")]
+    [InlineData(":8443", false, -1, "was unreachable")]
+    [InlineData(":8443", false, null, "was unreachable")]
     public void MissedPod_IsToldWhatIsKnown(string address, bool isMissing, int? configuredAfter, string cause)
     {
         var created = DateTime.UnixEpoch.AddDays(1);
@@ -78,8 +78,8 @@ public sealed class SidecarAuditTests : IDisposable
     }
 
     [Theory]
-    [InlineData("wss://a:1", false, "ws://a:1", "no longer speak TLS")]
-    [InlineData("ws://a:1", true, "wss://a:1", "Write wss://a:1 into its annotation")]
+    [InlineData("wss://a:1", false, "ws://a:1", "no longer use TLS")]
+    [InlineData("ws://a:1", true, "wss://a:1", "Set its pico.dev/server annotation to wss://a:1")]
     [InlineData("wss://a:1", false, "https://a:1", null)]
     [InlineData("ws://other:1", true, "wss://a:1", null)]
     [InlineData("ws://a", false, "wss://a", null)]

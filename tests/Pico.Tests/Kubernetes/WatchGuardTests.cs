@@ -31,7 +31,7 @@ public sealed class WatchGuardTests : IDisposable
         Assert.False(failing.IsCompleted);
         _time.Advance(TimeSpan.FromSeconds(1));
 
-        Assert.Equal("its watch of services in the Kubernetes API has failed for 2 minutes", await failing);
+        Assert.Equal("its watch of services in the Kubernetes API has been failing for 2 minutes", await failing);
     }
 
     [Fact(Timeout = 60_000)]

@@ -44,7 +44,7 @@ public sealed class WebhookTests : IAsyncDisposable
         var response = (await PostAsync(host, review.ToJsonString()))["response"]!;
 
         Assert.Equal(("u-1", true, "JSONPatch"), ((string?)response["uid"], (bool)response["allowed"]!, (string?)response["patchType"]));
-        Assert.Contains("give a port from 1024", (string?)response["warnings"]![0], StringComparison.Ordinal);
+        Assert.Contains("expected a port from 1024", (string?)response["warnings"]![0], StringComparison.Ordinal);
         var patch = JsonNode.Parse(Encoding.UTF8.GetString(Convert.FromBase64String((string)response["patch"]!)))!.AsArray();
         Assert.Contains("pico-agent", Rfc6902.Apply(review["request"]!["object"]!.AsObject(), patch).ToJsonString(), StringComparison.Ordinal);
     }

@@ -7,11 +7,12 @@ public sealed class TcpWarningsTests
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddDays(1);
 
     [Theory]
-    [InlineData(TcpWarnings.Unlisted, "jobs/sync", 4334, "The account jobs/sync is not among the record's clients, so 4,334 connections to db were refused.")]
-    [InlineData(TcpWarnings.NotAdmitted, "ann", 1, "The client ann is not admitted, so 1 connection to db was refused.")]
-    [InlineData(TcpWarnings.NodeLost, "", 12, "12 connections to db were cut when a server, or the way to it, was lost.")]
-    [InlineData(TcpWarnings.NodeStopped, "", 12, "12 connections to db were cut when a server stopped.")]
-    [InlineData("of_a_later_version", "", 1, "1 connection to db was cut.")]
+    [InlineData(TcpWarnings.Unlisted, "jobs/sync", 4334,
+        "ServiceAccount jobs/sync is not in the PicoCustomer's clients, so 4,334 connections to db were refused.")]
+    [InlineData(TcpWarnings.NotAdmitted, "ann", 1, "Client ann is not allowed, so 1 connection to db was refused.")]
+    [InlineData(TcpWarnings.NodeLost, "", 12, "12 connections to db were dropped when a server failed or became unreachable.")]
+    [InlineData(TcpWarnings.NodeStopped, "", 12, "12 connections to db were dropped when a server stopped.")]
+    [InlineData("of_a_later_version", "", 1, "1 connection to db was dropped.")]
     public void Trouble_OfEachCause_HasItsSentence(string cause, string client, int count, string sentence) =>
         Assert.Equal(sentence, Assert.Single(TcpWarnings.Of([new("db", cause, client, count, Now)])).Reason);
 
@@ -20,7 +21,7 @@ public sealed class TcpWarningsTests
     {
         var refusals = new UnknownEndpointRefusals("jobs/sync", [new("typo", 1)], 1, Now).With(new("jobs/sync", [new("late", 5000)], 5000, Now));
 
-        Assert.StartsWith("1 connection was refused: it asks for typo,", refusals.Without(id => id == "late").Explain(), StringComparison.Ordinal);
+        Assert.StartsWith("1 connection was refused: it requested typo,", refusals.Without(id => id == "late").Explain(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -37,7 +38,8 @@ public sealed class TcpWarningsTests
         var warnings = TcpWarnings.Of(troubles);
 
         Assert.Equal(TcpWarnings.Causes, warnings.Select(warning => warning.Cause));
-        Assert.Matches(@"^The account jobs/5 .* jobs/4 .* jobs/3 [^/]*\. And 3 more\.$", warnings[0].Reason);
-        Assert.Equal(("5 connections to db were cut when a server, or the way to it, was lost.", Now.AddMinutes(-1)), (warnings[1].Reason, warnings[1].Since));
+        Assert.Matches(@"^ServiceAccount jobs/5 .* jobs/4 .* jobs/3 [^/]*\. And 3 more\.$", warnings[0].Reason);
+        Assert.Equal(
+            ("5 connections to db were dropped when a server failed or became unreachable.", Now.AddMinutes(-1)), (warnings[1].Reason, warnings[1].Since));
     }
 }

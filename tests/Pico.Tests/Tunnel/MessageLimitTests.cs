@@ -15,9 +15,9 @@ public sealed class MessageLimitTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Theory(Timeout = 60_000)]
-    [InlineData(WebSocketCloseStatus.MessageTooBig, "frame\ntoo large", 0, "code 1009 \"frame too large\", so the next messages have at most 32752 bytes")]
-    [InlineData(WebSocketCloseStatus.MessageTooBig, "", 32752, "code 1009, so the next messages have at most 8188 bytes")]
-    [InlineData(WebSocketCloseStatus.MessageTooBig, "", 1, "code 1009, so the next messages have at most 2047 bytes")]
+    [InlineData(WebSocketCloseStatus.MessageTooBig, "frame\ntoo large", 0, "code 1009 \"frame too large\", so messages are now limited to 32752 bytes")]
+    [InlineData(WebSocketCloseStatus.MessageTooBig, "", 32752, "code 1009, so messages are now limited to 8188 bytes")]
+    [InlineData(WebSocketCloseStatus.MessageTooBig, "", 1, "code 1009, so messages are now limited to 2047 bytes")]
     [InlineData(WebSocketCloseStatus.EndpointUnavailable, "reload", 0, "code 1001 \"reload\"")]
     [InlineData(WebSocketCloseStatus.NormalClosure, "", 0, "the peer closed the connection")]
     public async Task Close_OfAGateway_IsTheTunnelsReason(WebSocketCloseStatus code, string text, int limit, string expected)

@@ -21,7 +21,7 @@ public sealed class ResumeTests
         var (server, client) = await pair.OpenAsync(Cancel);
         wire.Cut();
         await pair.ServerOwner.Lost.Reader.ReadAsync(Cancel);
-        Assert.True(pair.Server is { IsResuming: true, IsSilent: true, IsOpen: true, LineTrouble: "is interrupted" });
+        Assert.True(pair.Server is { IsResuming: true, IsSilent: true, IsOpen: true, LineTrouble: "is down" });
         Assert.Equal(1, pair.Table.Waiting);
 
         await server.WriteAsync("meanwhile"u8.ToArray(), Cancel);
@@ -130,7 +130,7 @@ public sealed class ResumeTests
         var refusal = await Assert.ThrowsAsync<TunnelException>(() => pair.ResumeAsync(
             new Wire(), Cancel, asked => wrong == "secret" ? asked with { Secret = asked.Secret ^ (UInt128.One << 100) } : asked with { Tunnel = 99 }));
 
-        Assert.Equal((TunnelError.UnknownTunnel, "The node has no such tunnel any more."), (refusal.Error, refusal.Message));
+        Assert.Equal((TunnelError.UnknownTunnel, "The tunnel no longer exists on the server."), (refusal.Error, refusal.Message));
         await pair.OpenAsync(Cancel);
         Assert.Equal(0, pair.Server.Line.Resumes);
         Assert.DoesNotContain(pair.Client.Remote.Resumption!.Secret.ToString(null, null), pair.Client.Remote.ToString(), StringComparison.Ordinal);
@@ -253,7 +253,7 @@ public sealed class ResumeTests
 
         secondWire.Cut();
 
-        Assert.Contains("too many tunnels wait", (await second.Server.Completion.WaitAsync(Cancel)).Message, StringComparison.Ordinal);
+        Assert.Contains("too many tunnels are waiting", (await second.Server.Completion.WaitAsync(Cancel)).Message, StringComparison.Ordinal);
         Assert.True(first.Server.IsResuming);
     }
 

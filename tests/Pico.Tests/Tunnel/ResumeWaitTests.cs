@@ -168,9 +168,9 @@ public sealed class ResumeWaitTests
     }
 
     [Theory(Timeout = 180_000)]
-    [InlineData("drains", 120, "the node that relayed the connection stops")]
-    [InlineData("crashes", 120, "the link to the node that relayed the connection is lost")]
-    [InlineData("loses the agent", 5, "the connection to the node that relayed it was cut")]
+    [InlineData("drains", 120, "the server that relayed the connection is stopping")]
+    [InlineData("crashes", 120, "the link to the server that relayed the connection was lost")]
+    [InlineData("loses the agent", 5, "the connection to the relaying server was dropped")]
     public async Task RelayedTunnel_WaitsForTheLongTime_OnlyIfTheRelayIsToBlame(string relay, int seconds, string reason)
     {
         await using var pair = await CutAsync(new ResumeTable(Long, maxWaiting: 10), "one", Seconds(5));

@@ -124,15 +124,15 @@ public sealed class WebSocketTransportTests
 
     [Theory]
     [InlineData("81016B", "text")]
-    [InlineData("8281000000006B", "masks")]
+    [InlineData("8281000000006B", "a masked frame")]
     [InlineData("C2016B", "malformed")]
     [InlineData("827F8000000000000000", "malformed")]
     [InlineData("0900", "malformed")]
     [InlineData("897E0080", "malformed")]
-    [InlineData("8B00", "may not send")]
-    [InlineData("8300", "none of a binary message")]
-    [InlineData("8000", "none of a binary message")]
-    [InlineData("02008200", "none of a binary message")]
+    [InlineData("8B00", "invalid WebSocket control frame")]
+    [InlineData("8300", "not part of a binary message")]
+    [InlineData("8000", "not part of a binary message")]
+    [InlineData("02008200", "not part of a binary message")]
     public async Task Client_RefusesWhatNoServerMaySend(string bytes, string reason)
     {
         var (near, far) = MemoryTransport.CreateStreams();

@@ -11,7 +11,7 @@
 {{- end }}
 {{- with .auth.jwksEntry }}{{- $_ := set $auth "jwks-file" (printf "%s/%s" $directory .) }}{{- end }}
 {{- if not (or .auth.secretEntries .auth.publicKeyEntries .auth.jwksEntry) }}
-{{- fail (printf "auth.%s.keysSecret is set, but none of its entries is named: give secretEntries, publicKeyEntries or jwksEntry" .name) }}
+{{- fail (printf "auth.%s.keysSecret is set, but no data keys are selected: set secretEntries, publicKeyEntries or jwksEntry" .name) }}
 {{- end }}
 {{- end }}
 {{- toYaml $auth }}

@@ -166,7 +166,7 @@ spec:
         {{- else if .configMap }}
         - {name: issuer-{{ .name }}, configMap: {name: {{ .configMap }}}}
         {{- else if not .jwksUrl }}
-        {{- fail (printf "auth.issuers: the issuer %s has no keys: name a configMap or a secret with its JSON Web Key Set, or give its jwksUrl" .name) }}
+        {{- fail (printf "auth.issuers: the issuer %s has no keys: specify a configMap or a secret with its JSON Web Key Set, or set its jwksUrl" .name) }}
         {{- end }}
         {{- end }}
         {{- with $server.extraVolumes }}

@@ -11,14 +11,14 @@ internal static class Machine
     public const string BbrModule = "tcp_bbr";
 
     /// <summary>The error message for a machine without systemd.</summary>
-    public const string NoSystemd = "this machine does not run systemd; let its own service manager run: pico-agent agent --config FILE";
+    public const string NoSystemd = "this machine does not run systemd; configure its service manager to run: pico-agent agent --config FILE";
 
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Why services cannot be set up or removed here; null if they can.</summary>
     public static string? Problem =>
         !Directory.Exists("/run/systemd/system") ? NoSystemd
-        : !Environment.IsPrivilegedProcess ? "only root may change services: run this with sudo"
+        : !Environment.IsPrivilegedProcess ? "only root can manage services: run this with sudo"
         : null;
 
     /// <summary>Runs <c>systemctl</c>. Throws <see cref="IOException"/> with the command's output if it fails.</summary>
@@ -28,7 +28,7 @@ internal static class Machine
     {
         var (isDone, output) = await RunAsync("systemctl", arguments, CommandTimeout + stopTimeout);
         if (!isDone)
-            throw new IOException($"systemctl {arguments} has failed: {output}");
+            throw new IOException($"systemctl {arguments} failed: {output}");
     }
 
     /// <summary>Runs <c>systemctl</c> and returns true if it succeeds. Use it for queries, and for commands that fail when they have nothing to do.</summary>
@@ -78,7 +78,7 @@ internal static class Machine
         catch (OperationCanceledException)
         {
             process.Kill();
-            return (false, $"it did not end within {limit.TotalSeconds:0} s");
+            return (false, $"it did not finish within {limit.TotalSeconds:0} s");
         }
     }
 }

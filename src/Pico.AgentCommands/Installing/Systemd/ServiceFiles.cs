@@ -7,7 +7,7 @@ namespace Pico.AgentCommands.Installing.Systemd;
 [SupportedOSPlatform("linux")]
 internal static class ServiceFiles
 {
-    private const string Remedy = $"put it into {SystemdAgent.Folder}, and give its whole path";
+    private const string Remedy = $"put it in {SystemdAgent.Folder}, and specify its absolute path";
 
     // The systemd unit hides these folders from the service.
     private static readonly string[] Hidden = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
@@ -18,7 +18,7 @@ internal static class ServiceFiles
         var options = settings.Agent;
         var problems = new List<string>();
         if (options.ConnectionLog.Length > 0 && !LogOutput.IsStandardOutput(options.ConnectionLog))
-            problems.Add("connection-log: the service can write no file; give stdout, which the journal keeps");
+            problems.Add("connection-log: the service cannot write files; use stdout, which goes to the journal");
 
         Add("token-file", options.TokenFile, FindInUnit);
         // systemd gives the agent copies of these two files, but the agent also checks that the configured paths exist. So the paths must not be hidden.
@@ -54,18 +54,18 @@ internal static class ServiceFiles
             return hidden;
         return Lacks(path, UnixFileMode.OtherRead) ? "cannot be read by the service; run chmod o+r on it"
             : Lacks(path, UnixFileMode.OtherWrite) ? null
-            : "can be changed by every user; run chmod o-w on it";
+            : "is world-writable; run chmod o-w on it";
     }
 
     private static string? FindHidden(string path)
     {
         path = Path.GetFullPath(path);
         if (Array.Exists(Hidden, folder => path.StartsWith(folder, StringComparison.Ordinal)))
-            return $"is in a folder that the service does not see; {Remedy}";
+            return $"is in a directory that the service cannot see; {Remedy}";
         for (var folder = Path.GetDirectoryName(path); folder is not null; folder = Path.GetDirectoryName(folder))
         {
             if (Directory.Exists(folder) && Lacks(folder, UnixFileMode.OtherExecute))
-                return $"is below {folder}, which the service may not enter; {Remedy}";
+                return $"is under {folder}, which the service cannot access; {Remedy}";
         }
 
         return null;

@@ -24,7 +24,7 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
 
     public string? FindWarning(AgentSettings settings) => Version.HasLogLimitPerService || settings.Agent.ConnectionLog.Length == 0
         ? null
-        : $"systemd {Version.Number} may drop lines of the connection log in a burst. To keep all, set RateLimitBurst=0 in /etc/systemd/journald.conf, "
+        : $"systemd {Version.Number} may drop connection log lines during a burst. To keep them all, set RateLimitBurst=0 in /etc/systemd/journald.conf, "
             + "and run: sudo systemctl restart systemd-journald";
 
     public string? FindForeignFile(byte[] config) => agent.IsInstalled
@@ -91,11 +91,11 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
                 await StopAsync();
             changes.Undo();
             await TidyAsync();
-            var outcome = wasInstalled ? agent.DescribeUndo(config, previous) : "Nothing is installed.";
+            var outcome = wasInstalled ? agent.DescribeUndo(config, previous) : "Nothing was installed.";
             if (isRestarted && inForce is not null && FileChanges.WouldReplace(agent.Config, inForce))
             {
                 await RestartWithAsync(inForce);
-                outcome = $"{agent.Config} was edited in place, and still has your edits. They are NOT IN FORCE: the agent has its earlier settings again. "
+                outcome = $"{agent.Config} was edited in place, and still has your edits. They are NOT IN EFFECT: the agent is back on its previous settings. "
                     + "Correct that file and install it, or the agent may stay down after its next restart.";
             }
             else if (isRestarted && wasActive)
@@ -193,7 +193,7 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
             return state;
         var journal = await Machine.ReadJournalAsync(agent.Service);
         throw new IOException(
-            $"{agent.Service} has not registered its endpoints within {InstalledAgent.StartTimeout.TotalSeconds} s. Its last lines:\n{journal}");
+            $"{agent.Service} did not register its endpoints within {InstalledAgent.StartTimeout.TotalSeconds} s. Last log lines:\n{journal}");
     }
 
     /// <summary>

@@ -37,7 +37,7 @@ internal sealed class FolderRights(string service) : IFolderRights
         // An administrator may have created the folder to put a key there. A folder with an untrusted owner is refused, because it may contain anything.
         var found = Read(folder);
         if (!RightsRules.IsTrusted(found.Owner?.Value))
-            throw Refusal(folder, $"it belongs to {NameOf(found.Owner?.Value ?? Everyone)}");
+            throw Refusal(folder, $"it is owned by {NameOf(found.Owner?.Value ?? Everyone)}");
         if (!found.ControlFlags.HasFlag(ControlFlags.DiscretionaryAclProtected))
             folder.SetAccessControl(rights);
     }
@@ -71,8 +71,8 @@ internal sealed class FolderRights(string service) : IFolderRights
     }
 
     private static IOException Refusal(FileSystemInfo entry, string cause, string advice = "") => new(
-        $"{entry.FullName} is not safe for a secret or a program: {cause}. Only administrators and the service may have rights there. "
-        + $"Delete it, or correct its owner and rights with icacls, and install again. The drive must keep rights, as NTFS does.{advice}");
+        $"{entry.FullName} is not safe for a secret or a program: {cause}. Only administrators and the service may have access to it. "
+        + $"Delete it, or correct its owner and permissions with icacls, and install again. The drive must support permissions, as NTFS does.{advice}");
 
     private static string NameOf(string account)
     {

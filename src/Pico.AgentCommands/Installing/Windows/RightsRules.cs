@@ -40,7 +40,7 @@ internal static class RightsRules
 
     /// <summary>How an account has most likely got its rights to <paramref name="folder"/>, and the command that takes them away.</summary>
     public static string DescribeRemoval(string folder, string account) =>
-        "\nExplorer gives an account such rights for good when it opens the folder and chooses \"Continue\". If that is what happened, run: "
+        "\nExplorer grants this access permanently when a user opens the folder and chooses \"Continue\". If that is what happened, run: "
         + $"icacls \"{folder}\" /remove:g \"*{account}\" /t";
 
     /// <summary>

@@ -54,7 +54,7 @@ public sealed class ServiceHost : IDisposable
         Marshal.FreeHGlobal(unusedName);
         if (isService)
             return ExitCode.Clean;
-        Console.Error.WriteLine($"pico-agent {Verb}: only Windows's service manager runs this. To set up a service, run: pico-agent install FILE");
+        Console.Error.WriteLine($"pico-agent {Verb}: only the Windows service manager can run this. To set up a service, run: pico-agent install FILE");
         return ExitCode.Usage;
     }
 

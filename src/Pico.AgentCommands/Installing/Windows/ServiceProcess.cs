@@ -39,10 +39,10 @@ internal sealed class ServiceProcess : IDisposable
     {
         // Without an open handle, another process may have reused the ID.
         if (_handle.IsInvalid)
-            throw new IOException($"Windows does not let this account end the service's process {_id}");
+            throw new IOException($"Windows does not let this account terminate the service's process {_id}");
         using var ending = Open(MayTerminate, false, _id);
         if (ending.IsInvalid && Marshal.GetLastPInvokeErrorMessage() is var refusal && HasExited != true)
-            throw new IOException($"the service's process {_id} cannot be ended: {refusal}");
+            throw new IOException($"the service's process {_id} cannot be terminated: {refusal}");
         // This call fails only if the process is already exiting.
         _ = Terminate(ending, -1);
     }

@@ -110,7 +110,7 @@ internal sealed class WindowsService(string name, TimeProvider time)
                 process?.Kill();
             // If there is no process, wait only for the service manager to notice the exit.
             if (time.GetElapsedTime(began) > (process is null ? TimeSpan.Zero : patience) + InstalledAgent.StartTimeout)
-                throw new IOException($"the service {name} does not stop");
+                throw new IOException($"the service {name} did not stop");
             await Task.Delay(PollInterval, time);
         }
     }

@@ -26,7 +26,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
     private readonly WindowsService _service = new(agent.Service, time);
 
     public string? FindObstacle() =>
-        Environment.IsPrivilegedProcess ? null : "only an administrator may change services: start PowerShell with \"Run as administrator\"";
+        Environment.IsPrivilegedProcess ? null : "only an administrator can manage services: start PowerShell with \"Run as administrator\"";
 
     public void ProtectExistingFiles()
     {
@@ -39,7 +39,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
         var options = settings.Agent;
         var problems = new List<string>();
         if (options.ConnectionLog.Length > 0 && !LogOutput.IsStandardOutput(options.ConnectionLog))
-            problems.Add($"connection-log: the service can write no file of your choice; give stdout, which is kept in {agent.Logs}");
+            problems.Add($"connection-log: the service cannot write to a custom file; use stdout, which is saved in {agent.Logs}");
         (string Option, string Path)[] files =
         [
             ("token-file", options.TokenFile), ("server-tls.key-file", options.ServerTls.KeyFile),
@@ -49,7 +49,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
             .. NamedFile.ListClientFiles(settings).Select(file => (file.Place, file.Path)),
         ];
         foreach (var (option, path) in files.Where(file => file.Path.Length > 0 && !IsProtected(file.Path)))
-            problems.Add($"{option}: {path} is not in the folder whose rights install sets; copy it into {agent.Folder}, and give its whole path");
+            problems.Add($"{option}: {path} is not in the folder that install secures; copy it into {agent.Folder}, and specify its full path");
         return problems;
     }
 
@@ -97,7 +97,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
             _service.StartType = StartType.AtBoot;
             _service.Start();
             return await agent.WaitAsync(isStarted, time) ?? throw new IOException(
-                $"{agent.Service} has not registered its endpoints within {InstalledAgent.StartTimeout.TotalSeconds} s. Its last lines:\n"
+                $"{agent.Service} did not register its endpoints within {InstalledAgent.StartTimeout.TotalSeconds} s. Last log lines:\n"
                 + LogFiles.ReadLastLines(agent.Logs, ServiceHost.AgentLog));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -107,7 +107,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
             else
                 changes.Undo();
             Tidy();
-            throw new IOException($"{e.Message}\n{(startType is null ? "Nothing is installed." : agent.DescribeUndo(config, previous))}", e);
+            throw new IOException($"{e.Message}\n{(startType is null ? "Nothing was installed." : agent.DescribeUndo(config, previous))}", e);
         }
     }
 
@@ -148,7 +148,8 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
         }
         catch (IOException e)
         {
-            throw new IOException($"the service and its secret are removed, but {agent.Folder} is left; delete it when no program uses it: {e.Message}", e);
+            throw new IOException(
+                $"the service and its secret were removed, but {agent.Folder} remains; delete it when no program is using it: {e.Message}", e);
         }
     }
 

@@ -11,13 +11,14 @@ namespace Pico.Cli.Status.Checking;
 internal sealed class MissingEndpoint(AdminClient admin, string id)
 {
     private const int PageSize = 1000;
-    private const string MendRefusal = "See the agent's log, and correct what it was refused for. An expired token needs a new one.";
+    private const string MendRefusal = "Check the agent's log, and fix the cause of the rejection. Replace the token if it has expired.";
     private const string MendOtherRefusal =
-        "If that is its agent, correct what it was refused for. Else see that the agent runs, and that --endpoints names it so.";
-    private const string FindAgent = "Its agent has gone or withdrew it (a health check, perhaps): see that it runs, and its log.";
-    private const string StartAgent = "See that its agent runs and can reach the servers: 'pico-agent check' on its machine names the step that fails.";
-    private const string CheckName = "See the spelling ('pico status endpoints' lists what there is), that its agent runs, "
-        + "and that the agent's --endpoints and --server name it and this cluster.";
+        "If that is its agent, fix the cause of the rejection. Otherwise check that the agent is running, and that --endpoints has this ID.";
+    private const string FindAgent =
+        "Its agent disconnected or withdrew it, possibly after a failed health check. Make sure that the agent is running, and check its log.";
+    private const string StartAgent = "Check that its agent is running and can reach the servers: 'pico-agent check' on its machine shows which step fails.";
+    private const string CheckName = "Check the spelling ('pico status endpoints' lists all endpoints), that its agent is running, "
+        + "and that the agent's --endpoints and --server match this endpoint and cluster.";
 
     public async Task<Finding> ExplainAsync(string step, CancellationToken cancellationToken)
     {
@@ -30,18 +31,19 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
         var own = Array.Find(refusals, e => e.Endpoints?.Any(Covers) == true);
         var other = Array.Find(refusals, e => e.Endpoints?.Contains("*") != false);
         if (await FindSuspendedOwnerAsync(cancellationToken) is { } customer)
-            return Finding.Broken(step, $"{id} belongs to the customer {customer}, who is suspended", "Remove 'suspended' from its record to admit it again.");
+            return Finding.Broken(
+                step, $"{id} belongs to the customer {customer}, who is suspended", "Remove 'suspended' from its PicoCustomer to restore access.");
         var offline = await admin.TryGetAsync($"/status/endpoints/{id}?scope=cluster", StatusJson.Default.EndpointStatus, cancellationToken);
         // This node has no event for an agent that another node has refused.
         var isRefusedElsewhere = own is null && offline?.Outage?.LastRefusal is not null;
         if (gone is not null && !isRefusedElsewhere) // 1.
         {
-            var since = $"nobody has listened on {id} since {ConsoleText.Time(gone.At)}: {gone.Message}";
+            var since = $"no agent has served {id} since {ConsoleText.Time(gone.At)}: {gone.Message}";
             var later = (own ?? other) is { } refusal ? $"{since.TrimEnd('.')}. {Describe(refusal)}" : since;
             return Finding.Broken(step, later, own is null ? FindAgent : MendRefusal);
         }
 
-        var state = $"nobody listens on {id}";
+        var state = $"no agent is serving {id}";
         if (own is not null) // 2.
             return Finding.Broken(step, $"{state}. {Describe(own)}", MendRefusal);
         if (offline?.Outage is { } outage) // 3.
@@ -51,9 +53,9 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
             return Finding.Broken(step, $"{id} {since} since {ConsoleText.Time(outage.Since)}. {offline.Reason}", advice);
         }
 
-        var never = $"{state}, nor has since the node remembers";
+        var never = $"{state}, and the server has no record of one";
         if (await FindNearNameAsync(events, cancellationToken) is { } near) // 4.
-            return Finding.Broken(step, never, $"See the spelling: did you mean {near}? 'pico status endpoints' lists what there is.");
+            return Finding.Broken(step, never, $"Check the spelling: did you mean {near}? 'pico status endpoints' lists all endpoints.");
         return other is null ? Finding.Broken(step, never, CheckName) : Finding.Broken(step, $"{state}. {Describe(other)}", MendOtherRefusal); // 5.
     }
 

@@ -17,7 +17,7 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         // Behind an HTTP proxy, this machine may be unable to resolve the name or to connect.
         if (new ProxyChoice().For(_proxy) is { } proxy)
         {
-            yield return Finding.Doubtful("address", $"not tried: {_proxy.Host} is reached through the HTTP proxy {proxy}", "The last step goes that way.");
+            yield return Finding.Doubtful("address", $"not tried: {_proxy.Host} is reached through the HTTP proxy {proxy}", "The last step uses that proxy.");
             yield break;
         }
 
@@ -39,15 +39,15 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         try
         {
             var addresses = await TcpConnector.ResolveAsync(_proxy.IdnHost, cancellationToken).AsTask().WaitAsync(settings.Admin.Timeout, time, cancellationToken);
-            return (Finding.Good(step, $"{_proxy.Host} is {string.Join(", ", addresses.Select(a => a.ToString()))}"), addresses);
+            return (Finding.Good(step, $"{_proxy.Host} resolves to {string.Join(", ", addresses.Select(a => a.ToString()))}"), addresses);
         }
         catch (SocketException e)
         {
-            return (Finding.Broken(step, $"the name {_proxy.Host} is not known: {e.Message}", "Correct --proxy, or the DNS record of the server or its load balancer."), []);
+            return (Finding.Broken(step, $"the name {_proxy.Host} cannot be resolved: {e.Message}", "Correct --proxy, or the DNS record of the server or its load balancer."), []);
         }
         catch (TimeoutException)
         {
-            return (Finding.Broken(step, $"nobody said within {settings.Admin.Timeout.TotalSeconds} s where {_proxy.Host} is", "See whether this machine's DNS server can be reached."), []);
+            return (Finding.Broken(step, $"the DNS lookup for {_proxy.Host} timed out after {settings.Admin.Timeout.TotalSeconds} s", "Check that this machine's DNS server can be reached."), []);
         }
     }
 
@@ -60,19 +60,19 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         {
             var start = time.GetTimestamp();
             var socket = await TcpConnector.ConnectAsync(addresses, _proxy.Port, Timeout.InfiniteTimeSpan, time, deadline.Token);
-            return (Finding.Good(step, $"{socket.RemoteEndPoint} accepted after {ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds)} ms"), socket);
+            return (Finding.Good(step, $"{socket.RemoteEndPoint} accepted the connection after {ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds)} ms"), socket);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
         {
-            return (Finding.Broken(step, $"nothing listens at {_proxy.Host} on port {_proxy.Port}: {e.Message}", "Start the server, or give with --proxy the port that it has in proxy.bind-addr, or that its Service or load balancer has."), null);
+            return (Finding.Broken(step, $"nothing is listening at {_proxy.Host} on port {_proxy.Port}: {e.Message}", "Start the server, or set --proxy to the port in its proxy.bind-addr, or to that of its Service or load balancer."), null);
         }
         catch (SocketException e)
         {
-            return (Finding.Broken(step, $"{_proxy.Host}, port {_proxy.Port} cannot be reached: {e.Message}", "See the network between: routes, firewalls, network policies."), null);
+            return (Finding.Broken(step, $"{_proxy.Host}, port {_proxy.Port} cannot be reached: {e.Message}", "Check the network path: routes, firewalls and network policies."), null);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return (Finding.Broken(step, $"{_proxy.Host}, port {_proxy.Port} did not accept within {settings.Admin.Timeout.TotalSeconds} s", "See the network between: a firewall drops what is not allowed without a word."), null);
+            return (Finding.Broken(step, $"{_proxy.Host}, port {_proxy.Port} did not accept the connection within {settings.Admin.Timeout.TotalSeconds} s", "Check the network path: a firewall may be silently dropping packets."), null);
         }
     }
 
@@ -84,17 +84,17 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         try
         {
             await using var tls = await TlsClient.AuthenticateAsync(new NetworkStream(socket), _proxy.IdnHost, settings.Admin.ServerTls, deadline.Token);
-            return Finding.Good(step, $"{tls.SslProtocol}, certificate of {tls.RemoteCertificate?.Subject}");
+            return Finding.Good(step, $"{tls.SslProtocol}, certificate for {tls.RemoteCertificate?.Subject}");
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
             return Finding.Broken(
                 step, (e.InnerException ?? e).Message,
-                "If the port does not speak TLS (proxy.tls.*), begin --proxy with http://. If the certificate is not trusted, give its authority with --server-tls.ca-file; if it is of another name, that with --server-tls.server-name.");
+                "If the port does not speak TLS (proxy.tls.*), use http:// in --proxy. If the certificate is not trusted, pass its CA with --server-tls.ca-file; if it is for a different name, set --server-tls.server-name.");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return Finding.Broken(step, $"no TLS handshake within {settings.Admin.Timeout.TotalSeconds} s", "If the port does not speak TLS (proxy.tls.*), begin --proxy with http://.");
+            return Finding.Broken(step, $"no TLS handshake within {settings.Admin.Timeout.TotalSeconds} s", "If the port does not speak TLS (proxy.tls.*), use http:// in --proxy.");
         }
     }
 }

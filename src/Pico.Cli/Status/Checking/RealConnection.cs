@@ -20,7 +20,7 @@ namespace Pico.Cli.Status.Checking;
 internal sealed class RealConnection(StatusCheckSettings settings, string token, bool? isProxy, TimeProvider time)
 {
     private const string Service = ServiceStep.Name;
-    private const string GiveToken = "If the endpoint needs a token, give one with --client-token-file.";
+    private const string GiveToken = "If the endpoint needs a token, specify one with --client-token-file.";
 
     private readonly string? _destination = settings.Destination.Length > 0 && isProxy != false ? settings.Destination : null;
 
@@ -51,7 +51,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
         }
         catch (TunnelException e) when (e.IsRejection)
         {
-            return Finding.Broken("token", e.Message, "Give a client's token with --client-token-file.");
+            return Finding.Broken("token", e.Message, "Pass a client token with --client-token-file.");
         }
         catch (TunnelException e) when (e.Error == TunnelError.VersionMismatch)
         {
@@ -59,11 +59,12 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
         }
         catch (Exception e) when (e is TunnelException or AuthenticationException)
         {
-            return Finding.Broken("proxy port", e.Message, "See that --proxy is the proxy port (proxy.bind-addr), and --client-token-file has its token.");
+            return Finding.Broken(
+                "proxy port", e.Message, "Check that --proxy is the proxy port (proxy.bind-addr), and that --client-token-file has a token for it.");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return Finding.Broken(Service, $"no TCP connection within {limit.TotalSeconds} s", "See the agent's log. --timeout waits longer.");
+            return Finding.Broken(Service, $"no TCP connection within {limit.TotalSeconds} s", "Check the agent's log. Use --timeout to wait longer.");
         }
         finally
         {
@@ -78,27 +79,29 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
     {
         (false, _) => Finding.Good(Service, accepted),
         (true, { } destination) => Finding.Good(Service, $"{destination} {accepted}"),
-        (true, null) => Finding.Doubtful(Service, $"no destination was tried; only the agent {accepted}", "Name one with --destination HOST:PORT."),
+        (true, null) => Finding.Doubtful(Service, $"no destination was tried; only the agent {accepted}", "Specify one with --destination HOST:PORT."),
         _ => Finding.Doubtful(
-            Service, $"an agent {accepted}, but the server cannot tell whether this endpoint is a proxy:// one",
+            Service, $"an agent {accepted}, but the server cannot tell whether this is a proxy:// endpoint",
             "If it is not, its service works. Otherwise upgrade its agents and the servers, and check with --destination HOST:PORT."),
     };
 
     private Finding Explain(StreamException refusal) => refusal.Error switch
     {
         StreamError.DestinationForbidden => Finding.Broken(
-            Service, $"{_destination} is not allowed, or its name is unknown at the agent", "See the endpoint's allow list. The agent's log says which it is."),
-        StreamError.DestinationRefused => Finding.Broken(Service, $"{_destination} refused the connection", "See that the service runs, on that port."),
+            Service, $"{_destination} is not allowed, or the agent cannot resolve it", "Check the endpoint's allow list. The agent's log has details."),
+        StreamError.DestinationRefused => Finding.Broken(
+            Service, $"{_destination} refused the connection", "Check that the service is listening on that port."),
         StreamError.DestinationTimeout or StreamError.DestinationUnreachable => Finding.Broken(
-            Service, $"no TCP connection to {_destination}: {refusal.Message}", "See the routes and firewalls between the agent and that host."),
+            Service, $"no TCP connection to {_destination}: {refusal.Message}", "Check the routes and firewalls between the agent and that host."),
         StreamError.TooManyStreams => Finding.Broken("limits", $"no TCP connection: {refusal.Message}", "'pico status connections' shows who is connected."),
         StreamError.UnknownEndpoint when _destination is not null && isProxy is null => Finding.Broken(
-            "tunnel", $"no TCP connection: {refusal.Message}", $"A destination needs agents and nodes of 0.3.0 or later. {GiveToken}"),
+            "tunnel", $"no TCP connection: {refusal.Message}", $"A destination needs agents and servers running 0.3.0 or later. {GiveToken}"),
         StreamError.ServiceUnreachable or StreamError.ServiceTimeout =>
-            Finding.Broken(Service, $"no TCP connection: {refusal.Message}", "See that the service runs. The agent's log names its address and the cause."),
+            Finding.Broken(
+                Service, $"no TCP connection: {refusal.Message}", "Check that the service is running. The agent's log shows its address and the cause."),
         _ when HasCode(refusal, "address_not_permitted") => ServiceStep.AddressNotPermitted,
         _ when HasCode(refusal, "endpoint_not_permitted") => Finding.Broken(
-            "permission", $"no TCP connection: {refusal.Message}", "If the clients have another token or account, check with that one."),
+            "permission", $"no TCP connection: {refusal.Message}", "If the clients use a different token or account, check with that one."),
         _ => Finding.Broken("proxy port", $"no TCP connection: {refusal.Message}", GiveToken),
     };
 }

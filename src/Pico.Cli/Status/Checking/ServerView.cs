@@ -42,19 +42,19 @@ internal sealed class ServerView(AdminClient admin, string id)
             var finding = self.State switch
             {
                 "ready" => Finding.Good(step, $"{self.Id} is ready, one of {nodes.Count}"),
-                "draining" => Finding.Broken(step, $"{self.Id} is draining: it is about to stop and takes no new work", "Wait until it has been replaced, and ask another node meanwhile; a load balancer should watch /ready."),
-                _ => Finding.Broken(step, $"{self.Id} is not ready: it is {self.State}", self.Reason ?? "Its admin port says why under /ready. A node that has not joined its cluster waits for cluster.join; its log names whom it asks, and keys that it cannot read."),
+                "draining" => Finding.Broken(step, $"{self.Id} is draining: it is about to stop and accepts no new work", "Wait until it has been replaced, and query another server meanwhile; a load balancer should watch /ready."),
+                _ => Finding.Broken(step, $"{self.Id} is not ready: it is {self.State}", self.Reason ?? "/ready on its admin port shows why. A server that has not joined its cluster waits for cluster.join; its log lists the peers it tries and any unreadable keys."),
             };
             return (finding, nodes);
         }
         catch (AdminException e)
         {
-            return (Finding.Broken("admin port", e.Message, "Without the admin port nobody can say more; --server names it. It may run on another address than the proxy port."), []);
+            return (Finding.Broken("admin port", e.Message, "Further checks need the admin port; specify it with --server. Its address may differ from the proxy port's."), []);
         }
         catch (JsonException e)
         {
             var address = Secrets.HideInUrl(admin.Address.ToString());
-            return (Finding.Broken("admin port", $"{address} answered what this pico does not know: {e.Message}", "Use the server's own version of pico."), []);
+            return (Finding.Broken("admin port", $"{address} sent an unrecognized response: {e.Message}", "Use the server's own version of pico."), []);
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class ServerView(AdminClient admin, string id)
         }
         catch (AdminException e)
         {
-            return Finding.Broken(step, e.Message, "Ask again.");
+            return Finding.Broken(step, e.Message, "Try again.");
         }
     }
 
@@ -81,14 +81,14 @@ internal sealed class ServerView(AdminClient admin, string id)
         const string step = "tunnel";
         var down = nodes.Where(n => n.Link == "down" || n.State is "failed" or "suspect").Select(n => n.Id).ToHashSet();
         if (endpoint.Upstreams.All(u => down.Contains(u.NodeId)))
-            return Finding.Broken(step, $"all tunnels are at {Names(endpoint)}, which {nodes[0].Id} does not reach", "See that those nodes run, and that nodes reach each other at cluster.advertise-addr (TCP and UDP).");
+            return Finding.Broken(step, $"all tunnels are on {Names(endpoint)}, which {nodes[0].Id} cannot reach", "Check that those servers are running, and that servers can reach each other at cluster.advertise-addr (TCP and UDP).");
         var open = endpoint.Upstreams.Where(u => u.State == "open" && !down.Contains(u.NodeId)).Sum(u => u.Count);
         if (open == 0)
             return Finding.Doubtful(
-                step, $"all tunnels of it took no request lately ({endpoint.Reason ?? "left out"}) and are left out for now", "The step below tells why.");
+                step, $"all its tunnels recently failed requests ({endpoint.Reason ?? "ejected"}) and are temporarily skipped", "The next step shows why.");
         return open == endpoint.UpstreamCount
-            ? Finding.Good(step, $"all open, at {Names(endpoint)}")
-            : Finding.Doubtful(step, $"{open} of {endpoint.UpstreamCount} can be used", $"'pico status endpoint {endpoint.Id}' shows which cannot.");
+            ? Finding.Good(step, $"all open, on {Names(endpoint)}")
+            : Finding.Doubtful(step, $"{open} of {endpoint.UpstreamCount} can be used", $"'pico status endpoint {endpoint.Id}' shows the unusable ones.");
     }
 
     private static string Names(EndpointStatus endpoint) => string.Join(", ", endpoint.Upstreams.Select(u => u.NodeId).Distinct());

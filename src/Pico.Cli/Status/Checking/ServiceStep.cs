@@ -21,7 +21,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
 
     /// <summary>The finding if the endpoint refuses this machine's address, which says nothing about its service.</summary>
     public static Finding AddressNotPermitted { get; } = Finding.Doubtful(
-        Name, "not tried: the endpoint's access does not admit this machine's address", "Run the check where the clients run, with --proxy and --server.");
+        Name, "not tried: the endpoint's access rule does not allow this machine's address", "Run the check where the clients run, with --proxy and --server.");
 
     public async Task<Finding> RunAsync(CancellationToken cancellationToken)
     {
@@ -37,7 +37,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
         }
 
         if (token.Length == 0 && _endpoint.NeedsToken == true)
-            return JudgeUntried(Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client's token", AdviseToken()));
+            return JudgeUntried(Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client token", AdviseToken()));
 
         var request = new RealRequest(settings, token, time);
         var connection = new RealConnection(settings, token, _endpoint.TakesDestinations, time);
@@ -49,7 +49,9 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
 
         // The proxy port reports a private endpoint as unserved unless the client's token names it.
         var mayBeHidden = finding is { Verdict: CheckVerdict.Broken, Step: "tunnel" or "proxy port" } && SettingValues("access").Contains("private");
-        return mayBeHidden ? finding with { Advice = $"{finding.Advice} The endpoint is private, so only a token that names it in full sees it." } : finding;
+        return mayBeHidden
+            ? finding with { Advice = $"{finding.Advice} The endpoint is private, so only a token that lists its exact ID can see it." }
+            : finding;
     }
 
     // True if the request must go through a tunnel as with `pico forward`.
@@ -70,12 +72,12 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
     private Finding JudgeUntried(Finding untried)
     {
         if (server.InCluster is { ServiceError: { } serviceError, IsServiceErrorStale: false })
-            return Finding.Broken(Name, $"its last connection failed. {serviceError}", $"See that the service runs, at that address. {untried.Advice}");
+            return Finding.Broken(Name, $"its last connection failed. {serviceError}", $"Check that the service is running at that address. {untried.Advice}");
         if (_endpoint.State == EndpointState.Unavailable)
-            return Finding.Broken("tunnel", $"none can be used: {_endpoint.Reason ?? "all are left out"}", $"See the agent and its log. {untried.Advice}");
+            return Finding.Broken("tunnel", $"none can be used: {_endpoint.Reason ?? "all are ejected"}", $"Check the agent and its log. {untried.Advice}");
         var trouble = (server.InCluster ?? _endpoint) switch
         {
-            { ServiceError: { } error, FailingSince: var since } => $". It failed at {ConsoleText.Time(since)}, and may be back. {error}",
+            { ServiceError: { } error, FailingSince: var since } => $". It failed at {ConsoleText.Time(since)}, and may have recovered. {error}",
             { Reason: { } reason } => $". Its clients' last error: {reason}",
             _ => "",
         };
@@ -86,7 +88,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
     {
         var client = SettingValues("clients").FirstOrDefault()?.Split(", ")[0];
         if (client?.Split('/') is not [var @namespace, var name] || SettingValues("client-audience").FirstOrDefault() is not { } audience)
-            return $"To try the service, give a token that names {_endpoint.Id} with --client-token-file.";
+            return $"To try the service, specify a token that names {_endpoint.Id} with --client-token-file.";
         return "To try the service, add --client-token-file /dev/stdin (and -i to kubectl exec), and pipe this into it: "
             + $"kubectl -n {@namespace} create token {(name == "*" ? "default" : name)} --audience {audience}";
     }

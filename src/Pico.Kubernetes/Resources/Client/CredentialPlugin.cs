@@ -71,11 +71,11 @@ internal sealed class CredentialPlugin(KubeConfigPart exec, TimeProvider time) :
             await process.WaitForExitAsync(patience.Token);
             var status = process.ExitCode == 0 ? JsonNode.Parse(output)?["status"] : throw new FormatException($"exit code {process.ExitCode}");
             var credential = new Credential((string?)status?["token"], (string?)status?["clientCertificateData"], (string?)status?["clientKeyData"], (DateTimeOffset?)status?["expirationTimestamp"]);
-            return credential is { Token: null, Certificate: null } ? throw new FormatException("it gave neither a token nor a certificate") : credential;
+            return credential is { Token: null, Certificate: null } ? throw new FormatException("it returned neither a token nor a certificate") : credential;
         }
         catch (Exception e) when (e is Win32Exception or JsonException or FormatException or InvalidOperationException or OperationCanceledException)
         {
-            throw new HttpRequestException($"the credential plugin {command} failed: {(patience.IsCancellationRequested ? $"no answer within {Patience.TotalMinutes} minutes" : e.Message)}", e);
+            throw new HttpRequestException($"the credential plugin {command} failed: {(patience.IsCancellationRequested ? $"no response within {Patience.TotalMinutes} minutes" : e.Message)}", e);
         }
     }
 

@@ -61,7 +61,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         var page = await SendAsync<ListPage<JsonElement>>(
             HttpMethod.Get, type.Path(query.Namespace) + query.Write(("limit", $"{limit}"), ("continue", @continue)), null, null, cancellationToken);
         return string.IsNullOrEmpty(page.Metadata.ResourceVersion)
-            ? throw new InvalidDataException("The answer is no list of the Kubernetes API: it has no resource version.")
+            ? throw new InvalidDataException("The response is not a Kubernetes API list: it has no resource version.")
             : new ListPage<T> { Metadata = page.Metadata, Items = [.. (page.Items ?? []).Select(KubeJson.Deserialize<T>)] };
     }
 
@@ -193,7 +193,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new TimeoutException("The watch stood still.");
+            throw new TimeoutException("The watch stalled.");
         }
     }
 
@@ -224,7 +224,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
                 buffer.Position = 0;
                 return KubeJson.Deserialize<TResult>(buffer);
             },
-            $"The API server did not answer within {CallTimeout.TotalSeconds} s.",
+            $"The API server did not respond within {CallTimeout.TotalSeconds} s.",
             cancellationToken);
 
     /// <summary>Gives a response of success, whose body is still to be read. Repeats the request when the API server asks for that.</summary>
@@ -270,7 +270,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new TimeoutException("The API server does not answer.");
+            throw new TimeoutException("The API server is not responding.");
         }
         catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.SecureConnectionError)
         {

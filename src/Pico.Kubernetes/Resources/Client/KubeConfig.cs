@@ -19,7 +19,7 @@ internal static class KubeConfig
         var context = Find("context", current);
         var cluster = Find("cluster", context["cluster"].Text);
         if (!Uri.TryCreate(cluster["server"].Text, UriKind.Absolute, out var server) || server.Scheme is not ("http" or "https"))
-            throw Wrong($"no server such as https://example.com:6443 for the context '{current}'");
+            throw Wrong($"no valid server URL (such as https://example.com:6443) for the context '{current}'");
 
         var configuration = new KubernetesClientConfiguration
         {
@@ -42,7 +42,7 @@ internal static class KubeConfig
             files = ReadFiles();
             var present = Find("cluster", context["cluster"].Text);
             if (present["server"].Text != cluster["server"].Text)
-                throw Wrong("another server than at the start");
+                throw Wrong("a different server than at startup");
             var user = userName is null ? default : Find("user", userName);
             var read = new KubeCertificates(Data(present, "certificate-authority"), Data(user, "client-certificate"), Data(user, "client-key"));
             return plugin is null ? read : await plugin.AddCertificateAsync(read);

@@ -33,7 +33,7 @@ internal readonly record struct KubeConfigPart(YamlNode? Node, string Folder)
         catch (Exception e) when (e is InvalidOperationException or ArgumentException or OverflowException or IndexOutOfRangeException)
         {
             // YamlDotNet's scanner throws these for some broken texts.
-            throw new FormatException($"{file} is not YAML", e);
+            throw new FormatException($"{file} is not valid YAML", e);
         }
 
         return new(yaml.Documents.FirstOrDefault()?.RootNode, Path.GetDirectoryName(Path.GetFullPath(file))!);

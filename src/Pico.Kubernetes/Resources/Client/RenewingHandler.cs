@@ -71,7 +71,7 @@ internal sealed partial class RenewingHandler(KubeSettings settings, Func<KubeCe
         {
             var certificates = await settings.ReadCertificatesAsync();
             if (IsIncomplete(certificates))
-                throw new FormatException("an authority, certificate or key is now empty or missing");
+                throw new FormatException("a CA, certificate or key is now empty or missing");
             lock (_lock)
             {
                 if (_isDisposed || certificates == _certificates)

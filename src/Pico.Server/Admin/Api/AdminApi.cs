@@ -40,7 +40,7 @@ internal sealed partial class AdminApi(AdminResources resources, NodeReporter no
     public void Dispose() => _looks.Dispose();
 
     private static AdminAnswer NotFound(string path) => AdminAnswer.OfProblem(
-        StatusCodes.Status404NotFound, "not_found", $"There is no '{(path.Length <= 100 ? path : path[..100])}': /openapi.json says what there is.");
+        StatusCodes.Status404NotFound, "not_found", $"Path '{(path.Length <= 100 ? path : path[..100])}' not found: see /openapi.json for valid paths.");
 
     private static AdminAnswer Invalid(QueryException exception) => AdminAnswer.OfProblem(StatusCodes.Status400BadRequest, "invalid_query", exception.Message);
 
@@ -54,7 +54,7 @@ internal sealed partial class AdminApi(AdminResources resources, NodeReporter no
             if (query.Text(AdminParameter.Node) is not { } node || node == nodes.NodeId)
                 return LookAsync(resource, name, query, cancellationToken);
             return isFromPeer
-                ? throw new QueryException($"This is the node {nodes.NodeId}: what has come over a peer link goes no further.")
+                ? throw new QueryException($"Server {nodes.NodeId} does not forward a query that arrived over a peer link.")
                 : AskPeerAsync(node, path, queryString, cancellationToken);
         }
         catch (QueryException exception)
@@ -79,7 +79,7 @@ internal sealed partial class AdminApi(AdminResources resources, NodeReporter no
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
             LogFault(exception, resource.Path);
-            return AdminAnswer.OfProblem(StatusCodes.Status500InternalServerError, "internal_error", "A fault of the node's own; its log says more.");
+            return AdminAnswer.OfProblem(StatusCodes.Status500InternalServerError, "internal_error", "Internal error. See the server's log for details.");
         }
     }
 
@@ -89,7 +89,7 @@ internal sealed partial class AdminApi(AdminResources resources, NodeReporter no
         if (!await _looks.WaitAsync(Patience, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.ForceYielding))
         {
             return AdminAnswer.OfProblem(
-                StatusCodes.Status503ServiceUnavailable, "overloaded", "The node has as many questions as it answers at once. Ask again later.");
+                StatusCodes.Status503ServiceUnavailable, "overloaded", "The server is handling too many queries. Try again later.");
         }
 
         try
@@ -106,7 +106,7 @@ internal sealed partial class AdminApi(AdminResources resources, NodeReporter no
     {
         var question = $"{path}{queryString}";
         if (question.Length > PeerQuestion.MaxQuestion / 4) // characters that take four bytes
-            return Invalid(new QueryException("The query is too long for another node."));
+            return Invalid(new QueryException("The query is too long to forward to another server."));
         try
         {
             var answer = await cluster.AskAsync(node, question, cancellationToken);
@@ -121,7 +121,7 @@ internal sealed partial class AdminApi(AdminResources resources, NodeReporter no
         }
         catch (JsonException)
         {
-            return AdminAnswer.OfProblem(StatusCodes.Status502BadGateway, "node_unreachable", $"The answer of the node '{node}' is not understood.");
+            return AdminAnswer.OfProblem(StatusCodes.Status502BadGateway, "node_unreachable", $"Server '{node}' returned an invalid response.");
         }
     }
 

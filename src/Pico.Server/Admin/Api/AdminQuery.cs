@@ -31,14 +31,14 @@ internal sealed class AdminQuery
             var (name, value) = (pair.DecodeName().ToString(), pair.DecodeValue().ToString());
             if (!known.Any(p => p.Name == name))
             {
-                var all = known.Count == 0 ? "it takes none" : $"it takes {string.Join(", ", known.Select(p => p.Name))}";
-                throw new QueryException($"This path knows no parameter '{(name.Length <= 100 ? name : name[..100])}': {all}.");
+                var all = known.Count == 0 ? "this path accepts none" : $"this path accepts {string.Join(", ", known.Select(p => p.Name))}";
+                throw new QueryException($"Unknown parameter '{(name.Length <= 100 ? name : name[..100])}': {all}.");
             }
 
             if (value.Length > MaxValue)
                 throw new QueryException($"{name} is longer than {MaxValue} characters.");
             if (!query._values.TryAdd(name, value))
-                throw new QueryException($"{name} stands there twice.");
+                throw new QueryException($"{name} is specified twice.");
         }
 
         return query;
@@ -67,7 +67,7 @@ internal sealed class AdminQuery
         cursor = null;
         if (Text(AdminParameter.Continue) is not { } value)
             return false;
-        cursor = PageCursor.TryParse(value) ?? throw QueryException.Of(AdminParameter.Continue.Name, value, "what a former page gave as continue");
+        cursor = PageCursor.TryParse(value) ?? throw QueryException.Of(AdminParameter.Continue.Name, value, "the continue token of a previous page");
         return true;
     }
 }

@@ -17,20 +17,20 @@ internal sealed class AdminResources(
     public IReadOnlyList<AdminResource> All { get; } =
     [
         .. fleet.All,
-        new("/status/nodes", "The nodes of the cluster, the one that answers first.", typeof(StatusPage<NodeStatus>), [AdminParameter.Search, AdminParameter.Zone],
+        new("/status/nodes", "The cluster's servers, starting with the one that responds.", typeof(StatusPage<NodeStatus>), [AdminParameter.Search, AdminParameter.Zone],
             (_, query) => AdminAnswer.Of(Nodes(nodes, query))),
-        new("/status/tunnels", "The agents' tunnels that end at the node, the oldest first.", typeof(StatusPage<TunnelStatus>), TunnelList.Parameters,
+        new("/status/tunnels", "The agent tunnels on this server, oldest first.", typeof(StatusPage<TunnelStatus>), TunnelList.Parameters,
             (_, query) => AdminAnswer.Of(tunnels.List(query))),
-        new(PortReporter.Path, "The node's ports that lead to one endpoint, and the agents that serve them.", typeof(PortPage), [],
+        new(PortReporter.Path, "The server's dedicated endpoint ports, and the agents that serve them.", typeof(PortPage), [],
             (_, _) => AdminAnswer.Of(ports.Report())),
-        new("/status/gossip", "The gossip as the node knows it.", typeof(GossipStatus), [],
+        new("/status/gossip", "The server's gossip state.", typeof(GossipStatus), [],
             (_, _) => gossip.Report() is { } report ? AdminAnswer.Of(report) : AdminAnswer.OfProblem(
-                StatusCodes.Status404NotFound, "no_cluster", "The node takes part in no cluster: it was not told to join others (cluster.join), and none has joined it.")),
-        new(OwnReport.Path, "What only this node knows. Other nodes ask for it to show the cluster.", typeof(NodeReport), [],
+                StatusCodes.Status404NotFound, "no_cluster", "The server is not part of a cluster: cluster.join is not set, and no other server has joined it.")),
+        new(OwnReport.Path, "This server's local state. Other servers query it to build the cluster view.", typeof(NodeReport), [],
             (_, _) => AdminAnswer.Of(own.Report())),
-        new("/status/codes", "What the codes of x-pico-error mean.", typeof(StatusPage<ErrorCode>), [],
+        new("/status/codes", "Descriptions of the x-pico-error codes.", typeof(StatusPage<ErrorCode>), [],
             (_, _) => AdminAnswer.Of(new StatusPage<ErrorCode>(ErrorCode.All, ErrorCode.All.Count, Continue: null))),
-        new(EventsPath, "What happened lately, the oldest first. The node remembers a thousand events.", typeof(EventPage), [AdminParameter.After, AdminParameter.Limit],
+        new(EventsPath, "Recent events, oldest first. The server keeps the last 1,000.", typeof(EventPage), [AdminParameter.After, AdminParameter.Limit],
             (_, query) => AdminAnswer.Of(query.Text(AdminParameter.After) is { } after ? events.Read(after, query.Limit()) : events.ReadLast(query.Limit()))),
     ];
 

@@ -31,9 +31,9 @@ internal sealed class EndpointList(RouteTable routes, EndpointReporter endpoints
         var holder = query.Text(AdminParameter.Holder);
         var sort = query.Choice(AdminParameter.Sort) ?? (cluster is null ? "id" : OfflineFirst);
         if (query.TryContinue(out var after) && after.Sort != sort)
-            throw new QueryException("continue belongs to a page that was sorted otherwise.");
+            throw new QueryException("The continue token is for a different sort order.");
         if (state == "offline" && cluster is null)
-            throw new QueryException("state=offline needs scope=cluster.");
+            throw new QueryException("state=offline requires scope=cluster.");
 
         var selection = new PageSelection<EndpointView>(query.Limit(), after);
         var needsLook = onEach is not null || state is not null || sort is not ("id" or OfflineFirst);

@@ -22,5 +22,5 @@ internal sealed class EndpointResource(ClusterViews views, EndpointDetails detai
 
     private AdminAnswer Unknown(string id) => AdminAnswer.OfProblem(
         StatusCodes.Status404NotFound, "unknown_endpoint",
-        $"Nobody listens on an endpoint '{(id.Length <= 100 ? id : id[..100])}', as far as the node {status.NodeId} knows.");
+        $"No agent serves endpoint '{(id.Length <= 100 ? id : id[..100])}', according to server {status.NodeId}.");
 }

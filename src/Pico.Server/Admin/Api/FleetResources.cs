@@ -9,13 +9,13 @@ internal sealed class FleetResources(
 {
     public IReadOnlyList<AdminResource> All { get; } =
     [
-        new("/status", "Totals, nodes, the first endpoints and tunnels, gossip; with scope=cluster also what is wrong.", typeof(ServerStatus),
+        new("/status", "Totals, servers, gossip, and the first endpoints and tunnels. scope=cluster adds problems.", typeof(ServerStatus),
             EndpointList.Parameters, views.IfAsked((query, cluster) => AdminAnswer.Of(status.Report(query, cluster)))),
-        new("/status/endpoints", "The endpoints that have an upstream at any node; with scope=cluster also offline ones.", typeof(StatusPage<EndpointStatus>),
+        new("/status/endpoints", "Endpoints with an upstream on any server. scope=cluster adds offline ones.", typeof(StatusPage<EndpointStatus>),
             EndpointList.Parameters, views.IfAsked((query, cluster) => AdminAnswer.Of(endpoints.List(query, cluster)))),
         new("/status/endpoints/{id}", "One endpoint, with all of its upstreams and its settings.", typeof(EndpointStatus),
             [AdminParameter.Scope], endpoint.PrepareAsync),
-        new("/status/customers", "The cluster's customers; by default those with trouble first.", typeof(StatusPage<CustomerStatus>),
+        new("/status/customers", "The cluster's customers. By default, those with problems come first.", typeof(StatusPage<CustomerStatus>),
             CustomerPages.Parameters, views.Always((query, cluster) => AdminAnswer.Of(customers.List(query, cluster)))),
         .. lists.All,
     ];

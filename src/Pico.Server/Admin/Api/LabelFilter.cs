@@ -18,6 +18,6 @@ internal sealed class LabelFilter
             ? (key, (string?)value, term.Contains("!=", StringComparison.Ordinal))
             : term.StartsWith('!') ? (term[1..].Trim(), null, true) : (term, null, false);
         var isWrong = parsed.Key.Length == 0 || parsed.Key.AsSpan().ContainsAny(" !()") || parsed.Value.AsSpan().ContainsAny("=!");
-        return isWrong ? throw QueryException.Of(AdminParameter.Selector.Name, term, "KEY=VALUE, KEY!=VALUE, KEY or !KEY, with commas between") : parsed;
+        return isWrong ? throw QueryException.Of(AdminParameter.Selector.Name, term, "KEY=VALUE, KEY!=VALUE, KEY or !KEY, separated by commas") : parsed;
     }
 }

@@ -23,15 +23,15 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
         var paths = new JsonObject();
         foreach (var resource in resources)
             paths[resource.Path] = new JsonObject { ["get"] = Operation(resource, schemas) };
-        paths["/health"] = Text("Says that the process is alive.", "alive");
-        paths["/ready"] = Text("Says whether the node takes work: 503 while it starts, joins its cluster or drains.", "ready", "503");
-        paths["/metrics"] = Text("Metrics, for Prometheus.", "metrics");
+        paths["/health"] = Text("Reports that the process is alive.", "alive");
+        paths["/ready"] = Text("Reports whether the server is ready: 503 while it is starting, joining its cluster or draining.", "ready", "503");
+        paths["/metrics"] = Text("Prometheus metrics.", "metrics");
         paths["/openapi.json"] = Text("This document.", "describe");
-        paths["/drain"] = new JsonObject { ["post"] = Text("Asks the node to drain and to end. Without admin.auth from the node's own machine only.", "drain", "202", "403")["get"]!.DeepClone() };
+        paths["/drain"] = new JsonObject { ["post"] = Text("Drains and stops the server. Without admin.auth, allowed only from localhost.", "drain", "202", "403")["get"]!.DeepClone() };
         paths["/log-level"] = Setting(
-            "The levels of the server's log, and for how long they hold.", "LogLevel", "level, category (what names begin with; none: all) and for (seconds).");
+            "The server's log levels, and when they expire.", "LogLevel", "level, category (a name prefix; default: all) and for (seconds).");
         paths["/access-log"] = Setting(
-            "Whether there is an access log, of which share of requests, and for how long.", "AccessLog", "enabled (true, false, default), sample (0 to 1) and for (seconds).");
+            "Whether the access log is enabled, its sample rate, and when these settings expire.", "AccessLog", "enabled (true, false, default), sample (0 to 1) and for (seconds).");
         var document = new JsonObject
         {
             ["openapi"] = "3.1.0",
@@ -39,7 +39,7 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
             {
                 ["title"] = "Pico Admin API",
                 ["version"] = software[(software.IndexOf('/', StringComparison.Ordinal) + 1)..],
-                ["description"] = "What a node of Pico knows. Every path of /status and /events is also a stream, for whoever accepts text/event-stream.",
+                ["description"] = "The state of a Pico server. Every /status and /events path can also be streamed with Accept: text/event-stream.",
             },
             ["security"] = new JsonArray(new JsonObject(), new JsonObject { ["token"] = new JsonArray() }),
             ["paths"] = paths,
@@ -55,7 +55,7 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
     private static JsonObject Setting(string summary, string name, string parameters) => new()
     {
         ["get"] = Text(summary, "say" + name)["get"]!.DeepClone(),
-        ["put"] = Text($"Sets them by the parameters {parameters} Without admin.auth from the node's own machine only.", "set" + name, "400", "403")["get"]!.DeepClone(),
+        ["put"] = Text($"Changes these settings. Parameters: {parameters} Without admin.auth, allowed only from localhost.", "set" + name, "400", "403")["get"]!.DeepClone(),
     };
 
     private static JsonObject Operation(AdminResource resource, JsonObject schemas)
@@ -104,7 +104,7 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
 
     private static JsonObject Problem() => new()
     {
-        ["description"] = "A problem (RFC 9457).",
+        ["description"] = "Problem details (RFC 9457).",
         ["content"] = new JsonObject { ["application/problem+json"] = new JsonObject { ["schema"] = Reference("Problem") } },
     };
 

@@ -4,7 +4,7 @@ namespace Pico.Server.Admin.Api;
 internal sealed class QueryException(string message) : Exception(message)
 {
     /// <summary>A value that is not what it should be.</summary>
-    public static QueryException Of(string name, string value, string right) => new($"{name}={Cut(value)} is not valid: {right}.");
+    public static QueryException Of(string name, string value, string right) => new($"{name}={Cut(value)} is not valid: expected {right}.");
 
     private static string Cut(string value) => value.Length <= 100 ? value : string.Concat(value.AsSpan(0, 100), "…");
 }

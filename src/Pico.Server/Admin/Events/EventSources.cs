@@ -43,7 +43,7 @@ internal sealed class EventSources(EventLog log)
         services.GetRequiredService<LimitMetrics>().Reached += (limit, who, hits) => log.Add(
             EventKind.LimitReached, EventLevel.Warning, LimitNames.Of(limit), $"{LimitNames.Of(limit)} was reached by {who}; {hits} refusals so far.");
         var node = services.GetRequiredService<NodeIdentity>();
-        services.GetRequiredService<NodeLifecycle>().DrainBegan += () => log.Add(EventKind.NodeDraining, EventLevel.Warning, node.Id, "This node drains.");
+        services.GetRequiredService<NodeLifecycle>().DrainBegan += () => log.Add(EventKind.NodeDraining, EventLevel.Warning, node.Id, "Server is draining.");
     }
 
     private void OnRefused(AgentRefusal refusal)
@@ -54,7 +54,7 @@ internal sealed class EventSources(EventLog log)
         var reason = refusal.Customer.Length > 0 ? refusal.Why.Replace($" at {refusal.Address}:", ":", StringComparison.Ordinal) : refusal.Why;
         if (log.CountIfRepeated(refusal.Who, reason, refusal.Endpoints, refusal.Customer))
             return;
-        var why = untold == 0 ? reason : $"{reason} ({untold} refusals before were not told, since there were many.)";
+        var why = untold == 0 ? reason : $"{reason} ({untold} earlier refusals were suppressed.)";
         log.Add(EventKind.AgentRefused, EventLevel.Warning, refusal.Who, why, refusal.Endpoints, refusal.Customer);
     }
 
@@ -97,7 +97,7 @@ internal sealed class EventSources(EventLog log)
         void Add(EventKind kind, EventLevel level, EndpointUpstreams endpoint, string what)
         {
             if (routes.Offline.IsMissed(endpoint))
-                log.Add(kind, level, endpoint.EndpointId, $"The endpoint {endpoint.EndpointId} {what}.");
+                log.Add(kind, level, endpoint.EndpointId, $"Endpoint {endpoint.EndpointId} {what}.");
         }
     }
 
@@ -106,11 +106,11 @@ internal sealed class EventSources(EventLog log)
         connector.Ejected += (upstream, error) =>
         {
             var detail = upstream.FailureDetail is { Length: > 0 } said ? $" ({said.TrimEnd('.')})" : "";
-            var message = $"The upstream of {upstream.EndpointId} at {upstream.Description} is left out for now: {Words(error)}{detail}.";
+            var message = $"The upstream of {upstream.EndpointId} at {upstream.Description} is temporarily excluded: {Words(error)}{detail}.";
             log.Add(EventKind.UpstreamEjected, EventLevel.Error, upstream.EndpointId, message);
         };
         connector.Recovered += upstream => log.Add(
-            EventKind.UpstreamRecovered, EventLevel.Info, upstream.EndpointId, $"The upstream of {upstream.EndpointId} at {upstream.Description} works again.");
+            EventKind.UpstreamRecovered, EventLevel.Info, upstream.EndpointId, $"The upstream of {upstream.EndpointId} at {upstream.Description} recovered.");
     }
 
     // ServiceUnreachable → service unreachable
@@ -118,19 +118,19 @@ internal sealed class EventSources(EventLog log)
 
     private void Listen(PeerDirectory peers)
     {
-        peers.Came += peer => log.Add(EventKind.NodeJoined, EventLevel.Info, peer.Life.NodeId, $"Node {peer.Life.NodeId} at {peer.Member.Address} has joined.");
-        peers.Drains += peer => log.Add(EventKind.NodeDraining, EventLevel.Warning, peer.Life.NodeId, $"Node {peer.Life.NodeId} drains.");
+        peers.Came += peer => log.Add(EventKind.NodeJoined, EventLevel.Info, peer.Life.NodeId, $"Server {peer.Life.NodeId} at {peer.Member.Address} joined.");
+        peers.Drains += peer => log.Add(EventKind.NodeDraining, EventLevel.Warning, peer.Life.NodeId, $"Server {peer.Life.NodeId} is draining.");
         peers.Went += (peer, reason) =>
         {
             var (kind, level, what) = reason switch
             {
                 MemberDownReason.Left => (EventKind.NodeLeft, EventLevel.Info, "has drained and stopped"),
-                MemberDownReason.Replaced when peer.IsDraining => (EventKind.NodeLeft, EventLevel.Info, "was started again"),
-                MemberDownReason.Replaced => (EventKind.NodeFailed, EventLevel.Error, "has crashed, and was started again"),
+                MemberDownReason.Replaced when peer.IsDraining => (EventKind.NodeLeft, EventLevel.Info, "has restarted"),
+                MemberDownReason.Replaced => (EventKind.NodeFailed, EventLevel.Error, "has crashed and restarted"),
                 MemberDownReason.Declared => (EventKind.NodeFailed, EventLevel.Error, "is down: its pod is gone"),
-                _ => (EventKind.NodeFailed, EventLevel.Error, "is down: it does not answer"),
+                _ => (EventKind.NodeFailed, EventLevel.Error, "is down: it is not responding"),
             };
-            log.Add(kind, level, peer.Life.NodeId, $"Node {peer.Life.NodeId} at {peer.Member.Address} {what}.");
+            log.Add(kind, level, peer.Life.NodeId, $"Server {peer.Life.NodeId} at {peer.Member.Address} {what}.");
         };
     }
 }

@@ -170,9 +170,9 @@ internal sealed class AgentHistory(
                 "Many agents lost their connections at once: check your load balancer and your network.",
             TunnelError.None => Outage.Closed,
             null or TunnelError.TransportLost or TunnelError.TooManyTunnels =>
-                "The connection broke: the agent was killed, or its network or your load balancer failed.",
-            TunnelError.PingTimeout => "The agent stopped answering: its machine, its network or your load balancer is down.",
-            _ => $"The tunnel ended: {EventLog.Cut(end.Message.Length > 0 ? end.Message : $"{end.Error}").TrimEnd('.')}.",
+                "The connection was lost: the agent was killed, or its network or your load balancer failed.",
+            TunnelError.PingTimeout => "The agent stopped responding: its host, its network or your load balancer is down.",
+            _ => $"The tunnel closed: {EventLog.Cut(end.Message.Length > 0 ? end.Message : $"{end.Error}").TrimEnd('.')}.",
         };
     }
 
@@ -198,7 +198,7 @@ internal sealed class AgentHistory(
     {
         var wasReplaced = WasReplaced(tunnel);
         var departure = wasReplaced
-            ? DepartureOf(tunnel, "The agent moved to another tunnel, which is gone too.")
+            ? DepartureOf(tunnel, "The agent moved to another tunnel, which has also closed.")
             : DepartureOf(tunnel, ReasonOf(tunnel), HasEndedInOrder(tunnel));
         _ends.GetOrCreateValue(tunnel).Value = departure;
         // Skip a replaced tunnel. It can outlive its successor, whose end is the real reason for the departure.
@@ -213,8 +213,8 @@ internal sealed class AgentHistory(
         if (upstream is not LocalUpstream { Record: { } tunnel })
             return;
         var reason = tunnel.IsInUse
-            ? "The agent no longer registers it: a health check failed, or its configuration or its permission changed."
-            : "The agent is leaving.";
+            ? "The agent no longer registers it: a health check failed, or its configuration or permissions changed."
+            : "The agent is disconnecting.";
         _withdrawals.Set(upstream.EndpointId, new Withdrawal(DepartureOf(tunnel, reason), IsLeaving: !tunnel.IsInUse, _ends.GetOrCreateValue(tunnel)));
     }
 
@@ -255,7 +255,7 @@ internal sealed class AgentHistory(
         if (error == StreamError.ServiceUnreachable)
             RecordService(upstream, ExplainService(CannotConnect, upstream.FailureDetail));
         else if (error == StreamError.ServiceTimeout)
-            RecordService(upstream, ExplainService("The service accepted no connection in time", upstream.FailureDetail));
+            RecordService(upstream, ExplainService("The connection to the service timed out", upstream.FailureDetail));
     }
 
     private void RecordService(Upstream upstream, string? error)

@@ -41,7 +41,7 @@ internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSett
         return
         [
             AwaitsCustomers
-                ? new(name, customers.FileError ?? "The node has not read the records, so it admits no customer. Its log says why.")
+                ? new(name, customers.FileError ?? "The server has not loaded the PicoCustomers, so it rejects all customers. See its log for the cause.")
                 : new(name, customers.FileError, customers.List.Digest, _customers.Earlier()),
             // The kubelet does not update a lingering pod's files, so the node may keep revocations that other nodes have dropped.
             // Extra revocations grant no access, so omit the digest, which would flag the lists as different.

@@ -63,7 +63,7 @@ internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
             after = page.Continue;
         }
 
-        return after is null ? tunnels : throw new QuestionException(502, "answer_too_large", $"The node '{node}' has too many tunnels to list.");
+        return after is null ? tunnels : throw new QuestionException(502, "answer_too_large", $"Server '{node}' has too many tunnels to list.");
     }
 
     private async Task<List<ServerEvent>> EventsAsync(string node, string question) =>
@@ -75,7 +75,7 @@ internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
         // The answer arrives on a socket's thread, which parsing would block. So yield to the thread pool.
         var answer = await cluster.AskAsync(node, question, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         if (answer.Status != StatusCodes.Status200OK)
-            throw new QuestionException(answer.Status, "node_unreachable", $"The node '{node}' answered {answer.Status}.");
-        return JsonSerializer.Deserialize(answer.Json.Span, type) ?? throw new JsonException("The answer is empty.");
+            throw new QuestionException(answer.Status, "node_unreachable", $"Server '{node}' returned status {answer.Status}.");
+        return JsonSerializer.Deserialize(answer.Json.Span, type) ?? throw new JsonException("The response is empty.");
     }
 }

@@ -105,10 +105,10 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
     {
         var reason = node switch
         {
-            { State: "failed" } => "It stopped answering, and was taken out of the cluster.",
-            { State: "suspect" } => "It has not answered lately.",
+            { State: "failed" } => "It stopped responding and was removed from the cluster.",
+            { State: "suspect" } => "It has not responded recently.",
             { State: "starting", Reason: not null } => node.Reason,
-            { State: "ready" } when cluster.Others.Unanswered.Contains(node.Id) => "It gave no report, so its traffic and its agents are missing here.",
+            { State: "ready" } when cluster.Others.Unanswered.Contains(node.Id) => "It did not report its status, so its traffic and agents are not shown.",
             _ => null,
         };
         return reason is null ? null : new ClusterProblem("node", node.Id, node.State == "ready" ? "silent" : node.State, reason);

@@ -29,22 +29,22 @@ internal sealed class CustomerMetrics
         (_customers, _lifecycle, _views, _reporter, _own) = (customers, lifecycle, views, reporter, own);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge(
-            "pico.customers", MeasureStates, "{customer}", "Customers whose records have endpoints. Each ready node counts the whole cluster.");
+            "pico.customers", MeasureStates, "{customer}", "Customers that have endpoints. Each ready server counts the whole cluster.");
         meter.CreateObservableGauge(
             SeriesLimits.PerCustomer, MeasureOffline, null,
             "1 for each customer that has no agent and is not suspended. Only the last 1,000 to go offline are listed.");
         meter.CreateObservableGauge(
-            "pico.customers.warned", MeasureWarnings, "{customer}", "Customers with a warning about the agents that have a tunnel to this node.");
+            "pico.customers.warned", MeasureWarnings, "{customer}", "Customers with a warning about agents connected to this server.");
         meter.CreateObservableCounter(
-            SeriesLimits.CustomerBytes, MeasureBytes, "By", "Payload in a customer's tunnels to this node; the 2,000 customers with the most.");
+            SeriesLimits.CustomerBytes, MeasureBytes, "By", "Payload bytes in a customer's tunnels to this server (top 2,000 customers).");
         meter.CreateObservableGauge(
             SeriesLimits.CustomerConnections, MeasureConnections, "{connection}",
-            "Open connections to a customer's services through its tunnels to this node, idle ones included; the same customers.");
+            "Open connections, including idle ones, through a customer's tunnels to this server (top 2,000 customers).");
         meter.CreateObservableGauge(
-            SeriesLimits.CustomerAgents, MeasureAgents, "{agent}", "A customer's agents that have a tunnel to this node; the same customers.");
+            SeriesLimits.CustomerAgents, MeasureAgents, "{agent}", "A customer's agents connected to this server (top 2,000 customers).");
         meter.CreateObservableGauge(
             "pico.endpoints.offline", () => routes.Offline.All.Count(), "{endpoint}",
-            "Endpoints without an agent that are expected, or were lost within a day.");
+            "Endpoints without an agent that are expected or were lost in the last day.");
     }
 
     // A node that has not joined the cluster knows no routes, and would report every customer as offline.

@@ -19,9 +19,9 @@ internal sealed class HealthMetrics
     {
         (_lists, _certificates, _time) = (lists, certificates, time);
         var meter = ServerMeter.Of(meters);
-        meter.CreateObservableGauge("pico.certificate.remaining", MeasureCertificates, "s", "Time until the certificate of a port ends; negative afterwards.");
-        meter.CreateObservableGauge("pico.list.broken", MeasureBroken, null, "1 if the node cannot put all of a list in force.");
-        meter.CreateObservableGauge("pico.list.digest", MeasureDigests, null, "A number that is equal at nodes that have the same list; 0 for an empty one.");
+        meter.CreateObservableGauge("pico.certificate.remaining", MeasureCertificates, "s", "Time until a port's certificate expires; negative once expired.");
+        meter.CreateObservableGauge("pico.list.broken", MeasureBroken, null, "1 if the server cannot fully apply a list.");
+        meter.CreateObservableGauge("pico.list.digest", MeasureDigests, null, "Checksum of a list, for comparing servers; 0 if the list is empty.");
     }
 
     private static KeyValuePair<string, object?> List(string name) => new("list", name);

@@ -79,7 +79,7 @@ internal static class PageFiles
         ".css" => "text/css; charset=utf-8",
         ".js" => "text/javascript; charset=utf-8",
         ".svg" => "image/svg+xml",
-        var other => throw new InvalidOperationException($"The status page has no files of the kind {other}."),
+        var other => throw new InvalidOperationException($"The status page has no files of type {other}."),
     };
 
     private sealed record PageFile(byte[] Content, string ContentType, string ETag);

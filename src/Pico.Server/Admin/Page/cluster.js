@@ -19,7 +19,7 @@ export class Cluster {
     this.#zones.update(zones);
     const links = nodes.filter((n) => n.link === "down" && n.state !== "left" && n.state !== "failed").length;
     setText(find("cluster-summary"), nodes.length === 1 && !status.gossip
-      ? "One server, without a cluster"
+      ? "Single server (no cluster)"
       : `${counted(nodes.length, "server", "servers")} in ${counted(zones.length, "zone", "zones")}`
         + (links ? `, ${counted(links, "link down", "links down")}` : ""));
     this.#draw(nodes);
@@ -70,11 +70,11 @@ function nodeRow() {
       setAttribute(tag, "data-state", node.state);
       setAttribute(top, "data-state", node.state);
       setText(facts, node.lingering
-        ? `waits for ${counted(node.lingering.sessions, "connection", "connections")} until ${clock(new Date(node.lingering.until))}`
+        ? `waiting for ${counted(node.lingering.sessions, "connection", "connections")} until ${clock(new Date(node.lingering.until))}`
         : node.state === "starting" && node.reason ? node.reason
         : `${counted(node.tunnels, "tunnel", "tunnels")} · ${counted(node.endpoints, "endpoint", "endpoints")}`);
       const age = node.startedAt ? `up ${duration((new Date(node.at) - new Date(node.startedAt)) / 1000)}` : "";
-      const link = isSelf ? "shown here" : node.link === "none" ? "link not needed yet" : `link ${node.link}`;
+      const link = isSelf ? "this server" : node.link === "none" ? "link not needed yet" : `link ${node.link}`;
       setText(more, [link, age].filter(Boolean).join(" · "));
       element.classList.toggle("self", isSelf);
       meter.max = node.most;

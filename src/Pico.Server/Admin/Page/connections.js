@@ -14,7 +14,7 @@ const columns = [
     kind: "name",
     cell: (connection) => [
       make("div", { class: "mono subject", title: connection.tokenFingerprint, text: connection.subject ? quoted(connection.subject) : "no subject" }),
-      make("div", { class: "sub", text: `${connection.client} by ${connection.entrance} at ${connection.node}` }),
+      make("div", { class: "sub", text: `${connection.client} via ${connection.entrance} on ${connection.node}` }),
     ],
   },
   { name: "Endpoint", kind: "wrap", cell: (connection) => linkTo("endpoints", connection.endpoint) },
@@ -40,8 +40,8 @@ export class CustomerConnections {
   update(page) {
     this.#table.update(page.items);
     this.#more.hidden = !page.continue;
-    setText(this.#more, `The oldest ${page.items.length} of ${number(page.matching)}. For all, run: pico status connections --customer ${this.#customer}`);
+    setText(this.#more, `The oldest ${page.items.length} of ${number(page.matching)}. To list all, run: pico status connections --customer ${this.#customer}`);
     this.#missing.hidden = !page.unanswered?.length;
-    setText(this.#missing, `The connections at ${page.unanswered?.join(", ")} are missing: no answer, or a version before 0.4.0.`);
+    setText(this.#missing, `Connections on ${page.unanswered?.join(", ")} are not shown: no response, or a version older than 0.4.0.`);
   }
 }

@@ -63,7 +63,7 @@ export class Details {
 
   // A browser opens six connections to a node, so only the subject itself gets a stream.
   #follow(path, parts, show, agents, agentQuery, eventQuery) {
-    const events = new Events(make("ol", { class: "events", "aria-label": "Its recent events" }));
+    const events = new Events(make("ol", { class: "events", "aria-label": "Recent events" }));
     const fail = (problem) => this.#say(problem.detail ?? problem.message);
     const draw = (data) => {
       if (!parts[0].isConnected)
@@ -83,7 +83,7 @@ export class Details {
     const [endpoints, agents] = [new Table("Endpoints", permittedColumns, (endpoint) => endpoint.id, "permitted"), customerAgents()];
     const show = ({ items: [customer] }) => {
       if (!customer) {
-        this.#say(`There is no customer ${name}.`);
+        this.#say(`Customer ${name} not found.`);
         return;
       }
 
@@ -103,7 +103,7 @@ export class Details {
     const figures = make("dl", { class: "figures" });
     const agents = endpointAgents();
     const nodes = new Table("By server", nodeColumns, (node) => node.node);
-    const settings = new Table("Settings in force", settingColumns, (setting) => `${setting.name} ${setting.value}`, "settings");
+    const settings = new Table("Effective settings", settingColumns, (setting) => `${setting.name} ${setting.value}`, "settings");
     const upstreams = new Table("Upstreams", upstreamColumns, (upstream) => upstream.place);
     const show = (endpoint) => {
       setFigures(figures, endpointFigures(endpoint));
@@ -122,12 +122,12 @@ export class Details {
       if (isOver)
         return;
       if (!code) {
-        this.#say(`Pico has no error code ${name}.`);
+        this.#say(`Unknown error code ${name}.`);
         return;
       }
 
       this.#body.replaceChildren(make("div", { class: "prose" }, make("h3", { text: `${code.status}: ${code.title}` }), make("p", { text: code.detail }),
-        make("p", { class: "muted", text: `The manual says more in runbook.md#${name}. "pico status check ID" names the step that fails.` })));
+        make("p", { class: "muted", text: `For details, see runbook.md#${name}. Run "pico status check ID" to find the failing step.` })));
     }, (error) => isOver || this.#say(error.message));
     return [() => (isOver = true)];
   }

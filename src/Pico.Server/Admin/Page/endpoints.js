@@ -50,7 +50,7 @@ export class Endpoints {
     const { endpoints, totals } = status;
     this.#rows.update(endpoints);
     this.#empty.hidden = endpoints.length > 0;
-    setText(this.#empty, isFiltered ? "No endpoint matches." : "No agent has registered an endpoint yet.");
+    setText(this.#empty, isFiltered ? "No matching endpoints." : "No agent has registered an endpoint yet.");
     this.#pager.update(endpoints.length, pageSize, totals.endpoints, status.endpointsContinue);
   }
 

@@ -24,13 +24,13 @@ const isTwin = (event, earlier) => tunnelKinds.includes(event.kind) && earlier.k
 
 function itemOf(event) {
   if (!event)
-    return make("li", { class: "empty", text: "Nothing has happened lately." });
+    return make("li", { class: "empty", text: "No recent events." });
   const at = new Date(event.at);
-  const more = event.suppressed ? ` (and ${number(event.suppressed)} more of the kind before)` : "";
+  const more = event.suppressed ? ` (and ${number(event.suppressed)} similar earlier events)` : "";
   return make("li", { "data-level": event.level, "data-kind": event.kind, class: secondsSince(event.at) < 5 ? "new" : null },
     make("span", { class: "mark", "aria-hidden": "true" }),
     make("span", { class: "message", title: event.message }, ...sentenceOf(event), more),
-    make("time", { datetime: event.at, text: clock(at), title: `${at.toLocaleString()} at ${event.node}` }));
+    make("time", { datetime: event.at, text: clock(at), title: `${at.toLocaleString()} on ${event.node}` }));
 }
 
 // The message is a whole sentence, so it needs no headline. Its subject is bold, and comes first if the sentence does not name it.

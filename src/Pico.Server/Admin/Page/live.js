@@ -94,7 +94,7 @@ async function request(path, accept, signal) {
   if (response.ok)
     return response;
   const problem = await response.json().catch(() => ({}));
-  throw new Problem(response.status, problem.code ?? "", problem.detail ?? `The node answered ${response.status}.`);
+  throw new Problem(response.status, problem.code ?? "", problem.detail ?? `The server returned status ${response.status}.`);
 }
 
 /** The messages of a stream (HTML Living Standard, section 9.2.6); comments are messages without data. */

@@ -34,9 +34,9 @@ const details = new Details((path) => pathOf(path, scope()), () => history.pushS
 const endpoints = new Endpoints(followStatus);
 const events = new Events(find("events"));
 const lists = {
-  customers: new PagedTable(find("customers"), customerTable(), { all: "There are no customers.", filtered: "No customer matches." }, followList),
-  agents: new PagedTable(find("agents"), agentTable(), { all: "No agent is connected.", filtered: "No agent matches." }, followList),
-  tunnels: new PagedTable(find("tunnels"), tunnelTable(), { all: "No agent has a tunnel to this server.", filtered: "No tunnel matches." }, followList),
+  customers: new PagedTable(find("customers"), customerTable(), { all: "There are no customers.", filtered: "No matching customers." }, followList),
+  agents: new PagedTable(find("agents"), agentTable(), { all: "No agent is connected.", filtered: "No matching agents." }, followList),
+  tunnels: new PagedTable(find("tunnels"), tunnelTable(), { all: "No agent has a tunnel to this server.", filtered: "No matching tunnels." }, followList),
 };
 const streams = { status: () => {}, list: () => {}, events: () => {} };
 
@@ -126,7 +126,7 @@ function showStatus(status, isFiltered) {
   const tunnels = status.nodes.reduce((sum, each) => sum + each.tunnels, 0);
   const listed = status.totals.tunnels;
   setText(find("tunnel-count"), number(status.cluster ? tunnels : listed));
-  const note = `At ${status.node}: ${number(listed)} of ${number(tunnels)}. Choose another server at the top.`;
+  const note = `On ${status.node}: ${number(listed)} of ${number(tunnels)}. Choose another server at the top.`;
   setText(find("tunnel-note"), status.nodes.length > 1 ? note : "");
   showNodes(status);
   const count = status.cluster?.problemCount ?? status.totals.endpointsFailing;
@@ -136,7 +136,7 @@ function showStatus(status, isFiltered) {
 // Without a fresh status the page must not say that anything is well. The lists stay, in grey, because they are the last that is known.
 function showOutdated() {
   const headline = "No status from the server";
-  const note = shownAt ? `What you see below is from ${clock(shownAt)}, and may no longer be true.` : "";
+  const note = shownAt ? `The data below is from ${clock(shownAt)} and may be out of date.` : "";
   document.body.classList.add("outdated");
   problems.showUnknown(headline, note);
   totals.showUnknown();
@@ -179,7 +179,7 @@ function refuse(problem) {
   details.close();
   setAttribute(find("connection"), "data-state", "wait");
   setText(find("connection-text"), "Not signed in");
-  setText(find("sign-in-reason"), token.get() ? problem.message : "Make one with pico token mint, by a key of admin.auth.");
+  setText(find("sign-in-reason"), token.get() ? problem.message : "Create one with pico token mint, using a key from admin.auth.");
   if (!find("sign-in").open)
     find("sign-in").showModal();
 }

@@ -28,7 +28,7 @@ export class Pager {
     this.#next = next;
     this.element.hidden = !next && this.#cursors.length === 0;
     const from = this.#cursors.length * pageSize;
-    setText(this.#text, shown === 0 ? "Nothing more" : `${number(from + 1)} to ${number(from + shown)}, of ${number(total)} in all`);
+    setText(this.#text, shown === 0 ? "No more items" : `${number(from + 1)} to ${number(from + shown)} of ${number(total)}`);
     this.#back.disabled = this.#cursors.length === 0;
     this.#forth.disabled = !next;
   }

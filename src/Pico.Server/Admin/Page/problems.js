@@ -37,17 +37,17 @@ export class Problems {
 /** One sentence on what is wrong. It leaves out no problem: those that it does not name, it counts. */
 export function summaryOf(cluster, totals) {
   if (cluster.problemCount === 0 && totals.endpoints > 0)
-    return "Everything works";
+    return "Everything is healthy";
   if (cluster.problemCount === 0)
-    return `Everything works. ${cluster.customers ? "No customer has an active endpoint" : "No agent has registered an endpoint yet"}`;
+    return `Everything is healthy. ${cluster.customers ? "No customer has an active endpoint" : "No agent has registered an endpoint yet"}`;
   const groups = (cluster.customers
     ? [
       [cluster.customersOffline, "customer is offline", "customers are offline", "customer", ["offline"]],
-      [cluster.customersDegraded, "customer has trouble", "customers have trouble", "customer", ["degraded"]],
+      [cluster.customersDegraded, "customer is degraded", "customers are degraded", "customer", ["degraded"]],
     ]
     : [
       [cluster.endpointsOffline, "endpoint is offline", "endpoints are offline", "endpoint", ["offline"]],
-      [totals.endpointsFailing, "endpoint fails", "endpoints fail", "endpoint", ["failing", "unavailable"]],
+      [totals.endpointsFailing, "endpoint is failing", "endpoints are failing", "endpoint", ["failing", "unavailable"]],
     ]).filter(([count]) => count);
   const isNamed = (problem) => groups.some(([, , , kind, states]) => problem.kind.startsWith(kind) && states.includes(problem.state));
   // The list has only the first problems, and one of them can stand for many customers. So each of these two counts can be too low.
@@ -56,7 +56,7 @@ export function summaryOf(cluster, totals) {
     cluster.problemCount - groups.reduce((sum, [count]) => sum + count, 0));
   const parts = groups.map(([count, one, many]) => counted(count, one, many));
   const more = parts.length ? "other " : "";
-  return [...parts, others && counted(others, `${more}thing needs attention`, `${more}things need attention`)].filter(Boolean).join(", ");
+  return [...parts, others && counted(others, `${more}item needs attention`, `${more}items need attention`)].filter(Boolean).join(", ");
 }
 
 function nameOf({ kind, name }) {

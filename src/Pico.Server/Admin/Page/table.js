@@ -50,7 +50,7 @@ export class PagedTable {
     this.#empty.hidden = page.items.length > 0;
     setText(this.#empty, isFiltered ? this.#texts.filtered : this.#texts.all);
     this.#missing.hidden = !page.unanswered?.length;
-    setText(this.#missing, `This list is incomplete: no answer from ${page.unanswered?.join(", ")}.`);
+    setText(this.#missing, `This list is incomplete: no response from ${page.unanswered?.join(", ")}.`);
     this.#pager.update(page.items.length, pageSize, page.matching ?? page.total, page.continue);
   }
 

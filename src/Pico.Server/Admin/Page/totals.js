@@ -49,7 +49,7 @@ export class Totals {
   /** Clears the figures while there is no status. */
   showUnknown() {
     for (const key of Object.keys(this.#boxes))
-      this.#set(key, "–", "not known");
+      this.#set(key, "–", "unknown");
   }
 
   #set(key, value, note, figure = null, level = "") {

@@ -37,7 +37,7 @@ internal static class RuntimeSettings
         var query = context.Request.Query;
         if (context.RequestServices.GetRequiredService<AdminOptions>().LogLevels is not { } levels)
         {
-            await Problem.WriteAsync(context, StatusCodes.Status501NotImplemented, "not_available", "The log of this server is its owner's, who lets nobody change it.");
+            await Problem.WriteAsync(context, StatusCodes.Status501NotImplemented, "not_available", "Log levels are controlled by the application that embeds this server.");
             return;
         }
 
@@ -47,7 +47,7 @@ internal static class RuntimeSettings
         var index = Array.FindIndex(Levels, l => l.Word == level);
         if (index < 0 && level != "default")
         {
-            await RefuseAsync(context, $"level={level} is not valid: one of {string.Join(", ", Levels.Select(l => l.Word))}, default.");
+            await RefuseAsync(context, $"level={level} is not valid: expected one of {string.Join(", ", Levels.Select(l => l.Word))}, default.");
             return;
         }
 
@@ -61,7 +61,7 @@ internal static class RuntimeSettings
             levels.Reset(category);
         else if (!levels.Set(category, Levels[index].Level, duration))
         {
-            await RefuseAsync(context, "There are too many categories with a level of their own: set some back to default.");
+            await RefuseAsync(context, "Too many categories have a custom level: reset some to default.");
             return;
         }
 
@@ -86,10 +86,10 @@ internal static class RuntimeSettings
         var (enabled, sample) = (log.IsEnabled, log.Sample);
         var isDefault = query["enabled"] == "default";
         if (!isDefault && query["enabled"].Count > 0 && !bool.TryParse(query["enabled"], out enabled))
-            await RefuseAsync(context, $"enabled={query["enabled"]} is not valid: one of true, false, default.");
+            await RefuseAsync(context, $"enabled={query["enabled"]} is not valid: expected one of true, false, default.");
         else if (query["sample"].Count > 0
             && !(double.TryParse(query["sample"], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out sample) && sample is >= 0 and <= 1))
-            await RefuseAsync(context, $"sample={query["sample"]} is not valid: a number from 0 to 1.");
+            await RefuseAsync(context, $"sample={query["sample"]} is not valid: expected a number from 0 to 1.");
         else if (!TryReadDuration(query["for"], out var duration))
             await RefuseAsync(context, DurationRule(query["for"]));
         else
@@ -112,7 +112,7 @@ internal static class RuntimeSettings
     {
         var unknown = context.Request.Query.Keys.FirstOrDefault(k => !known.Contains(k));
         if (unknown is not null)
-            await RefuseAsync(context, $"{unknown} is no parameter of this path: it has {string.Join(", ", known)}.");
+            await RefuseAsync(context, $"Unknown parameter {unknown}: this path accepts {string.Join(", ", known)}.");
         return unknown is not null;
     }
 
@@ -127,7 +127,7 @@ internal static class RuntimeSettings
         return true;
     }
 
-    private static string DurationRule(StringValues text) => $"for={text} is not valid: a number of seconds, at most {MaxDuration.TotalSeconds}.";
+    private static string DurationRule(StringValues text) => $"for={text} is not valid: expected a number of seconds, at most {MaxDuration.TotalSeconds}.";
 
     private static Task RefuseAsync(HttpContext context, string detail) => Problem.WriteAsync(context, StatusCodes.Status400BadRequest, "invalid_query", detail);
 

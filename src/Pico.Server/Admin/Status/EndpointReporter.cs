@@ -159,7 +159,7 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
     private static string? ReasonOf(in TrafficFigures figures) => figures switch
     {
         { LastError: not ProxyError.None } => ProxyErrors.Code(figures.LastError),
-        { LastStatus: not 0 } => $"the service answers {figures.LastStatus}",
+        { LastStatus: not 0 } => $"the service returns {figures.LastStatus}",
         _ => null,
     };
 

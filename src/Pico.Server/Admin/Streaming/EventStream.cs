@@ -53,7 +53,7 @@ internal sealed class EventStream(HttpContext context, TimeProvider time)
         catch (TimeoutException)
         {
             context.Abort();
-            throw new OperationCanceledException($"The reader took no message in {Patience.TotalSeconds:0} s.");
+            throw new OperationCanceledException($"The client has not read a message for {Patience.TotalSeconds:0} s.");
         }
     }
 }

@@ -53,7 +53,7 @@ internal sealed partial class CustomerBook : IDisposable
     public event Action<string>? UnknownIdsChanged;
 
     /// <summary>The refusal for a secret or ServiceAccount token presented before the records have been read.</summary>
-    public static TokenResult NotKnown { get; } = TokenResult.Refused(TokenFailure.CustomersNotKnown, "this server has not read the customers' records yet");
+    public static TokenResult NotKnown { get; } = TokenResult.Refused(TokenFailure.CustomersNotKnown, "this server has not loaded the PicoCustomers yet");
 
     /// <summary>True if a customers file or source is configured.</summary>
     public bool IsEnabled => _file is not null || _source is not null;
@@ -103,7 +103,7 @@ internal sealed partial class CustomerBook : IDisposable
             return null;
         var list = _list;
         if (list.Find(token.Customer) is not { } record)
-            return TokenResult.Refused(TokenFailure.UnknownSecret, $"the record of the customer {token.Customer} was deleted") with { Holder = token };
+            return TokenResult.Refused(TokenFailure.UnknownSecret, $"PicoCustomer {token.Customer} was deleted") with { Holder = token };
         return Judge(list, record, token.Hash);
     }
 
@@ -140,7 +140,7 @@ internal sealed partial class CustomerBook : IDisposable
     };
 
     private static TokenResult Unknown(string hash) => TokenResult.Refused(
-        TokenFailure.UnknownSecret, $"the secret {CustomerSecret.Fingerprint(hash)} is in no customer's record; the server's operator must add its hash");
+        TokenFailure.UnknownSecret, $"the secret {CustomerSecret.Fingerprint(hash)} is not in any PicoCustomer; the server's operator must add its hash");
 
     private TokenResult? Judge(string hash)
     {
@@ -154,16 +154,16 @@ internal sealed partial class CustomerBook : IDisposable
         var credential = record.Credentials.FirstOrDefault(c => c.Sha256 == hash);
         var secret = $"the secret {CustomerSecret.Fingerprint(hash)}";
         if (credential is null && _formerSecrets.Find(hash) is { DeletedAt: not null })
-            return Refuse(TokenFailure.UnknownSecret, $"{secret} belongs to an earlier record of the customer {record.Name}; use the new invitation");
+            return Refuse(TokenFailure.UnknownSecret, $"{secret} belongs to an earlier PicoCustomer named {record.Name}; use the new invitation");
         if (credential is null)
-            return Refuse(TokenFailure.UnknownSecret, $"{secret} was removed from the record of the customer {record.Name}");
+            return Refuse(TokenFailure.UnknownSecret, $"{secret} was removed from PicoCustomer {record.Name}");
         // The agent may belong to either customer, so the refusal names neither.
         if (list.HoldersOf(hash).Count > 1)
-            return TokenResult.Refused(TokenFailure.UnknownSecret, $"{secret} stands in two customers' records, so it admits neither");
+            return TokenResult.Refused(TokenFailure.UnknownSecret, $"{secret} appears in two PicoCustomers, so it is rejected for both");
         if (record.IsSuspended)
             return Refuse(TokenFailure.Suspended, Suspension.Explain(record.Name));
         return credential.Expires <= _time.GetUtcNow()
-            ? Refuse(TokenFailure.Expired, $"{secret} of the customer {record.Name} expired at {credential.Expires:u}")
+            ? Refuse(TokenFailure.Expired, $"{secret} of customer {record.Name} expired at {credential.Expires:u}")
             : null;
 
         TokenResult Refuse(TokenFailure failure, string reason) => TokenResult.Refused(failure, reason) with { Holder = TokenOf(record, hash) };

@@ -13,7 +13,7 @@ internal static class IssuerRules
         if (issuers.Count > MaxIssuers)
             errors.Add(new(key, $"{issuers.Count} issuers", $"at most {MaxIssuers}"));
         foreach (var same in issuers.GroupBy(i => i.Name, StringComparer.Ordinal).Where(g => g.Count() > 1))
-            errors.Add(new(key, same.Key, "a name for each issuer that no other has"));
+            errors.Add(new(key, same.Key, "a unique name for each issuer"));
         foreach (var issuer in issuers)
         {
             var prefix = $"{key}[{issuer.Name}]";
@@ -25,7 +25,7 @@ internal static class IssuerRules
             if (!issuer.Tokens.IsEnabled && !issuer.HasPlatformKeys)
                 errors.Add(new(key, issuer.Name, "keys for each issuer: jwks-file, jwks-url, public-key-files, or kubernetes-keys: true"));
             if (issuer.IsLocal && issuer.Namespaces.Count > 0)
-                errors.Add(new(key, issuer.Name, "either this cluster's ServiceAccounts (local, kubernetes-keys), for which PicoEndpoints decide, or the rules (namespaces) of another's"));
+                errors.Add(new(key, issuer.Name, "either local or kubernetes-keys (this cluster, where PicoEndpoints decide ownership), or namespaces (another cluster)"));
             foreach (var (name, endpoints) in issuer.Namespaces)
             {
                 if (!EndpointPatterns.TryParse([.. endpoints], out _, out var wrong))

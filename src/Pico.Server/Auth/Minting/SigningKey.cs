@@ -58,7 +58,7 @@ public sealed class SigningKey : IDisposable
         "ES256" => new(ECDsa.Create(ECCurve.NamedCurves.nistP256), null),
         "ES384" => new(ECDsa.Create(ECCurve.NamedCurves.nistP384), null),
         "ES512" => new(ECDsa.Create(ECCurve.NamedCurves.nistP521), null),
-        _ => throw new ArgumentOutOfRangeException(nameof(algorithm), algorithm, "not one of the nine"),
+        _ => throw new ArgumentOutOfRangeException(nameof(algorithm), algorithm, "unsupported algorithm"),
     };
 
     /// <summary>
@@ -70,7 +70,7 @@ public sealed class SigningKey : IDisposable
         if (CredentialKind.Of(file) is null)
         {
             var text = SharedSecret.Text(file);
-            return text.TrimStart().StartsWith('{') ? throw new FormatException("this is a JSON document; a private key (PEM) or a shared secret is needed") : new(null, text);
+            return text.TrimStart().StartsWith('{') ? throw new FormatException("this is a JSON document; expected a private key (PEM) or a shared secret") : new(null, text);
         }
 
         // Never treat a key as a shared secret: with a public key, anyone could sign tokens.
@@ -79,7 +79,7 @@ public sealed class SigningKey : IDisposable
             throw new FormatException($"a second private key begins at line {keys[1].Line}; the file must have exactly one private key");
         var pem = keys[0].ToPem();
         return Import(RSA.Create(), pem) ?? Import(ECDsa.Create(), pem)
-            ?? throw new FormatException($"the private key at line {keys[0].Line} is neither RSA nor EC (Ed25519 is not supported), or is damaged; 'pico token key' makes one");
+            ?? throw new FormatException($"the private key at line {keys[0].Line} is neither RSA nor EC (Ed25519 is not supported), or is corrupt; create one with 'pico token key'");
     }
 
     /// <summary>True if the key can sign <paramref name="algorithm"/>.</summary>

@@ -21,7 +21,7 @@ public static class TokenMinter
         ArgumentNullException.ThrowIfNull(time);
         var algorithm = request.Algorithm.Length > 0 ? request.Algorithm : key.DefaultAlgorithm;
         if (!key.Fits(algorithm))
-            throw new FormatException($"the key does not fit {algorithm}; it is good for {string.Join(", ", TokenAlgorithm.All.Where(key.Fits))}");
+            throw new FormatException($"the key cannot be used with {algorithm}; it supports {string.Join(", ", TokenAlgorithm.All.Where(key.Fits))}");
 
         var payload = Payload(request, time.GetUtcNow());
         var token = request.IsShort

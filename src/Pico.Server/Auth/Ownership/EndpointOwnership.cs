@@ -36,31 +36,31 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         if (token.Customer.Length > 0)
             return JudgeCustomer(token, endpointId, protocol); // 6
         if (!token.Endpoints.Permit(endpointId))
-            return $"{Code}: the token does not permit '{endpointId}', but {token.Endpoints}";
+            return $"{Code}: the token does not permit '{endpointId}'; it permits {token.Endpoints}";
         if ((FindEntry(endpointId) is not null || IsClosed(endpointId)) && JudgeAtCustomersId(token, endpointId) is { } refusal) // 5
             return refusal;
         if (knownClaims is not { } claims || token == VerifiedToken.Anonymous || token.Endpoints.Name(endpointId))
             return null;
         if (!claims.Known.IsCompletedSuccessfully)
-            return $"{Code}: which namespace has endpoint {endpointId} is not known yet: this server could not read PicoEndpoints so far"; // 3
+            return $"{Code}: the namespace that owns endpoint {endpointId} is unknown: this server has not been able to read PicoEndpoints yet"; // 3
         if (claims.Remotes?.Find(endpointId) is not null) // 4
         {
             return token.Namespace.Length > 0
-                ? $"{Code}: endpoint {endpointId} is remote: no ServiceAccount may register it, only a token that names it in full"
-                : $"{Code}: endpoint {endpointId} is remote: a token must name it in full, and this one permits {token.Endpoints}";
+                ? $"{Code}: endpoint {endpointId} is remote: a ServiceAccount cannot register it; use a token that lists its exact ID"
+                : $"{Code}: endpoint {endpointId} is remote: a token must list its exact ID, but this one permits {token.Endpoints}";
         }
 
         if (claims.OwnerOf(endpointId) is { } owner)
             return token.Namespace == owner ? null : $"{Code}: endpoint {endpointId} belongs to namespace {owner}{Hint(token)}"; // 1
         return unclaimed == UnclaimedPolicy.Open || token.Namespace.Length == 0 || BeginsWith(endpointId, token.Namespace) // 2
             ? null
-            : $"{Code}: endpoint {endpointId} is claimed by no PicoEndpoint of namespace {token.Namespace}; without one it must begin with '{token.Namespace}-'";
+            : $"{Code}: no PicoEndpoint claims {endpointId} in namespace {token.Namespace}; an unclaimed ID must begin with '{token.Namespace}-'";
     }
 
     /// <summary>Why <paramref name="token"/> may not have an ID that is known to be a customer's; null if it may, or if its own record decides.</summary>
     public static string? JudgeAtCustomersId(VerifiedToken token, string endpointId) => token.Customer.Length > 0 || token.Endpoints.Name(endpointId)
         ? null
-        : $"{Code}: endpoint {endpointId} is a customer's: it needs that customer's secret, or a token that names it in full";
+        : $"{Code}: endpoint {endpointId} belongs to a customer: it requires that customer's secret, or a token that lists its exact ID";
 
     // The answer depends on the customer's own record alone, so it does not show whether another customer has the ID.
     private string? JudgeCustomer(VerifiedToken token, string endpointId, EndpointProtocol protocol)
@@ -71,9 +71,9 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         if (entries.FirstOrDefault(entry => entry.Id == endpointId) is not { } permitted)
         {
             if (customers.List.Find(token.Customer)?.WrongIds.Contains(endpointId) == true)
-                return $"{Code}: the entry of {endpointId} in the record of the customer {token.Customer} has a mistake; the server's operator must mend it";
+                return $"{Code}: the entry for {endpointId} in PicoCustomer {token.Customer} is invalid; the server's operator must fix it";
             var ids = string.Join(", ", entries.Select(entry => entry.Id).DefaultIfEmpty("no endpoint"));
-            return $"{Code}: the record of the customer {token.Customer} does not permit '{endpointId}', but {ids}";
+            return $"{Code}: PicoCustomer {token.Customer} does not permit '{endpointId}'; it permits {ids}";
         }
 
         if (IsOfWorkload(endpointId))
@@ -81,13 +81,13 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         if (permitted.Protocol is null || permitted.IsTcp == (protocol == EndpointProtocol.Tcp))
             return null;
         return permitted.IsTcp
-            ? $"protocol_mismatch: the record has {endpointId} as TCP, but the agent offers HTTP; write its address with tcp://"
-            : $"protocol_mismatch: the record has {endpointId} as {permitted.Protocol}, but the agent offers TCP; change one of them";
+            ? $"protocol_mismatch: the PicoCustomer lists {endpointId} as TCP, but the agent offers HTTP; use a tcp:// address"
+            : $"protocol_mismatch: the PicoCustomer lists {endpointId} as {permitted.Protocol}, but the agent offers TCP; change one of them";
     }
 
     private bool IsOfWorkload(string endpointId) => knownClaims?.OwnerOf(endpointId) is not null && knownClaims.Remotes?.Find(endpointId) is null;
 
-    private static string Hint(VerifiedToken token) => token.Namespace.Length > 0 ? "" : "; a token of another issuer has to name it in full";
+    private static string Hint(VerifiedToken token) => token.Namespace.Length > 0 ? "" : "; a token from another issuer must list its exact ID";
 
     private static bool BeginsWith(string endpointId, string @namespace) =>
         endpointId.StartsWith(@namespace, StringComparison.OrdinalIgnoreCase) && (endpointId.Length == @namespace.Length || endpointId[@namespace.Length] == '-');

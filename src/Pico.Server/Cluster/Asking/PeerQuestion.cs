@@ -43,21 +43,21 @@ internal static class PeerQuestion
             stream.CompleteOutput();
             var answer = await ReadAsync(stream, MaxAnswer, either.Token);
             if (answer.Length < sizeof(ushort))
-                throw new QuestionException(502, "node_unreachable", $"The node '{nodeId}' broke off its answer.");
+                throw new QuestionException(502, "node_unreachable", $"Server '{nodeId}' sent an incomplete response.");
             return new PeerAnswer(BinaryPrimitives.ReadUInt16BigEndian(answer), answer.AsMemory(sizeof(ushort)));
         }
         catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new QuestionException(504, "node_timeout", $"The node '{nodeId}' did not answer within {Timeout.TotalSeconds:0} s.", exception);
+            throw new QuestionException(504, "node_timeout", $"Server '{nodeId}' did not respond within {Timeout.TotalSeconds:0} s.", exception);
         }
         catch (StreamException exception)
         {
-            var why = exception.Error == StreamError.UnknownEndpoint ? "its version cannot be asked by other nodes" : exception.Message;
-            throw new QuestionException(502, "node_unreachable", $"The node '{nodeId}' cannot be asked: {why}.", exception);
+            var why = exception.Error == StreamError.UnknownEndpoint ? "its version does not support queries from other servers" : exception.Message;
+            throw new QuestionException(502, "node_unreachable", $"Server '{nodeId}' cannot be queried: {why}.", exception);
         }
         catch (InvalidDataException exception)
         {
-            throw new QuestionException(502, "answer_too_large", $"The node '{nodeId}' has more to say than fits: ask for less with limit.", exception);
+            throw new QuestionException(502, "answer_too_large", $"The response from server '{nodeId}' is too large: specify a smaller limit.", exception);
         }
     }
 
@@ -91,7 +91,7 @@ internal static class PeerQuestion
             if (whole.WrittenCount + read.Buffer.Length > most)
             {
                 stream.Input.Complete();
-                throw new InvalidDataException("More than is allowed.");
+                throw new InvalidDataException("The size limit was exceeded.");
             }
 
             foreach (var part in read.Buffer)

@@ -11,5 +11,5 @@ internal sealed class QuestionException(int status, string code, string message,
 
     /// <summary>No such node is up.</summary>
     public static QuestionException Unknown(string nodeId) =>
-        new(404, "unknown_node", $"No node '{nodeId}' is up in this cluster, as far as this node knows: /status/nodes names those that are.");
+        new(404, "unknown_node", $"Server '{nodeId}' is not a known running member of this cluster: see /status/nodes for the list.");
 }

@@ -65,7 +65,7 @@ internal sealed partial class Rebalancer(
         foreach (var tunnel in movable.OrderBy(static t => t.Connection.Remote.IsMoving).Take(count))
         {
             tunnel.AskedToMoveAt = time.GetTimestamp();
-            tunnel.Connection.GoAway(TunnelError.Rebalance, "The cluster evens out.");
+            tunnel.Connection.GoAway(TunnelError.Rebalance, "The cluster is rebalancing.");
             metrics.AskedToMove();
         }
     }

@@ -51,7 +51,7 @@ internal sealed partial class NodeSeeker(
         lives.End(node.Instance); // 2
         // The kubelet lets a terminating pod run for its first grace period, even after a deletion by force. But the pod's token is no longer valid.
         if (node.Instance == options.Discovery!.Instance)
-            lifecycle.MarkRemoved("its pod was deleted by force");
+            lifecycle.MarkRemoved("its pod was force-deleted");
         Join();
     }
 

@@ -54,7 +54,7 @@ internal sealed partial class LinkAcceptor(
             if (owner != peer)
                 continue;
             // It hears of no changed rule any more, so it must not bring further clients.
-            link.GoAway(TunnelError.None, "this node takes yours for gone");
+            link.GoAway(TunnelError.None, "the peer considers this server down");
             _ = FinishAsync(link, CancellationToken.None);
         }
     }
@@ -65,7 +65,7 @@ internal sealed partial class LinkAcceptor(
     private static async Task FinishAsync(TunnelConnection link, CancellationToken patience)
     {
         await Task.WhenAny(link.Completion, link.WhenIdleAsync(patience));
-        await link.CloseAsync(TunnelError.Draining, "the node leaves");
+        await link.CloseAsync(TunnelError.Draining, "the server is leaving the cluster");
     }
 
     private async Task<(TunnelConnection Link, PeerNode Peer)> ShakeAsync(NetworkStream connection, string remote, CancellationToken handshake)
@@ -75,7 +75,7 @@ internal sealed partial class LinkAcceptor(
         if (peer is null)
         {
             await secure.DisposeAsync();
-            throw new AuthenticationException("no certificate was shown");
+            throw new AuthenticationException("no certificate was presented");
         }
 
         var transport = new StreamTransport(secure, remote) { Socket = connection.Socket };
@@ -86,7 +86,7 @@ internal sealed partial class LinkAcceptor(
 
     private static TunnelEnd? Judge(TunnelHello hello, PeerNode peer) => hello.Id == peer.Life.NodeId
         ? null
-        : new TunnelEnd(TunnelError.Unauthorized, $"The certificate is that of {peer.Life.NodeId}.");
+        : new TunnelEnd(TunnelError.Unauthorized, $"The certificate belongs to {peer.Life.NodeId}.");
 
     private async Task ServeAsync(TunnelConnection link, PeerNode peer)
     {

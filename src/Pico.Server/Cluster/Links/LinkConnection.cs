@@ -61,5 +61,5 @@ internal static class LinkConnection
     }
 
     /// <summary>What logs call the reason for which a link has ended.</summary>
-    public static string NameReason(TunnelEnd end) => TunnelRecord.NameReason(end, peer: "the other node", self: "this node");
+    public static string NameReason(TunnelEnd end) => TunnelRecord.NameReason(end, peer: "the other server", self: "this server");
 }

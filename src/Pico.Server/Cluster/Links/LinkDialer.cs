@@ -39,9 +39,9 @@ internal sealed class LinkDialer(NodeIdentity node, LinkIdentity identity, TimeP
                 }
 
                 await link.DisposeAsync();
-                throw new TunnelException(TunnelError.Unauthorized, $"{link.Remote.Id} answers at {address} instead of {nodeId}");
+                throw new TunnelException(TunnelError.Unauthorized, $"{link.Remote.Id} responded at {address} instead of {nodeId}");
             },
-            $"{address} did not answer within {LinkOptions.HandshakeTimeout.TotalSeconds:0} s",
+            $"{address} did not respond within {LinkOptions.HandshakeTimeout.TotalSeconds:0} s",
             cancellationToken);
 
     /// <summary>Closes every dialled link at once, also one that was left or replaced and still finishes its streams.</summary>

@@ -78,7 +78,7 @@ internal sealed partial class LinkHandler(
         try
         {
             if (Interlocked.Increment(ref _questions) > MaxQuestions)
-                asked.Refuse(StreamError.TooManyStreams, "The node answers as many questions as it can just now.");
+                asked.Refuse(StreamError.TooManyStreams, "The server is handling too many queries.");
             else
                 await PeerQuestion.AnswerAsync(asked, answers.Value, time);
         }

@@ -20,7 +20,7 @@ namespace Pico.Server.Cluster.Links;
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It has no timer and is linked to nothing.")]
 internal sealed partial class PeerLink : ITunnelHandler
 {
-    private const string SilentAndGone = "the other node does not answer";
+    private const string SilentAndGone = "the other server is not responding";
 
     private readonly string _nodeId;
     private readonly Func<ITunnelHandler, CancellationToken, Task<TunnelConnection>> _dial;
@@ -93,7 +93,7 @@ internal sealed partial class PeerLink : ITunnelHandler
         var link = _current is { IsOpen: true } current ? current : await NextAsync().WaitAsync(cancellationToken);
         // An older node would skip the ticket, and connect to the service a second time.
         if (open.Session is { IsResume: true } && !link.Remote.KnowsSessions)
-            throw new StreamException(StreamError.UnknownEndpoint, $"the node {_nodeId} is too old for sessions");
+            throw new StreamException(StreamError.UnknownEndpoint, $"server {_nodeId} is too old for resumable connections");
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _over.Token);
         try
         {
@@ -123,7 +123,7 @@ internal sealed partial class PeerLink : ITunnelHandler
 
     /// <inheritdoc/>
     public void OnOpen(TunnelStream stream, StreamOpen open) =>
-        stream.Refuse(StreamError.ProtocolError, "A node opens streams on the link that it has dialled itself.");
+        stream.Refuse(StreamError.ProtocolError, "A server can open streams only on its outbound link.");
 
     /// <inheritdoc/>
     public void OnRegister(TunnelConnection tunnel, Registration registration) =>
@@ -154,7 +154,7 @@ internal sealed partial class PeerLink : ITunnelHandler
             tunnel.FailRequests(SilentAndGone);
     }
 
-    private StreamException Gone() => new(StreamError.TunnelLost, $"the node {_nodeId} is gone");
+    private StreamException Gone() => new(StreamError.TunnelLost, $"server {_nodeId} is gone");
 
     /// <summary>The connection that there is, or will be; fails when there is none to wait for.</summary>
     private Task<TunnelConnection> NextAsync()
@@ -247,7 +247,7 @@ internal sealed partial class PeerLink : ITunnelHandler
     {
         await used;
         await Task.WhenAny(link.Completion, link.WhenIdleAsync(CancellationToken.None));
-        await link.CloseAsync(TunnelError.None, _over.IsCancellationRequested ? "the link is not needed any more" : "the link was replaced");
+        await link.CloseAsync(TunnelError.None, _over.IsCancellationRequested ? "the link is no longer needed" : "the link was replaced");
         var end = await link.Completion;
         var reason = LinkConnection.NameReason(end);
         LogEnded(_nodeId, reason, end.Message);
@@ -269,7 +269,7 @@ internal sealed partial class PeerLink : ITunnelHandler
 
     private void Fail(Exception exception, int failures)
     {
-        var failure = new StreamException(StreamError.TunnelLost, $"the node {_nodeId} cannot be reached: {exception.Message}", exception);
+        var failure = new StreamException(StreamError.TunnelLost, $"server {_nodeId} cannot be reached: {exception.Message}", exception);
         lock (_changing)
         {
             _down = true;

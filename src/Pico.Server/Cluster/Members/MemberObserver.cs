@@ -88,7 +88,7 @@ internal sealed partial class MemberObserver(
         member.Life.NodeId,
         (handler, stop) => peers.TryGet(member.Life, out var peer) && peer.Facts is { } facts
             ? dialer.DialAsync(member.Life.NodeId, member.Address, facts.Certificate, handler, stop)
-            : throw new IOException("nothing is known of it"),
+            : throw new IOException("its metadata is not available"),
         metrics,
         time,
         loggers.CreateLogger<PeerLink>());

@@ -122,7 +122,7 @@ internal sealed partial class RuleNotices
             foreach (var notice in Notices(rules).Select(static group => string.Concat(group.Select(LineOf))))
             {
                 if (await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId) is { Status: not Judged and var status })
-                    throw new QuestionException(status, "not_judged", "It has no customers' records and reads no PicoEndpoints: give all nodes the same.");
+                    throw new QuestionException(status, "not_judged", "It reads neither PicoCustomers nor PicoEndpoints: configure all servers the same way.");
             }
 
             return true;

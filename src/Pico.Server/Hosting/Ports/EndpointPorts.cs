@@ -245,7 +245,7 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
 
         // Nodes could disagree on which of two resources came first, and lead clients to the wrong customer. So neither gets the port.
         var rival = _byNumber.GetValueOrDefault(port.Number)?.TakeWhile(other => isOfResource || other != port).FirstOrDefault(other => other != port && Overlap(port, other));
-        return rival is null ? null : $"the endpoint {rival.Options.EndpointId} ({rival.Source}) has the same port.";
+        return rival is null ? null : $"the endpoint {rival.Options.EndpointId} ({rival.Source}) uses the same port.";
     }
 
     private static string? TryOpen(EndpointPort port, bool listens)

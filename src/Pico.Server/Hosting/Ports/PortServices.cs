@@ -50,7 +50,7 @@ internal static class PortServices
                 if (await ports.FindProtocolAsync(PortOf(connection), connection) is { } protocol) // 2
                     await (protocol == PortProtocol.Http ? http : tcp)(connection); // 3
                 else
-                    connection.Abort(new ConnectionAbortedException("The client left while it waited for an agent."));
+                    connection.Abort(new ConnectionAbortedException("The client disconnected while waiting for an agent."));
             };
         });
     });

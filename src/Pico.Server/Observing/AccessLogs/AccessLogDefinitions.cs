@@ -11,9 +11,9 @@ internal static class AccessLogDefinitions
         .Warning("proxy.access-log.output", o => LogFileName.FindDoubt(o.Output, toSwitchOff: "set proxy.access-log.enabled to false"))
         .Add(
             "proxy.access-log.enabled", OptionTypes.Switch, o => o.IsEnabled, (o, v) => o.IsEnabled = v,
-            "Log each finished request and TCP connection. pico access-log switches this at run time.")
+            "Log each finished request and TCP connection. pico access-log toggles this at runtime.")
         .Add(
-            "proxy.access-log.output", OptionTypes.Matching("output", "stdout, or a file's path", v => v.Length > 0), o => o.Output, (o, v) => o.Output = v,
+            "proxy.access-log.output", OptionTypes.Matching("output", "stdout or a file path", v => v.Length > 0), o => o.Output, (o, v) => o.Output = v,
             "stdout, or a file that is appended to and reopened after rotation. The server's own log goes to standard error.")
         .Add(
             "proxy.access-log.format", OptionTypes.Choice<AccessLogFormat>(("json", AccessLogFormat.Json), ("text", AccessLogFormat.Text)), o => o.Format, (o, v) => o.Format = v,
@@ -22,7 +22,7 @@ internal static class AccessLogDefinitions
             "proxy.access-log.sample", OptionTypes.Fraction, o => o.Sample, (o, v) => o.Sample = v,
             "Fraction of requests to log. Slow and failed requests (Pico errors, status 500 and above) are always logged.")
         .Add(
-            "proxy.access-log.slow", OptionTypes.Duration(TimeSpan.Zero, zero: "none is slow"), o => o.Slow, (o, v) => o.Slow = v,
+            "proxy.access-log.slow", OptionTypes.Duration(TimeSpan.Zero, zero: "no request counts as slow"), o => o.Slow, (o, v) => o.Slow = v,
             "Requests that take at least this long are logged regardless of sampling.")
         .Add(
             "proxy.access-log.query",
@@ -36,5 +36,5 @@ internal static class AccessLogDefinitions
             "Response headers to log. Set-Cookie appears as ***.");
 
     private static OptionType<string> HeaderName => OptionTypes.Matching(
-        "header", "a header's name, such as x-tenant", name => name.Length > 0 && name.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c)));
+        "header", "a header name, such as x-tenant", name => name.Length > 0 && name.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c)));
 }

@@ -49,7 +49,7 @@ internal sealed partial class SpanExporter(OtlpExporterOptions options, int capa
         if (!_isAway)
         {
             _lostBefore = Lost;
-            LogAway(_receiver, ExportEvents.Take() ?? "no reason is known");
+            LogAway(_receiver, ExportEvents.Take() ?? "unknown reason");
         }
 
         _isAway = true;

@@ -47,7 +47,7 @@ internal sealed record VariableRule(string Allowed, Func<string, (string Meaning
         [TracingOptions.Disabled] = OneOf("true", "false"),
         [TracingOptions.Exporter] = new("otlp or none", ReadExporters),
         [TracingOptions.Sampler] = OneOf("always_on", "always_off", "traceidratio", "parentbased_always_on", "parentbased_always_off", "parentbased_traceidratio"),
-        ["OTEL_TRACES_SAMPLER_ARG"] = new("a share from 0 to 1", static value =>
+        ["OTEL_TRACES_SAMPLER_ARG"] = new("a fraction from 0 to 1", static value =>
             double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var share) && share is >= 0 and <= 1 ? (value, true) : ("", false)),
         [TracingOptions.Endpoint] = Address,
         [TracingOptions.TracesEndpoint] = Address,
@@ -92,7 +92,7 @@ internal sealed record VariableRule(string Allowed, Func<string, (string Meaning
         value => values.Contains(value, StringComparer.OrdinalIgnoreCase) ? (value.ToLowerInvariant(), true) : ("", false));
 
     private static VariableRule Number(int least, int most, string unit) => new(
-        $"a whole number{(unit.Length > 0 ? $" of {unit}" : "")} from {least} to {most}",
+        $"an integer{(unit.Length > 0 ? $" ({unit})" : "")} from {least} to {most}",
         value => int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most ? (value, true) : ("", false));
 
     // Several may be named, with commas between them.

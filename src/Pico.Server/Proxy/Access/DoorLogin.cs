@@ -46,8 +46,8 @@ internal sealed class DoorLogin(AuthGates gates, CancellationToken cancellationT
         var accounts = known is null && gates.Accounts?.Judges(credential) == true ? gates.Accounts : null;
         if (accounts is null && !gates.Proxy.IsEnabled)
         {
-            var ofAccounts = gates.Accounts is null ? "" : "the password is no ServiceAccount's token with the audience of proxy.client-audience, and ";
-            return Refuse(ProxyError.Unauthorized, $"{ofAccounts}the proxy port has no keys for tokens; proxy.auth opens the door");
+            var ofAccounts = gates.Accounts is null ? "" : "the password is not a ServiceAccount token for proxy.client-audience, and ";
+            return Refuse(ProxyError.Unauthorized, $"{ofAccounts}the proxy port has no token keys; set proxy.auth to enable the SOCKS5 and HTTP proxy");
         }
 
         var result = known is not null
@@ -62,7 +62,7 @@ internal sealed class DoorLogin(AuthGates gates, CancellationToken cancellationT
         }
 
         if (!EndpointId.IsValid(login.User))
-            return Refuse(ProxyError.InvalidEndpoint, "the user is no endpoint ID; a bearer token needs the header x-pico-endpoint");
+            return Refuse(ProxyError.InvalidEndpoint, "the username is not a valid endpoint ID; a bearer token requires the x-pico-endpoint header");
         if (!result.Token.Endpoints.Name(login.User))
             return Refuse(ProxyError.EndpointNotPermitted, ExplainUnnamed(result.Token, login.User));
         Endpoint = login.User;
@@ -74,7 +74,7 @@ internal sealed class DoorLogin(AuthGates gates, CancellationToken cancellationT
     public ValueTask<bool> AdmitAgainAsync() => AdmitAsync(_login!);
 
     private static string ExplainUnnamed(VerifiedToken token, string endpointId) =>
-        token.IsClientAccount ? ClientAccounts.ExplainUnlisted(token, endpointId) : $"the token {token.Fingerprint} does not name '{endpointId}' in full";
+        token.IsClientAccount ? ClientAccounts.ExplainUnlisted(token, endpointId) : $"the token {token.Fingerprint} does not list the exact ID '{endpointId}'";
 
     private bool Refuse(ProxyError error, string reason)
     {

@@ -35,7 +35,7 @@ internal sealed class ClientTail(ConnectionContext connection, TimeSpan idleTime
     public async Task WatchCloseAsync()
     {
         if (!await WaitAsync(TcpState.IsOver))
-            connection.Abort(new ConnectionAbortedException("The client did not take the end of the response."));
+            connection.Abort(new ConnectionAbortedException("The client did not read the end of the response."));
     }
 
     /// <summary>

@@ -52,7 +52,7 @@ internal sealed partial class ConnectionSniffer(
                 LogNotHttp(connection.ConnectionId, connection.RemoteEndPoint);
                 // A database's client cannot read a response, but forward logs the reason of a reset.
                 if (connection.Features.Get<StreamConnection>() is { } stream)
-                    stream.Reset("the endpoint speaks HTTP, but its client does not. For a database, begin its address at the agent with tcp://");
+                    stream.Reset("the endpoint uses HTTP, but its client does not. For a database, use a tcp:// address in the agent");
                 else
                     await RefuseAsync(connection);
                 break;

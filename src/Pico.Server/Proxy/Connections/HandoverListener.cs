@@ -44,7 +44,7 @@ internal sealed class HandoverListener : IConnectionListenerFactory, IConnection
         }
         catch (Exception e) when (e is ChannelClosedException or OperationCanceledException)
         {
-            connection.Abort(new ConnectionAbortedException("The server takes no new connections."));
+            connection.Abort(new ConnectionAbortedException("The server is not accepting new connections."));
             return false;
         }
     }

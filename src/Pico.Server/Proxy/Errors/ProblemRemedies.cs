@@ -73,7 +73,7 @@ internal static class ProblemRemedies
             + "Otherwise, find the invalid line in the server's log, and fix the service."),
         ProxyError.UpstreamTimeout => (
             "Connecting to the service exceeded `proxy.connect-timeout` or the agent's `service-connect-timeout`, or the response did not start within "
-            + "`proxy.response-head-timeout`. If `detail` mentions the *line* to the agent, the problem is the tunnel's network, not the service.",
+            + "`proxy.response-head-timeout`. If `detail` mentions the *link* to the agent, the problem is the tunnel's network, not the service.",
             "Call the service directly. If it needs more time, set [`response-timeout`](endpoints.md#timeouts)."),
         ProxyError.LoopDetected => (
             "The service routes back to Pico. The request passed through the same endpoint four times, or through sixteen endpoints in total.",

@@ -10,58 +10,58 @@ internal static class ProblemTexts
     public static (string Title, string Detail) Of(ProxyError error, ProblemCase problem) => problem switch
     {
         ProblemCase.Unanswered => (
-            "The service closed the connection without an answer",
-            "The agent reached the service, but the connection ended before an answer began. The service may have refused Host or Origin (give the endpoint "
-            + "?host=local), may speak TLS (begin its address with https://), or it or its agent has stopped. The request may be sent again if it is safe to repeat."),
-        ProblemCase.WithoutTls => ("The port speaks TLS", "The request came as plain HTTP, but this port speaks TLS. Use https:// or wss://."),
+            "The service closed the connection without responding",
+            "The agent reached the service, but the connection closed before a response. The service may have rejected Host or Origin (set "
+            + "?host=local on the endpoint), may require TLS (use an https:// address), or it or its agent stopped. Retry if the request is safe to repeat."),
+        ProblemCase.WithoutTls => ("The port requires TLS", "A plain HTTP request was sent to a TLS port. Use https:// or wss://."),
         ProblemCase.MissesDoor => (
-            "The request cannot pass the door",
-            "This port is a proxy only if the server has proxy.auth. It then takes SOCKS5, plain requests for http:// and ws:// URLs, and CONNECT as a "
+            "The proxy request is not supported",
+            "This port is a proxy only if proxy.auth is set. It then accepts SOCKS5, plain requests for http:// and ws:// URLs, and CONNECT as a "
             + "connection's first request. For an https:// or wss:// URL, make the client send CONNECT."),
         ProblemCase.AsksForLogin => (
-            "The door needs a login",
-            "Log in with the endpoint's ID as the user, and a token that names this ID in full as the password. The server's log says why a login is refused."),
+            "Proxy authentication is required",
+            "Use the endpoint ID as the username, and a token that lists this exact ID as the password. The server logs why a login was refused."),
         ProblemCase.PasswordReplaced => (
-            "Another Authorization is in the password's place",
-            "If the program's pages send an Authorization of their own, as Jupyter's do, it replaces the password that the browser sends for access=basic. "
-            + "Let the program log in by a cookie, or send Pico's token in 'x-pico-authorization'."),
+            "Another Authorization header replaced the password",
+            "If the application's pages send their own Authorization header, as Jupyter's do, it replaces the browser's password for access=basic. "
+            + "Use cookie authentication in the application, or send Pico's token in 'x-pico-authorization'."),
         ProblemCase.OldAgents => (
-            "The agents are too old for the door",
-            "The endpoint's agents, or the nodes that hold their tunnels, are older than 0.3.0. Upgrade them."),
+            "The agents are too old for the SOCKS5 and HTTP proxy",
+            "The endpoint's agents, or the servers that hold their tunnels, are older than 0.3.0. Upgrade them."),
         ProblemCase.LargeHead => (
-            "The response's head is too large",
-            "The service's status line and headers are larger than proxy.max-response-head-size allows. Raise that option on the server, "
-            + "or let the service send fewer headers."),
+            "The response headers are too large",
+            "The service's status line and headers exceed proxy.max-response-head-size. Raise that option on the server, "
+            + "or make the service send fewer headers."),
         ProblemCase.LateLine => (
-            "The agent did not answer in time",
-            "The line to the agent is interrupted, silent or overloaded. The service may be well. pico status tunnels shows the line."),
+            "The agent did not respond in time",
+            "The link to the agent is down, unresponsive or overloaded. The service may be healthy. Check the link with pico status tunnels."),
         _ => (Title(error), Detail(error)),
     };
 
     /// <summary>A short name of the problem, the same for every occurrence (RFC 9457 3.1.3).</summary>
     public static string Title(ProxyError error) => error switch
     {
-        ProxyError.MissingEndpoint => "The request names no endpoint",
-        ProxyError.InvalidEndpoint => "The endpoint's name is malformed",
+        ProxyError.MissingEndpoint => "The request specifies no endpoint",
+        ProxyError.InvalidEndpoint => "The endpoint ID is invalid",
         ProxyError.BadRequest => "The request is malformed",
-        ProxyError.Unauthorized => "A token is needed",
+        ProxyError.Unauthorized => "A token is required",
         ProxyError.TokenExpired => "The token has expired",
         ProxyError.EndpointNotPermitted => "The token does not permit the endpoint",
         ProxyError.AddressNotPermitted => "The endpoint does not permit the client's address",
-        ProxyError.RequestTimeout => "The request did not arrive in time",
-        ProxyError.BodyTooLarge => "The request's body is too large",
-        ProxyError.HeadTooLarge => "The request's head is too large",
-        ProxyError.ProtocolMismatch => "The endpoint speaks another protocol",
-        ProxyError.NoAvailableUpstreams => "Nobody listens on the endpoint",
+        ProxyError.RequestTimeout => "The request timed out",
+        ProxyError.BodyTooLarge => "The request body is too large",
+        ProxyError.HeadTooLarge => "The request headers are too large",
+        ProxyError.ProtocolMismatch => "The endpoint uses a different protocol",
+        ProxyError.NoAvailableUpstreams => "No agent serves the endpoint",
         ProxyError.UpstreamUnreachable => "The service could not be reached",
-        ProxyError.UpstreamProtocolError => "The service's answer is not valid HTTP",
-        ProxyError.UpstreamTimeout => "The service did not answer in time",
-        ProxyError.LoopDetected => "The request goes round in a loop",
+        ProxyError.UpstreamProtocolError => "The service's response is not valid HTTP",
+        ProxyError.UpstreamTimeout => "The service did not respond in time",
+        ProxyError.LoopDetected => "A request loop was detected",
         ProxyError.RateLimited => "Too many requests",
-        ProxyError.Overloaded => "The node is overloaded or about to stop",
+        ProxyError.Overloaded => "The server is overloaded or shutting down",
         ProxyError.DestinationForbidden => "The destination is not allowed",
         ProxyError.DestinationUnreachable => "The destination could not be reached",
-        ProxyError.ClientGone => "The client went away",
+        ProxyError.ClientGone => "The client disconnected",
         _ => throw new ArgumentOutOfRangeException(nameof(error), error, null),
     };
 
@@ -69,58 +69,59 @@ internal static class ProblemTexts
     public static string Detail(ProxyError error) => error switch
     {
         ProxyError.MissingEndpoint =>
-            "There is no x-pico-endpoint header, and the first label of Host is no endpoint (Host is missing, an address, has no dot, or is "
+            "There is no x-pico-endpoint header, and Host does not identify an endpoint (it is missing, is an IP address, has no dot, or is "
             + "not one label before the configured base domain). Send 'x-pico-endpoint: <endpoint>' or a Host such as <endpoint>.example.com.",
         ProxyError.InvalidEndpoint =>
-            $"An endpoint is {Pico.Tunnel.Protocol.EndpointId.Rule}. Correct the x-pico-endpoint header (given once) or the first label of Host.",
+            $"An endpoint ID must be {Pico.Tunnel.Protocol.EndpointId.Rule}. Send one valid x-pico-endpoint header, or correct the first label of Host.",
         ProxyError.BadRequest =>
-            "The request does not follow HTTP (RFC 9112, RFC 9113), so it was not passed on. Correct the client.",
+            "The request is not valid HTTP (RFC 9112, RFC 9113), so it was not forwarded. Fix the client.",
         ProxyError.Unauthorized =>
-            "The request has no token that is accepted here. Send 'Authorization: Bearer <JWT>', or 'x-pico-authorization' with the same.",
+            "The request has no valid token. Send 'Authorization: Bearer <JWT>', or the same value in 'x-pico-authorization'.",
         ProxyError.TokenExpired =>
-            "The token has expired. Get another one and send the request again.",
+            "The token has expired. Get a new one and retry.",
         ProxyError.EndpointNotPermitted =>
-            "The token is good, but its claim pico.endpoints does not name this endpoint. Correct the endpoint's name, or get a token for it.",
+            "The token is valid, but its pico.endpoints claim does not include this endpoint. Correct the endpoint ID, or get a token for it.",
         ProxyError.AddressNotPermitted =>
-            "The endpoint's setting 'access' names networks, and the client is in none of them. Behind a load balancer the server needs proxy.trusted-proxies to know the client.",
+            "The client is not in a network that the endpoint's 'access' setting allows. Behind a load balancer, set proxy.trusted-proxies to identify clients.",
         ProxyError.RequestTimeout =>
-            "The request's head or body stood still for longer than allowed. Send it again, faster.",
+            "The request headers or body stalled for too long. Retry, and send the request without pauses.",
         ProxyError.BodyTooLarge =>
-            "The body is larger than proxy.max-request-body-size allows. Send less.",
+            "The body exceeds proxy.max-request-body-size. Send a smaller body.",
         ProxyError.HeadTooLarge =>
-            $"The request line and the headers are larger than proxy.max-request-head-size allows, or there are more than {HeaderList.MaxFields} headers. "
+            $"The request line and headers exceed proxy.max-request-head-size, or there are more than {HeaderList.MaxFields} headers. "
             + "Send fewer or shorter headers (cookies, for instance), or raise that option on the server.",
         ProxyError.ProtocolMismatch =>
-            "HTTP was sent to an endpoint whose service does not speak it, or a byte stream to one that speaks HTTP. Use 'pico forward' for TCP "
-            + "endpoints, or register the endpoint with the protocol that its service speaks.",
+            "HTTP was sent to a non-HTTP endpoint, or raw TCP to an HTTP endpoint. Use 'pico forward' for TCP "
+            + "endpoints, or register the endpoint with the protocol that its service uses.",
         ProxyError.NoAvailableUpstreams =>
-            "No agent has registered the endpoint, or every one is failing just now. Check the endpoint's name and that its agent runs and is connected. "
-            + "A customer's private endpoint gets this answer too: use its Service, or set public: true.",
+            "No agent has registered the endpoint, or all its agents are failing. Check the endpoint ID, and that its agent is running and connected. "
+            + "A customer's private endpoint also returns this error: use its Service, or set public: true.",
         ProxyError.UpstreamUnreachable =>
-            "The agent could not connect to the service, or the connection broke before the answer began. Check that the service runs on the "
-            + "address that the agent forwards to. The request may be sent again if it is safe to repeat.",
+            "The agent could not connect to the service, or the connection was lost before the response. Check that the service listens on the "
+            + "address that the agent forwards to. Retry if the request is safe to repeat.",
         ProxyError.UpstreamProtocolError =>
-            "The service sent something that is not a valid HTTP response. Check that the endpoint's protocol is the one that the service speaks.",
+            "The service sent an invalid HTTP response. Check that the endpoint's protocol matches the service's.",
         ProxyError.UpstreamTimeout =>
-            "The service accepted no connection within proxy.connect-timeout, or sent no response head within proxy.response-head-timeout. Check that it runs, "
-            + "can be reached from its agent and answers, or give the endpoint a longer response-timeout.",
+            "The service did not accept a connection within proxy.connect-timeout, or did not send response headers within "
+            + "proxy.response-head-timeout. Check that it is running, "
+            + "responsive and reachable from its agent, or increase the endpoint's response-timeout.",
         ProxyError.LoopDetected =>
-            "The endpoint's service has sent the request back to the endpoint, again and again. Check the address that the agent forwards to: it must be the service's own, "
-            + "not the proxy port of Pico or of something that leads there.",
+            "The service repeatedly sent the request back to its own endpoint. Check the address that the agent forwards to: it must point to the service, "
+            + "not to Pico's proxy port or anything that routes there.",
         ProxyError.RateLimited =>
-            "The client, its token, or all clients of the endpoint together sent more requests than allowed, or have too many open. "
-            + "Wait as long as Retry-After says, "
-            + "then send the request again.",
+            "The client, its token or all of the endpoint's clients combined exceeded a rate limit or a limit on concurrent requests. "
+            + "Wait for the time in Retry-After, "
+            + "then retry.",
         ProxyError.Overloaded =>
-            "A limit on streams or connections is reached, or the node is draining. Send the request again after a moment.",
+            "A stream or connection limit was reached, or the server is draining. Retry in a moment.",
         ProxyError.DestinationForbidden =>
-            "The list 'allow' of the proxy endpoint does not have this host and port, or the name is unknown in the agent's network. "
-            + "The agent's log says which.",
+            "The proxy endpoint's 'allow' list does not include this host and port, or the hostname does not resolve in the agent's network. "
+            + "See the agent's log for the cause.",
         ProxyError.DestinationUnreachable =>
-            "No agent of the proxy endpoint could connect to the host and port that a client asked for. Other destinations may work. "
-            + "The agent's log names the destination and the cause.",
+            "No agent of the proxy endpoint could connect to the requested host and port. Other destinations may work. "
+            + "The agent's log shows the destination and the cause.",
         ProxyError.ClientGone =>
-            "The client closed its connection before the answer.",
+            "The client closed its connection before the response.",
         _ => throw new ArgumentOutOfRangeException(nameof(error), error, null),
     };
 }

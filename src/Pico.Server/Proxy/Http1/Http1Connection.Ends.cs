@@ -61,7 +61,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
                 break;
             case Waiting.Close:
                 _path.Heartbeat.Remove(this);
-                _connection.Abort(new ConnectionAbortedException("The client did not take the end of the response."));
+                _connection.Abort(new ConnectionAbortedException("The client did not read the end of the response."));
                 break;
             case Waiting.Exchange when _timeouts.IsClientClosed && !_timeouts.IsUpgraded && IsSocketClosed:
                 OnClientGone();
@@ -80,7 +80,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
                 var isInterrupted = !_slot.Interrupt(_waitsForReader ? ProxyError.ClientGone : isClientsFault ? ProxyError.RequestTimeout : ProxyError.UpstreamTimeout);
                 // An earlier interruption did not end the exchange, so the client is not reading.
                 if (isInterrupted)
-                    _connection.Abort(new ConnectionAbortedException("The exchange stood still for longer than allowed."));
+                    _connection.Abort(new ConnectionAbortedException("The request stalled for too long."));
                 break;
         }
     }
@@ -187,7 +187,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
             return;
         await TcpState.WhenTakenAsync(socket, relaying, _path.Heartbeat.Time);
         if (!relaying.IsCompleted)
-            _connection.Abort(new ConnectionAbortedException("The client did not take what its service sent before it broke."));
+            _connection.Abort(new ConnectionAbortedException("The client did not read the data that the service sent before it failed."));
     }
 
     /// <summary>
@@ -220,7 +220,7 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
 
     private void OnPermissionWithdrawn(EndCause cause)
     {
-        _connection.Abort(new ConnectionAbortedException("The client's permission was withdrawn."));
+        _connection.Abort(new ConnectionAbortedException("The client's access was revoked."));
         OnClientGone();
     }
 

@@ -66,7 +66,7 @@ internal sealed partial class Http1Connection
         if (error == ProxyError.ClientGone)
         {
             OnEnd(_relay.IsFinal ? _relay.Status : ProxyErrors.Status(error), error);
-            _connection.Abort(new ConnectionAbortedException("The client is gone."));
+            _connection.Abort(new ConnectionAbortedException("The client disconnected."));
             await _pump.FinishAsync();
             return false;
         }
@@ -118,14 +118,14 @@ internal sealed partial class Http1Connection
         if (_pump.IsRunning && await _pump.FinishAsync() is not ProxyError.None and var fault)
         {
             OnEnd(_relay.Status, fault);
-            _connection.Abort(new ConnectionAbortedException("The request's body ended early."));
+            _connection.Abort(new ConnectionAbortedException("The request body ended early."));
             return true;
         }
 
         if (_fin.Release())
         {
             OnEnd(_relay.Status, ProxyError.ClientGone);
-            _connection.Abort(new ConnectionAbortedException("The client had left before its service switched protocols."));
+            _connection.Abort(new ConnectionAbortedException("The client disconnected before the service switched protocols."));
             return true;
         }
 
@@ -147,9 +147,9 @@ internal sealed partial class Http1Connection
                 _slot.Interrupt(error);
             error = Judge(new(_intake.Kind, FaultOf(RelayStep.CutShort)) { HasAnswerBegun = true });
             if (error == ProxyError.ClientGone)
-                _connection.Abort(new ConnectionAbortedException("The client is gone."));
+                _connection.Abort(new ConnectionAbortedException("The client disconnected."));
             else
-                await ResetAsync("The upgraded stream broke.");
+                await ResetAsync("The upgraded stream failed.");
         }
 
         OnEnd(_relay.Status, error);
@@ -165,7 +165,7 @@ internal sealed partial class Http1Connection
             _output.Write(segment.Span);
         _socketWatch?.RecordUse();
         if ((await _output.FlushAsync()).IsCompleted)
-            throw new IOException("The client is gone.");
+            throw new IOException("The client disconnected.");
         RecordUpgradedProgress();
     }
 

@@ -177,7 +177,7 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
         {
             if (!_request.IsUpgrade)
             {
-                Fault = "in a response that switches protocols unasked";
+                Fault = "in a response that switches protocols unexpectedly";
                 return false;
             }
 

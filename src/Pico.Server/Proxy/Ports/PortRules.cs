@@ -24,8 +24,8 @@ internal static class PortRules
         if (!BindAddress.TryParse(port.Listen, out var address))
             return BindAddress.Rule;
         if (PortRange.TryParse(proxy.ServicePorts, out var range) && range.Contains(address.EndPoint.Port))
-            return $"a port outside proxy.service-ports ({proxy.ServicePorts}), which are for PicoEndpoints";
-        return address.EndPoint.Port == 0 || taken.TryAdd(address.EndPoint, port.EndpointId) ? null : $"an address of its own: {taken[address.EndPoint]} has this one";
+            return $"a port outside proxy.service-ports ({proxy.ServicePorts}), which is reserved for PicoEndpoints";
+        return address.EndPoint.Port == 0 || taken.TryAdd(address.EndPoint, port.EndpointId) ? null : $"a unique address: {taken[address.EndPoint]} already uses this one";
     }
 
     private static string? OfSettings(PortOptions port, ProxyOptions proxy) => port switch

@@ -13,9 +13,9 @@ namespace Pico.Server.Proxy.Ports;
 internal static class PortSpecs
 {
     /// <summary>What is allowed, for people.</summary>
-    public const string Rule = "ENDPOINT=ADDRESS with optional settings, such as acme-db=:15432 or acme-web=:15080?tls=true&open=true; in a file a mapping such as acme-web: {listen: \":15080\", tls: true}";
+    public const string Rule = "ENDPOINT=ADDRESS with optional settings, such as acme-db=:15432 or acme-web=:15080?tls=true&open=true; in a file, a mapping such as acme-web: {listen: \":15080\", tls: true}";
 
-    private const string Settings = "listen, protocol (auto, http or tcp), alpn (such as postgresql), and tls, proxy-protocol, tokens, open (true or false)";
+    private const string Settings = "listen, protocol (auto, http or tcp), alpn (such as postgresql), and the booleans tls, proxy-protocol, tokens and open";
 
     /// <summary>Reads all ports of <paramref name="texts"/>, and adds what is wrong to <paramref name="errors"/>.</summary>
     public static IReadOnlyList<PortOptions> Parse(IEnumerable<string> texts, ICollection<string> errors) =>
@@ -62,7 +62,7 @@ internal static class PortSpecs
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            errors.Add($"this is no JSON ({exception.Message}); allowed: {Rule}");
+            errors.Add($"invalid JSON ({exception.Message}); allowed: {Rule}");
             return [];
         }
     }
@@ -77,11 +77,11 @@ internal static class PortSpecs
         foreach (var (name, value) in settings)
         {
             if (!seen.Add(name))
-                errors.Add($"the port of '{endpoint}' has {name} twice");
+                errors.Add($"the port for '{endpoint}' sets {name} twice");
             else if (With(port, name, value) is { } changed)
                 port = changed;
             else
-                errors.Add($"the port of '{endpoint}' cannot have {name}={value}; allowed: {Settings}");
+                errors.Add($"the port for '{endpoint}' does not accept {name}={value}; allowed: {Settings}");
         }
 
         return port;

@@ -10,26 +10,26 @@ internal static class ResponseFault
     public const int MaxShown = 100;
 
     /// <summary>In a head that could not be parsed into <paramref name="fields"/>.</summary>
-    public static string InHead(ReadOnlySpan<byte> head, HeaderList fields) => $"in a response's head, at {Quote(head[fields.FaultAt..])}";
+    public static string InHead(ReadOnlySpan<byte> head, HeaderList fields) => $"in the response headers, at {Quote(head[fields.FaultAt..])}";
 
     /// <summary>In bytes that begin no head.</summary>
     public static string AtStart(in ReadOnlySequence<byte> bytes) => $"at the start of a response, with {Quote(First(bytes))}";
 
     /// <summary>In a head without end.</summary>
-    public static string InLargeHead(int maxSize) => $"in a response's head, which has more than {maxSize} bytes (proxy.max-response-head-size)";
+    public static string InLargeHead(int maxSize) => $"in the response headers, which exceed {maxSize} bytes (proxy.max-response-head-size)";
 
     /// <summary>In a chunked body. <paramref name="rest"/> is what follows its good part.</summary>
     public static string InChunks(in ReadOnlySequence<byte> rest, bool inTrailers)
     {
         if (!inTrailers)
-            return $"in a response's chunks, at {Quote(First(rest).TrimStart("\r\n"u8))}"; // what ends the chunk before is good
+            return $"in the response chunks, at {Quote(First(rest).TrimStart("\r\n"u8))}"; // what ends the chunk before is good
 
         if (new HeadScanner(MessageKind.Response).Scan(rest, ChunkedScanner.MaxTrailers, out _) == HeadStatus.TooLarge)
-            return $"in a response's trailers, which have more than the {ChunkedScanner.MaxTrailers} bytes that Pico passes on";
+            return $"in the response trailers, which exceed Pico's limit of {ChunkedScanner.MaxTrailers} bytes";
 
         ReadOnlySpan<byte> section = rest.Slice(0, Math.Min(rest.Length, ChunkedScanner.MaxTrailers)).ToArray();
         var fields = new HeaderList();
-        return TrailerSection.TryParse(ref section, fields) ? "in a response's trailers" : $"in a response's trailers, at {Quote(section[fields.FaultAt..])}";
+        return TrailerSection.TryParse(ref section, fields) ? "in the response trailers" : $"in the response trailers, at {Quote(section[fields.FaultAt..])}";
     }
 
     private static ReadOnlySpan<byte> First(in ReadOnlySequence<byte> bytes) => bytes.Slice(0, Math.Min(bytes.Length, MaxShown + 3)).ToArray();

@@ -34,9 +34,9 @@ internal static class LegLoss
             StreamError.EndLost when isNodeStopping => (StreamError.PathLost, null),
             // The tunnel was silent for longer than the agent waits for a new leg, so the session is over.
             StreamError.EndLost when isAgents && silence >= SessionWait.ForPath =>
-                (StreamError.ServiceReset, $"its agent has not been heard for {silence.TotalSeconds:0} s"),
+                (StreamError.ServiceReset, $"its agent has not responded for {silence.TotalSeconds:0} s"),
             StreamError.ServiceReset when end == TunnelError.TokenExpired => (StreamError.ServiceReset, "its agent's token has expired"),
-            StreamError.ServiceReset when isAgents => (StreamError.ServiceReset, "its agent has stopped, or has left its tunnel"),
+            StreamError.ServiceReset when isAgents => (StreamError.ServiceReset, "its agent has stopped or closed its tunnel"),
             var code => (code, null),
         };
     }

@@ -129,14 +129,14 @@ internal sealed class ResumeAdmission(
     {
         var (outcome, message) = refusal switch
         {
-            StreamError.UnknownSession => (ResumeOutcome.Unknown, "its agent cannot go on with it"),
-            StreamError.SessionBehind => (ResumeOutcome.Behind, "more bytes are under way than its ends keep"),
-            StreamError.AccessWithdrawn => (ResumeOutcome.Withdrawn, "its access was withdrawn"),
+            StreamError.UnknownSession => (ResumeOutcome.Unknown, "its agent cannot resume it"),
+            StreamError.SessionBehind => (ResumeOutcome.Behind, "the data in flight exceeds the resume buffer"),
+            StreamError.AccessWithdrawn => (ResumeOutcome.Withdrawn, "its access was revoked"),
             StreamError.CustomerSuspended => (ResumeOutcome.Withdrawn, Withdrawal.Suspended.Reason),
             StreamError.OtherAgent => (ResumeOutcome.NoAgent, SessionRules.Of(refusal).Reason),
-            StreamError.Draining => (ResumeOutcome.Draining, "the node drains"),
-            StreamError.TooManyStreams => (ResumeOutcome.Limited, "too many resumes have failed just now"),
-            _ => (ResumeOutcome.NoAgent, "no way leads to its agent"),
+            StreamError.Draining => (ResumeOutcome.Draining, "the server is draining"),
+            StreamError.TooManyStreams => (ResumeOutcome.Limited, "too many recent attempts to resume have failed"),
+            _ => (ResumeOutcome.NoAgent, "there is no route to its agent"),
         };
         if (!ticket.IsReset) // such a ticket only confirms that the client reset its connection, so it is not counted as a resume
             observer.Metrics.Resumed(outcome);

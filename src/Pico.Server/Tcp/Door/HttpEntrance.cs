@@ -93,7 +93,7 @@ internal sealed partial class HttpEntrance(
         connection.Features.Set(pass);
         var (watch, work) = (caller.Observe(observer), connection.Features.GetRequiredFeature<ConnectionWork>());
         using var permission = access.Streams.NeedsWatch(caller.Token)
-            ? access.Streams.Watch(cause => work.Cut("The permission was withdrawn.", cause))
+            ? access.Streams.Watch(cause => work.Cut("Access was revoked.", cause))
             : null;
         using var over = new CancellationTokenSource();
         try

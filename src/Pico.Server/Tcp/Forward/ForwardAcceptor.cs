@@ -114,7 +114,7 @@ internal sealed partial class ForwardAcceptor(
         };
     }
 
-    private string Draining => $"The node {node.Id} is draining.";
+    private string Draining => $"Server {node.Id} is draining.";
 
     private void GoAway(TunnelConnection tunnel) => tunnel.GoAway(TunnelError.Draining, Draining);
 

@@ -61,7 +61,7 @@ internal sealed partial class ForwardTunnelHandler(
                     return; // its reset has come with it
                 if (open.Protocol != EndpointProtocol.Tcp)
                 {
-                    stream.Refuse(StreamError.ProtocolError, "Only streams of protocol TCP can be opened here.");
+                    stream.Refuse(StreamError.ProtocolError, "Only TCP streams can be opened here.");
                     return;
                 }
 

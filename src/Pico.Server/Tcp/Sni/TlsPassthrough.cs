@@ -31,7 +31,7 @@ internal sealed partial class TlsPassthrough(
     public async Task OnConnectionAsync(ConnectionContext connection)
     {
         if (connection.Features.Get<IConnectionSocketFeature>() is not { Socket: var socket })
-            throw new InvalidOperationException("TLS is passed through on sockets only.");
+            throw new InvalidOperationException("TLS passthrough requires a socket.");
 
         var (name, alert) = await ReadNameAsync(connection); // 1
         if (name is null)

@@ -124,7 +124,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
         await base.DisposeAsync();
     }
 
-    private static InvalidOperationException Bypassed() => new("The connection is a tunnel, and has no pipes any more.");
+    private static InvalidOperationException Bypassed() => new("The connection is a tunnel, and no longer has pipes.");
 
     /// <summary>A tunnel's TLS reads and writes a whole batch at once. A stranger who never ends his request must not hold that much.</summary>
     private sealed class PipeBlocks : MemoryPool<byte>

@@ -17,22 +17,22 @@ internal sealed record Withdrawal(EndCause Cause, string Reason)
     public static readonly Withdrawal Suspended = new(EndCause.CustomerSuspended, "its customer is suspended");
 
     /// <summary>The endpoint's entry has a mistake.</summary>
-    public static readonly Withdrawal WrongEntry = new(EndCause.AccessWithdrawn, "its entry has a mistake");
+    public static readonly Withdrawal WrongEntry = new(EndCause.AccessWithdrawn, "its PicoCustomer entry is invalid");
 
     /// <summary>The endpoint's entry is gone, or has another protocol.</summary>
-    public static readonly Withdrawal NoEntry = new(EndCause.AccessWithdrawn, "the customer's record does not permit it any more");
+    public static readonly Withdrawal NoEntry = new(EndCause.AccessWithdrawn, "the PicoCustomer no longer permits it");
 
     /// <summary>The client is a ServiceAccount, and the stream's agent has not logged in with the customer's secret.</summary>
-    public static readonly Withdrawal OtherAgent = new(EndCause.AccessWithdrawn, "a ServiceAccount reaches only agents with the customer's secret");
+    public static readonly Withdrawal OtherAgent = new(EndCause.AccessWithdrawn, "a ServiceAccount can reach only agents that use the customer's secret");
 
     /// <summary>The access rule narrowed, and the client's node did not answer the request to enforce it. A session can resume through another node.</summary>
-    public static readonly Withdrawal Unjudged = new(EndCause.NodeLost, "it admits fewer clients now, and the client's node does not answer");
+    public static readonly Withdrawal Unjudged = new(EndCause.NodeLost, "its access rule was tightened, and the client's server is not responding");
 
-    private static readonly Withdrawal Unlisted = new(EndCause.AccessWithdrawn, "the customer's record does not list the client's ServiceAccount");
+    private static readonly Withdrawal Unlisted = new(EndCause.AccessWithdrawn, "the PicoCustomer does not list the client's ServiceAccount");
     private static readonly Withdrawal Private = new(EndCause.AccessWithdrawn, "the endpoint is private");
-    private static readonly Withdrawal NoToken = new(EndCause.AccessWithdrawn, "its access rule asks for a token");
-    private static readonly Withdrawal Address = new(EndCause.AccessWithdrawn, "its access rule does not admit the client's address");
-    private static readonly Withdrawal ByRule = new(EndCause.AccessWithdrawn, "its access rule does not admit the client");
+    private static readonly Withdrawal NoToken = new(EndCause.AccessWithdrawn, "its access rule requires a token");
+    private static readonly Withdrawal Address = new(EndCause.AccessWithdrawn, "its access rule does not allow the client's address");
+    private static readonly Withdrawal ByRule = new(EndCause.AccessWithdrawn, "its access rule does not allow the client");
 
     /// <summary>Returns the withdrawal for <paramref name="refusal"/>; null if the client is not refused.</summary>
     public static Withdrawal? Of(AccessRefusal? refusal) => refusal switch

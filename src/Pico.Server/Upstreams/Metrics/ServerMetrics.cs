@@ -30,15 +30,15 @@ internal sealed class ServerMetrics
         meter.CreateObservableCounter("pico.requests", () => _endpoints.All().SelectMany(e => e.MeasureRequests()), "{request}", "Finished client requests.");
         meter.CreateObservableGauge("pico.requests.in_flight", () => InFlight, "{request}", "Client requests in flight.");
         meter.CreateObservableCounter("pico.request.retries", () => Volatile.Read(ref _retries), "{retry}", "Request retries on another stream.");
-        _durations = meter.CreateHistogram<double>("pico.request.duration", "s", "Time from request head to response end, excluding upgraded connections.");
-        _heads = meter.CreateHistogram<double>("pico.request.time_to_head", "s", "Time from request head to response head.");
+        _durations = meter.CreateHistogram<double>("pico.request.duration", "s", "Time from request headers to response end, excluding upgraded connections.");
+        _heads = meter.CreateHistogram<double>("pico.request.time_to_head", "s", "Time from request headers to response headers.");
         meter.CreateObservableCounter("pico.tcp.connections", () => _endpoints.All().SelectMany(e => e.MeasureConnections()), "{connection}", "Client connections to TCP endpoints, including refused ones.");
-        meter.CreateObservableCounter("pico.endpoint.bytes", () => _endpoints.All().SelectMany(e => e.MeasureBytes()), "By", "Bytes that this node's clients sent to or received from services.");
-        meter.CreateObservableGauge("pico.endpoint.in_flight", MeasureInFlight, "{request}", "Requests and streams in flight from this node to the endpoint.");
-        meter.CreateObservableGauge("pico.endpoint.upstreams", MeasureUpstreams, "{upstream}", "Upstreams of endpoints requested on this node.");
+        meter.CreateObservableCounter("pico.endpoint.bytes", () => _endpoints.All().SelectMany(e => e.MeasureBytes()), "By", "Bytes that this server's clients sent to or received from services.");
+        meter.CreateObservableGauge("pico.endpoint.in_flight", MeasureInFlight, "{request}", "This server's in-flight requests and streams to the endpoint.");
+        meter.CreateObservableGauge("pico.endpoint.upstreams", MeasureUpstreams, "{upstream}", "Upstreams of endpoints requested on this server.");
         meter.CreateObservableCounter("pico.streams.opened", () => Volatile.Read(ref _streamsOpened), "{stream}", "Streams opened to services.");
         _streamsRefused = meter.CreateCounter<long>("pico.streams.refused", "{stream}", "Failed attempts to open a stream.");
-        _resumes = meter.CreateCounter<long>("pico.session.resumes", "{attempt}", "Attempts of forward clients to go on with a session at this node.");
+        _resumes = meter.CreateCounter<long>("pico.session.resumes", "{attempt}", "Attempts by forwarders to resume a connection on this server.");
         meter.CreateObservableCounter(
             "pico.upstream.ejections", () => _endpoints.All().SelectMany(e => e.MeasureEjections()), "{upstream}",
             "Upstreams temporarily ejected after failed opens.");

@@ -12,20 +12,20 @@ internal sealed class PolicyWarnings(AuthGates gates, EndpointDefaults defaults)
     {
         List<string> warnings = [];
         if (gates.AsksClientsOf(endpointId) && policy.Access.ExpectsOpen)
-            warnings.Add($"'{endpointId}' asks for access={policy.Access}, but its clients need a token: only proxy.open-endpoints of the server opens an endpoint.");
+            warnings.Add($"'{endpointId}' sets access={policy.Access}, but clients still need a token: only the server's proxy.open-endpoints can waive it.");
         if (policy.Access.PassesPreflights && !defaults.AllowsPreflights && gates.AsksClientsOf(endpointId))
-            warnings.Add($"'{endpointId}' asks for access=preflight, but preflights need a token too: the server has proxy.allow-preflights off.");
+            warnings.Add($"'{endpointId}' sets access=preflight, but preflights still need a token: proxy.allow-preflights is disabled on the server.");
         foreach (var written in policy.Access.WithHostBits)
         {
             if (IpNetworks.TryParse(written, out var network, out var doubt))
-                warnings.Add($"'{endpointId}' admits all of {network}. {doubt}.");
+                warnings.Add($"'{endpointId}' allows all of {network}. {doubt}.");
         }
 
         var hasAccounts = gates.Accounts is not null && gates.Upstream.Customers.List.ClientsOf(endpointId).Count > 0;
         if (policy.Access.NeedsToken && !gates.Proxy.IsEnabled && !hasAccounts)
-            warnings.Add($"'{endpointId}' asks for tokens, but the server has no keys in proxy.auth: no client gets in.");
+            warnings.Add($"'{endpointId}' requires tokens, but the server has no keys in proxy.auth: all clients are rejected.");
         if (defaults.MaxRequests != 0 && policy.MaxStreams > defaults.MaxRequests)
-            warnings.Add($"'{endpointId}' asks for max-streams={policy.MaxStreams}, but the server allows {defaults.MaxRequests}.");
+            warnings.Add($"'{endpointId}' sets max-streams={policy.MaxStreams}, but the server allows only {defaults.MaxRequests}.");
         return warnings.Count == 0 ? null : string.Join(' ', warnings);
     }
 }

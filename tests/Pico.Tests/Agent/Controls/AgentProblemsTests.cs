@@ -27,7 +27,7 @@ public sealed class AgentProblemsTests : IDisposable
 
         await Assert.ThrowsAsync<StreamException>(agent.OpenAsync);
 
-        await FailsWithAsync(agent, "PROBLEM   the connection log cannot be written: No space left on device. 1 lines wait");
+        await FailsWithAsync(agent, "PROBLEM   the connection log cannot be written: No space left on device. 1 lines are queued");
         Assert.False(agent.Agent.IsLogWhole);
     }
 
@@ -60,7 +60,7 @@ public sealed class AgentProblemsTests : IDisposable
         Assert.Null(log.Problem);
 
         clock.Advance(ConnectionLog.StallTime);
-        Assert.Contains("is read too slowly", log.Problem, StringComparison.Ordinal);
+        Assert.Contains("is being read too slowly", log.Problem, StringComparison.Ordinal);
         var flushing = log.FlushAsync(Soon);
         using var reader = new StreamReader(pipe);
         for (var i = 0; i < Burst; i++)
@@ -109,7 +109,7 @@ public sealed class AgentProblemsTests : IDisposable
 
         await File.AppendAllTextAsync(path, "grace-period: 0s\n", Soon);
 
-        await FailsWithAsync(agent, "NOT IN FORCE. Restart the agent");
+        await FailsWithAsync(agent, "NOT IN EFFECT. Restart the agent");
         var (exitCode, report) = await RunAsync("check", "--config", path);
         Assert.Equal(1, exitCode);
         Assert.Contains("FAILED  in force", report, StringComparison.Ordinal);

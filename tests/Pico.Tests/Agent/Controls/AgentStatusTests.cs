@@ -23,7 +23,7 @@ public sealed class AgentStatusTests
         Assert.All(
             [
                 "), connected\n", "tunnel    to node-1 at 127.0.0.1:", "net → proxy:// until 2999-01-01T00:00:00Z, registered\n", "allows db.corp:5432\n",
-                "old: access has ended",
+                "old: access has expired",
             ],
             part => Assert.Contains(part, text, StringComparison.Ordinal));
         Assert.Contains("\"registered\": 1", json, StringComparison.Ordinal);
@@ -49,7 +49,7 @@ public sealed class AgentStatusTests
 
         var refusal = Assert.Throws<AgentConfigurationException>(() => new RunningAgent(new AgentOptions { StatusSocket = folder.File(path) }));
 
-        Assert.Contains("cannot be made: no such file or folder", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("cannot be created: no such file or directory", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -14,11 +14,11 @@ public sealed class CheckConsentTests
 
     [Theory]
     [InlineData(Installed, "", "note    file        token-file: the content of /etc/ours is sent to wss://vendor.test", false)]
-    [InlineData(Installed, "", "note    health      a: http://web:80 gets the request GET /ready", false)]
+    [InlineData(Installed, "", "note    health      a: http://web:80 will receive GET /ready", false)]
     [InlineData("server: wss://other.test\ntoken-file: /etc/ours\nendpoints: a/1", "", "/etc/ours is sent to wss://other.test", true)]
     [InlineData("server: wss://vendor.test\ntoken-file: /root/login\nendpoints: a/1", "", "/root/login is sent", true)]
     [InlineData("endpoints: a/http://web?health=/reset", "", "GET /reset", true)]
-    [InlineData("endpoints: a/https://erp?client-certificate=/c&client-key=/k", "", "is logged in at https://erp:443 with /k", true)]
+    [InlineData("endpoints: a/https://erp?client-certificate=/c&client-key=/k", "", "is authenticated to https://erp:443 with /k", true)]
     [InlineData("endpoints: a/1\nconnection-log: /etc/profile", "", "the agent writes to /etc/profile", false)]
     [InlineData("endpoints: a/1\ntoken-file: @/new.secret", "", "new.secret is sent", false)]
     [InlineData("endpoints: a/1\ntoken: ours\nconnection-log: stdout", "", "", false)]
@@ -40,7 +40,7 @@ public sealed class CheckConsentTests
             ["check", "--config", path, .. flag.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
             new Dictionary<string, string>(), output, error, PacedClock.Shared);
 
-        Assert.Equal((0, asks), (exitCode, $"{error}".Contains("no terminal to ask at", StringComparison.Ordinal)));
+        Assert.Equal((0, asks), (exitCode, $"{error}".Contains("no terminal to prompt on", StringComparison.Ordinal)));
         Assert.Equal(line.Length == 0, $"{output}".Length == 0);
         Assert.Contains(line, $"{output}", StringComparison.Ordinal);
     }
@@ -57,6 +57,6 @@ public sealed class CheckConsentTests
     [InlineData("a/tcp://localhost.corp:1", null)]
     [InlineData("a/proxy://?allow=0.0.0.0/0:1", null)]
     public void Loopback_InAnyForm_IsNamed(string endpoint, string? place) => Assert.Equal(
-        place is null ? null : $"a: the service at {place} will take the vendor for a local user. Make sure that it asks local users for a password.",
+        place is null ? null : $"a: the service at {place} will treat the vendor as a local user. Make sure that it asks local users for a password.",
         LoopbackNotice.For(Assert.Single(EndpointSpecParser.Parse([endpoint], []))));
 }

@@ -44,7 +44,7 @@ public sealed class InstallPlanTests : IDisposable
               acme-web: https://10.0.0.5:443 until 2099-01-01T00:00:00Z, server-name wiki.corp
               acme-net: proxy:// to *.corp:22
             Its other settings:
-              connection-log (none), so no connection is recorded
+              connection-log (none), so connections are not logged
               http-proxy http://proxy.corp:3128
               log.level none
             """),
@@ -148,7 +148,7 @@ public sealed class InstallPlanTests : IDisposable
         var (goesOn, text) = await ConfirmAsync(await new AgentInAFolder(_installed, "acme-new").PlanAsync(_home.Write("acme-new.yaml", config), first));
 
         Assert.False(goesOn);
-        Assert.Contains($"WIDENS   a second agent starts beside pico-agent@acme, which {bond}", text, StringComparison.Ordinal);
+        Assert.Contains($"WIDENS   a second agent starts alongside pico-agent@acme, which {bond}", text, StringComparison.Ordinal);
         Assert.Contains("WIDENS   compared with pico-agent@acme, max-bandwidth 1Mbit/s → (none)", text, StringComparison.Ordinal);
         Assert.DoesNotContain("narrows", text, StringComparison.Ordinal);
     }
@@ -160,7 +160,7 @@ public sealed class InstallPlanTests : IDisposable
 
         var (_, text) = await ConfirmAsync(await PlanAsync(Plain.Replace("db:", "localhost:", StringComparison.Ordinal)));
 
-        Assert.Contains("note     acme-db: the service at localhost:5432 will take the vendor for a local user", text, StringComparison.Ordinal);
+        Assert.Contains("note     acme-db: the service at localhost:5432 will treat the vendor as a local user", text, StringComparison.Ordinal);
     }
 
     [Theory]

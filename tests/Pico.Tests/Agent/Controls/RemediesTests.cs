@@ -38,7 +38,7 @@ public sealed class RemediesTests
     public void Proxy_GetsItsRemedyByTheCause_AndNotByWords()
     {
         var login = DialRefusalException.Create(TunnelError.TransportLost, DialCause.ProxyLogin, "");
-        var other = new TunnelException(TunnelError.TransportLost, "the proxy does not connect to password.example.com:443");
+        var other = new TunnelException(TunnelError.TransportLost, "the proxy failed to connect to password.example.com:443");
 
         Assert.True(Has(Of(isWindows: false).Of(CheckStep.Proxy, login), "USER:PASSWORD"));
         Assert.True(Has(Of(isWindows: false).Of(CheckStep.Proxy, other), "allow CONNECT"));

@@ -62,10 +62,10 @@ public sealed class ServiceFilesTests
 
         Assert.Collection(
             ServiceFiles.FindProblems(settings),
-            problem => Assert.StartsWith("connection-log: the service can write no file", problem, StringComparison.Ordinal),
+            problem => Assert.StartsWith("connection-log: the service cannot write files", problem, StringComparison.Ordinal),
             problem => Assert.Contains("has special characters", problem, StringComparison.Ordinal),
             problem => Assert.StartsWith("server-tls.ca-file: ca.pem is a relative path", problem, StringComparison.Ordinal),
-            problem => Assert.Contains("a folder that the service does not see", problem, StringComparison.Ordinal));
+            problem => Assert.Contains("a directory that the service cannot see", problem, StringComparison.Ordinal));
         Assert.Empty(ServiceFiles.FindProblems(new() { Agent = { ConnectionLog = "stdout" }, EndpointsFile = "/etc/pico-agent/more.yaml" }));
     }
 

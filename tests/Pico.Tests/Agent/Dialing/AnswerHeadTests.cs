@@ -29,6 +29,6 @@ public sealed class AnswerHeadTests
 
         var failure = await Assert.ThrowsAsync<TunnelException>(() => AnswerHead.ReadAsync(stream, "the proxy", TestContext.Current.CancellationToken));
 
-        Assert.Contains("more than 16384 bytes", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("exceed 16384 bytes", failure.Message, StringComparison.Ordinal);
     }
 }

@@ -55,7 +55,7 @@ public sealed class TokenTrialTests : IAsyncDisposable
 
         await first.Replaced.WaitAsync(Soon);
         Assert.Equal((second, null), (_source.Current.Token, _source.Problem));
-        Assert.Single(_logger.Messages, m => m.Message.Contains("is rejected", StringComparison.Ordinal));
+        Assert.Single(_logger.Messages, m => m.Message.Contains("was rejected", StringComparison.Ordinal));
         Assert.DoesNotContain(_logger.Messages, m => m.Message.Contains(second, StringComparison.Ordinal));
     }
 
@@ -70,7 +70,7 @@ public sealed class TokenTrialTests : IAsyncDisposable
         Assert.InRange(pause, TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
 
         Assert.Same(first, await _source.ReadAsync(Soon));
-        Assert.Contains("may register none of this agent's endpoints (orders: Not yours)", _source.Problem, StringComparison.Ordinal);
+        Assert.Contains("does not permit any of this agent's endpoints (orders: Not yours)", _source.Problem, StringComparison.Ordinal);
         Assert.True((await _node.Hellos.Reader.ReadAsync(Soon)).IsDry);
         _node.Judge = registration => registration.EndpointId == "db" ? null : "Not yours.";
         _time.Advance(pause);
@@ -197,7 +197,7 @@ public sealed class TokenTrialTests : IAsyncDisposable
         _node.Refuses = head => head.Contains(CustomerSecret.Prefix, StringComparison.Ordinal);
         Assert.Same(credential, await ChangeAsync(CustomerSecret.Create()));
         Assert.InRange(await _time.WhenTimerAsync(typeof(TokenTrial)), TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(13));
-        Assert.Contains("refuses the credential (HTTP 401)", _source.Problem, StringComparison.Ordinal);
+        Assert.Contains("rejected the credential (HTTP 401)", _source.Problem, StringComparison.Ordinal);
         return credential;
     }
 }

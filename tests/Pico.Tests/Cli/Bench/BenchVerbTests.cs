@@ -20,7 +20,7 @@ public sealed class BenchVerbTests
             "bench", "web", "--server", $"http://{server.Server.ProxyAddress}", "--requests", "200", "--connections", "4", "--http2", http2, "--output", "json");
 
         Assert.Equal(0, exitCode);
-        Assert.StartsWith("This is real load: GET / to the endpoint web", error, StringComparison.Ordinal);
+        Assert.StartsWith("Sending real load: GET / to the endpoint web", error, StringComparison.Ordinal);
         using var result = JsonDocument.Parse(output);
         var root = result.RootElement;
         Assert.Equal((200, 0, 1000), (root.GetProperty("requests").GetInt32(), root.GetProperty("failed").GetInt32(), root.GetProperty("bytes").GetInt32()));
@@ -70,8 +70,8 @@ public sealed class BenchVerbTests
     }
 
     [Theory]
-    [InlineData("'nonsense' is no header", "--header", "nonsense")]
-    [InlineData("give one of them", "--body", "a", "--body-file", "/dev/null")]
+    [InlineData("'nonsense' is not a valid header", "--header", "nonsense")]
+    [InlineData("specify only one", "--body", "a", "--body-file", "/dev/null")]
     [InlineData("from 1 to 1000", "--connections", "100000")]
     public async Task Bench_WithMistakes_IsRefused(string problem, params string[] options)
     {

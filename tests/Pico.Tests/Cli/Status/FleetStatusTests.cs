@@ -19,7 +19,7 @@ public sealed class FleetStatusTests
         await ShowsAsync(scene, "endpoints --state unhealthy", @"\AENDPOINT[^\n]*\nbolt-\w+ +offline [^\n]*for \w+: The agent");
         await ShowsAsync(scene, "endpoint bolt-web", @"state: +offline\ncustomer: +bolt\n(?s:.*)offline since: 2[^\n]*\nlast agent: +2[^\n]*bolt-host");
         await ShowsAsync(scene, "agents", @"\AAGENT[^\n]*\nacme-host +acme +open +127\.0\.0\.1 [^\n]*node-1[^\n]*\n\z");
-        await ShowsAsync(scene, "events --customer bolt --level warning", "The endpoint bolt-db has lost its last upstream");
+        await ShowsAsync(scene, "events --customer bolt --level warning", "Endpoint bolt-db has lost its last upstream");
         await ShowsAsync(scene, "endpoints --node node-0", @"\AENDPOINT[^\n]*\nacme-db [^\n]*\nacme-web [^\n]*\n\z");
         using var one = JsonDocument.Parse((await RunAsync(scene, "customer cora --output json")).Out);
         Assert.Equal("offline", one.RootElement.GetProperty("state").GetString());
@@ -34,10 +34,10 @@ public sealed class FleetStatusTests
 
         (string Arguments, int ExitCode, string Advice)[] mistakes =
         [
-            ("customer nobody", 1, "there is no customer 'nobody'"),
-            ("customer", 2, "which customer is it?"),
+            ("customer nobody", 1, "unknown customer 'nobody'"),
+            ("customer", 2, "specify a customer."),
             ("customers --state healthy", 1, "one of connected, degraded, offline, suspended, unhealthy"),
-            ("agents --level error", 2, "it takes --search, --customer, --zone, --endpoint"),
+            ("agents --level error", 2, "which accepts --search, --customer, --zone, --endpoint"),
         ];
         foreach (var (arguments, exitCode, advice) in mistakes)
         {

@@ -21,7 +21,7 @@ public sealed class StatusCheckTests
         Assert.Equal((0, ""), (exitCode, error));
         Assert.Equal(["address", "connection", "node", "route", "tunnel", "service"], Steps(output));
         Assert.DoesNotContain("FAILED", output, StringComparison.Ordinal);
-        Assert.Matches("service +GET / got 200", output);
+        Assert.Matches("service +GET / returned 200", output);
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class StatusCheckTests
     {
         await using var set = await SetUp.StartAsync(TestService.Answering("hello"));
 
-        Broken(await set.CheckAsync("--proxy", $"https://{set.Server.ProxyAddress}"), "TLS", "begin --proxy with http://");
+        Broken(await set.CheckAsync("--proxy", $"https://{set.Server.ProxyAddress}"), "TLS", "use http:// in --proxy");
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class StatusCheckTests
     {
         await using var set = await SetUp.StartAsync(TestService.Answering("hello"), o => o.Admin.Auth.Secret = TokenMint.Secret);
 
-        Broken(await set.CheckAsync(), "admin port", "give --token-file");
+        Broken(await set.CheckAsync(), "admin port", "use --token-file");
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class StatusCheckTests
     {
         await using var set = await SetUp.StartAsync(TestService.Answering("hello"));
 
-        Broken(await set.CheckOfAsync("wbe"), "route", "See the spelling");
+        Broken(await set.CheckOfAsync("wbe"), "route", "Check the spelling");
     }
 
     [Fact]
@@ -104,8 +104,8 @@ public sealed class StatusCheckTests
 
         var result = await set.CheckAsync();
 
-        Broken(result, "route", "Its agent has gone");
-        Assert.Contains("nobody has listened on web since 2", result.Out, StringComparison.Ordinal);
+        Broken(result, "route", "Its agent disconnected");
+        Assert.Contains("no agent has served web since 2", result.Out, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -129,7 +129,7 @@ public sealed class StatusCheckTests
         var result = await CommandLine.RunAsync(
             "status", "check", "web", "--proxy", $"{server.Server.ProxyAddress}", "--server", $"{server.Server.AdminAddress}");
 
-        Broken(result, "route", "Its agent has gone");
+        Broken(result, "route", "Its agent disconnected");
         Assert.Equal(isLater, result.Out.Contains("was refused at", StringComparison.Ordinal));
 
         Task RefuseStrangerAsync() => Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
@@ -146,11 +146,11 @@ public sealed class StatusCheckTests
 
         Broken(
             await CommandLine.RunAsync("status", "check", "web", "--proxy", $"http://{server.Server.ProxyAddress}", "--server", $"http://{server.Server.AdminAddress}"),
-            "route", "correct what it was refused for");
+            "route", "fix the cause of the rejection");
     }
 
     [Theory]
-    [InlineData(StreamError.ServiceUnreachable, "service", "Check that the service runs")]
+    [InlineData(StreamError.ServiceUnreachable, "service", "Check that the service listens")]
     [InlineData(StreamError.UnknownEndpoint, "tunnel", "No agent has registered the endpoint")]
     public async Task Check_OfAServiceThatTheAgentCannotReach_FailsThere(StreamError error, string step, string advice)
     {
@@ -171,7 +171,7 @@ public sealed class StatusCheckTests
     {
         await using var set = await SetUp.StartAsync(stream => TestService.ReadHeadAsync(stream));
 
-        Broken(await set.CheckAsync("--timeout", "5s"), "service", "does not answer: see its log");
+        Broken(await set.CheckAsync("--timeout", "5s"), "service", "but did not respond: check its log");
     }
 
     [Fact]
@@ -179,7 +179,7 @@ public sealed class StatusCheckTests
     {
         await using var set = await SetUp.StartAsync(async stream => await stream.Input.ReadAsync(), o => o.Proxy.ResponseHeadTimeout = TimeSpan.FromMilliseconds(200));
 
-        Broken(await set.CheckAsync(), "service", "sent no response head");
+        Broken(await set.CheckAsync(), "service", "did not send response headers");
     }
 
     [Fact]
@@ -191,7 +191,7 @@ public sealed class StatusCheckTests
             stream.CompleteOutput();
         });
 
-        Broken(await set.CheckAsync(), "protocol", "the endpoint's protocol is the one that the service speaks");
+        Broken(await set.CheckAsync(), "protocol", "the endpoint's protocol matches the service's");
     }
 
     [Fact]
@@ -203,8 +203,8 @@ public sealed class StatusCheckTests
     }
 
     [Theory]
-    [InlineData(true, "token", "has expired: get another one")]
-    [InlineData(false, "permission", "does not name this endpoint")]
+    [InlineData(true, "token", "has expired: get a new one")]
+    [InlineData(false, "permission", "does not include this endpoint")]
     public async Task Check_WithATokenThatIsNotGoodForIt_SaysWhy(bool hasExpired, string step, string advice)
     {
         await using var set = await SetUp.StartAsync(TestService.Answering("hello"), o => o.Proxy.Auth.Secret = TokenMint.Secret);
@@ -270,7 +270,7 @@ public sealed class StatusCheckTests
         Assert.Equal(1, exitCode);
         Assert.Equal(step, Steps(output)[^1]);
         Assert.Single(output.Split('\n'), line => line.StartsWith("FAILED", StringComparison.Ordinal));
-        Assert.Contains($"the step '{step}' fails", error, StringComparison.Ordinal);
+        Assert.Contains($"the '{step}' step failed", error, StringComparison.Ordinal);
         Assert.Contains(advice, output, StringComparison.Ordinal);
     }
 

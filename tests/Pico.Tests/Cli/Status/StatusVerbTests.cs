@@ -108,9 +108,9 @@ public sealed class StatusVerbTests
     }
 
     [Theory]
-    [InlineData("endpoint none", "Nobody listens on an endpoint 'none'", "pico status endpoints")]
-    [InlineData("nodes --node nobody", "nobody", "'pico status nodes' lists the nodes")]
-    [InlineData("gossip", "takes part in no cluster", "cluster.join")]
+    [InlineData("endpoint none", "No agent serves endpoint 'none'", "pico status endpoints")]
+    [InlineData("nodes --node nobody", "nobody", "'pico status nodes' lists the servers")]
+    [InlineData("gossip", "is not part of a cluster", "cluster.join")]
     public async Task Question_ThatTheServerRefuses_SaysWhatToDo(string arguments, string what, string advice)
     {
         await using var server = await TestServer.StartAsync();
@@ -123,8 +123,8 @@ public sealed class StatusVerbTests
     }
 
     [Theory]
-    [InlineData(false, "it wants another token; give --token-file")]
-    [InlineData(true, "the token has expired; give another one with --token-file")]
+    [InlineData(false, "a valid token is required; use --token-file")]
+    [InlineData(true, "the token has expired; pass a new one with --token-file")]
     public async Task Server_ThatWantsAToken_SaysSo(bool hasExpiredOne, string expected)
     {
         await using var server = await TestServer.StartAsync(o => o.Admin.Auth.Secret = TokenMint.Secret);
@@ -161,7 +161,7 @@ public sealed class StatusVerbTests
         var (exitCode, _, error) = await CommandLine.RunAsync("status", "--server", $"http://{port.LocalEndpoint}", "--timeout", "50ms");
 
         Assert.Equal(1, exitCode);
-        Assert.Contains("did not answer within 0.05 s", error, StringComparison.Ordinal);
+        Assert.Contains("did not respond within 0.05 s", error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -46,7 +46,7 @@ public sealed class StatusWatchTests
 
         await server.DisposeAsync();
 
-        await output.HearAsync("Trying again.").WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
+        await output.HearAsync("Retrying.").WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watching.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken));
     }

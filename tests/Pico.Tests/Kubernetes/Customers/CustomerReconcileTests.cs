@@ -129,7 +129,7 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
             "1/1 pico-agent/1 acme-db.pico.svc:5432", $"{status["readyEndpoints"]} {status["agents"]![0]!["version"]} {status["endpoints"]![0]!["address"]}");
 
         _scene.Customers = [new("acme", [], new(Noon.AddHours(1), "It has stopped.", "db1", "pico-agent/1", "192.0.2.1"))];
-        Assert.Equal("The last agent left at 2999-01-01T13:00:00Z: It has stopped.", await leader.EventAsync("acme", "Disconnected"));
+        Assert.Equal("The last agent disconnected at 2999-01-01T13:00:00Z: It has stopped.", await leader.EventAsync("acme", "Disconnected"));
         _scene.Customers = [];
         Put("acme", $"{Database}, suspended: true");
         status = await UntilAsync("acme", "Ready False Suspended");

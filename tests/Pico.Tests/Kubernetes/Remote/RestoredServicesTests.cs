@@ -91,7 +91,7 @@ public sealed class RestoredServicesTests : IAsyncLifetime
         Restore(Service, Endpoint);
         await using var leader = _scene.Lead();
         var status = await _scene.UntilAsync("acme-db", "Ready False NotConnected");
-        Assert.Contains("restore that record, or delete this resource", $"{status}", StringComparison.Ordinal);
+        Assert.Contains("restore the PicoCustomer, or delete this resource", $"{status}", StringComparison.Ordinal);
 
         Restore(Record);
 

@@ -66,7 +66,7 @@ public sealed class ChangingSeriesTests
         var meter = ServerMeter.Of(server.Get<IMeterFactory>());
         var requests = meter.CreateCounter<long>("twin.requests", "{request}", "Finished client requests.");
         var heads = meter.CreateHistogram<double>(
-            "twin.request.time_to_head", "s", "Time from request head to response head.", tags: null,
+            "twin.request.time_to_head", "s", "Time from request headers to response headers.", tags: null,
             new() { HistogramBucketBoundaries = DurationHistogram.Bounds[..^1] });
         foreach (var seconds in new[] { 0, 0.25, 1, 1.5, 100 })
         {

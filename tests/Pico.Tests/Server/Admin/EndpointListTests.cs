@@ -138,8 +138,8 @@ public sealed class EndpointListTests
     [InlineData("sort=size", "id, state, rate")]
     [InlineData("colour=red", "search, protocol")]
     [InlineData("search=a&search=b", "twice")]
-    [InlineData("continue=!!", "a former page")]
-    [InlineData("sort=rate&continue=MXxpZHwwfGE", "sorted otherwise")]
+    [InlineData("continue=!!", "a previous page")]
+    [InlineData("sort=rate&continue=MXxpZHwwfGE", "different sort order")]
     public void List_BadQuery_SaysWhatWouldBeRight(string query, string right)
     {
         var refusal = Assert.Throws<QueryException>(() => List(query));

@@ -36,7 +36,7 @@ public sealed class CutOffTests
 
         var result = await gate.VerifyAsync($"Bearer {Token(cutOff: "true")}", Stop);
 
-        Assert.Equal((TokenFailure.Malformed, "the claim 'pico.cutOff' is neither true nor false"), (result.Failure, result.Reason));
+        Assert.Equal((TokenFailure.Malformed, "the claim 'pico.cutOff' must be true or false"), (result.Failure, result.Reason));
     }
 
     [Fact(Timeout = 120_000)]

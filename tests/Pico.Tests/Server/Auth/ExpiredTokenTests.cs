@@ -17,9 +17,9 @@ public sealed class ExpiredTokenTests
 
     [Theory]
     [InlineData("acme-web", "it has the subject tests and permits acme-web, acme-db-*")]
-    [InlineData("acme-db-1", "An expired token needs a new one")]
+    [InlineData("acme-db-1", "Replace the token if it has expired")]
     [InlineData("acme-wbe", "did you mean acme-web?")]
-    [InlineData("printers", "nor has since the node remembers")]
+    [InlineData("printers", "and the server has no record of one")]
     public async Task Check_AfterAnExpiredTokenWasRefused_QuotesThatForItsEndpointsOnly(string endpoint, string expected)
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret);
@@ -44,7 +44,7 @@ public sealed class ExpiredTokenTests
         await RefuseAsync(server, TokenMint.Create("HS256", Now - (2 * Hour), OfAcme, key: stranger, keyId: keyId));
 
         var events = await GetAsync(server, "/events");
-        Assert.Contains("signature is wrong", events, StringComparison.Ordinal);
+        Assert.Contains("signature is invalid", events, StringComparison.Ordinal);
         Assert.DoesNotMatch("acme|tests", events);
     }
 

@@ -59,7 +59,7 @@ public sealed class MistakesAtGatesTests : IDisposable
 
         Assert.Null(await agent.RegisterAsync("shop"));
         Assert.Contains("endpoint_not_permitted", await agent.RegisterAsync("bank"), StringComparison.Ordinal);
-        Assert.Contains(Warnings, warning => warning.Contains("""write {"pico": {"endpoints": ["ID"]}}""", StringComparison.Ordinal));
+        Assert.Contains(Warnings, warning => warning.Contains("""use {"pico": {"endpoints": ["ID"]}}""", StringComparison.Ordinal));
     }
 
     [Fact(Timeout = 120_000)]
@@ -97,7 +97,7 @@ public sealed class MistakesAtGatesTests : IDisposable
         var result = await gate.VerifyAsync($"Bearer {Sign(claims)}", Stop);
 
         Assert.Equal(failure, result.IsValid ? null : result.Failure);
-        Assert.Contains(Warnings, warning => warning.Contains("is another spelling", StringComparison.Ordinal));
+        Assert.Contains(Warnings, warning => warning.Contains("is a nonstandard spelling", StringComparison.Ordinal));
     }
 
     [Theory(Timeout = 120_000)]
@@ -141,8 +141,8 @@ public sealed class MistakesAtGatesTests : IDisposable
 
     [Theory]
     [InlineData("[\"job-1\"]", "it is a list")]
-    [InlineData("job-*", "give each subject in full")]
-    [InlineData("job\u200B-42", "cannot be seen")]
+    [InlineData("job-*", "list each subject in full")]
+    [InlineData("job\u200B-42", "invisible character")]
     [InlineData("jo\u0308rg", "accent")]
     public void Line_ThatOnlyLooksLikeASubject_IsDoubted(string line, string doubt) =>
         Assert.Contains(doubt, Assert.Single(RevokedReader.Read(line)).Doubt, StringComparison.Ordinal);
@@ -171,7 +171,8 @@ public sealed class MistakesAtGatesTests : IDisposable
         var encoding = Encoding.GetEncoding(first);
         await using var gate = await StartAsync([.. encoding.Preamble, .. encoding.GetBytes("other\r\n"), .. Encoding.GetEncoding(second).GetBytes(added)]);
 
-        Assert.Equal(isBroken, gate.Revoked.FileError?.StartsWith("line 2 may miss its token, since it cannot be decoded", StringComparison.Ordinal) == true);
+        Assert.Equal(
+            isBroken, gate.Revoked.FileError?.StartsWith("line 2 may not revoke its token, because it cannot be decoded", StringComparison.Ordinal) == true);
         Assert.Equal(isBroken, Warnings.Length > 0);
         Assert.Equal(TokenFailure.Revoked, (await gate.VerifyAsync($"Bearer {Sign("""{"sub": "other"}""")}", Stop)).Failure);
     }

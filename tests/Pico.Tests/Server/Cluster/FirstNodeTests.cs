@@ -64,7 +64,7 @@ public sealed class FirstNodeTests
 
         using var ready = await server.AdminAsync("/ready");
         Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
-        Assert.Contains(log.Messages, m => m.Message.Contains($"cluster.bind-addr: cannot listen on '{address}': another process listens there.", StringComparison.Ordinal));
+        Assert.Contains(log.Messages, m => m.Message.Contains($"cluster.bind-addr: cannot listen on '{address}': the address is already in use.", StringComparison.Ordinal));
         Assert.Throws<InvalidOperationException>(() => server.Server.ClusterAddress);
         var refused = await Assert.ThrowsAsync<ServerStartException>(() => StartAsync("second", log, "127.0.0.1:9", o => o.Cluster.BindAddress = address));
         Assert.Contains("cluster.bind-addr", refused.Message, StringComparison.Ordinal);

@@ -39,7 +39,7 @@ public sealed class GossipKeysTests : IDisposable
         _time.Advance(Look);
         _time.Advance(Look);
         Assert.Empty(_taken);
-        Assert.Single(_log.Messages, m => m.Level == LogLevel.Error && m.Message.Contains("everybody could join", StringComparison.Ordinal));
+        Assert.Single(_log.Messages, m => m.Level == LogLevel.Error && m.Message.Contains("would let anyone join", StringComparison.Ordinal));
 
         _folder.Write("0", Key());
         _time.Advance(Look);

@@ -20,9 +20,9 @@ public sealed class JoiningTests
 
     [Slow(OnlyWaits = true)]
     [Theory]
-    [InlineData(Key, OtherKey, "has another gossip key")]
-    [InlineData(Key, "", "has a gossip key, and this node has none")]
-    [InlineData("", Key, "has no gossip key, and this node has one")]
+    [InlineData(Key, OtherKey, "has a different gossip key")]
+    [InlineData(Key, "", "has a gossip key, but this server has none")]
+    [InlineData("", Key, "has no gossip key, but this server has one")]
     public async Task Node_WhoseKeyDoesNotFit_IsNotReadyWhileTheOtherAnswers(string theirs, string own, string reason)
     {
         await using var cluster = await TestCluster.StartAsync(1, o => o.Cluster.Key = theirs);

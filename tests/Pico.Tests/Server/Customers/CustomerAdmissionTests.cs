@@ -15,10 +15,10 @@ public sealed class CustomerAdmissionTests
     private readonly TestCustomers _customers = new();
 
     [Theory(Timeout = 120_000)]
-    [InlineData("delete", "was deleted", "is in no customer's record")]
+    [InlineData("delete", "was deleted", "is not in any PicoCustomer")]
     [InlineData("suspend", "is suspended", "is suspended")]
-    [InlineData("remove", "was removed from the record of the customer acme", "was removed from the record of the customer acme")]
-    [InlineData("share", "admits neither", "admits neither")]
+    [InlineData("remove", "was removed from PicoCustomer acme", "was removed from PicoCustomer acme")]
+    [InlineData("share", "rejected for both", "rejected for both")]
     public async Task Record_ThatNoLongerAdmits_EndsTunnelAndStreams_OfThatCustomerOnly(string how, string end, string refusal)
     {
         var (acme, globex) = (_customers.Add("acme", "{name: db}"), _customers.Add("globex", "{name: db}"));
@@ -106,7 +106,7 @@ public sealed class CustomerAdmissionTests
         foreach (var (id, protocol) in new[] { ("globex-db", EndpointProtocol.Tcp), ("globex-db", EndpointProtocol.Http), ("nobody-db", EndpointProtocol.Tcp) })
         {
             var refusal = await agent.RegisterAsync(id, protocol);
-            Assert.Equal($"endpoint_not_permitted: the record of the customer acme does not permit '{id}', but acme-db", refusal);
+            Assert.Equal($"endpoint_not_permitted: PicoCustomer acme does not permit '{id}'; it permits acme-db", refusal);
         }
     }
 
@@ -126,7 +126,7 @@ public sealed class CustomerAdmissionTests
 
         Assert.Equal(stays, await agent.RegisterAsync("acme-db") is null);
         if (!stays)
-            Assert.Contains("is a customer's", (await agent.Handler.RegistrationEnded.Task).Reason, StringComparison.Ordinal);
+            Assert.Contains("belongs to a customer", (await agent.Handler.RegistrationEnded.Task).Reason, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 120_000)]
@@ -137,9 +137,9 @@ public sealed class CustomerAdmissionTests
         await using var agent = await cluster[0].ServeTcpAsync("acme-db", secret);
         await cluster.KnowAsync("acme-db", 1);
 
-        Assert.Matches("^401 .*has no customers' records", await TestCustomers.RefusalAsync(cluster[1].Server.UpstreamAddress, secret));
+        Assert.Matches("^401 .*has no PicoCustomers", await TestCustomers.RefusalAsync(cluster[1].Server.UpstreamAddress, secret));
         await using var stranger = await TestAgent.ConnectAsync(cluster[1].Server.UpstreamAddress);
-        Assert.Contains("is a customer's", await stranger.RegisterAsync("acme-db"), StringComparison.Ordinal);
+        Assert.Contains("belongs to a customer", await stranger.RegisterAsync("acme-db"), StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 120_000)]

@@ -42,7 +42,7 @@ public sealed class CustomersFileTests : IDisposable
     {
         var failure = await Assert.ThrowsAsync<ServerStartException>(() => StartAsync(Acme.Replace("name:", "nmae:", StringComparison.Ordinal)));
 
-        Assert.Matches(@"^--upstream.auth.customers-file \(.*\): line 1: give a document with", failure.Message);
+        Assert.Matches(@"^--upstream.auth.customers-file \(.*\): line 1: expected a document with", failure.Message);
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class CustomersFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, "has no record")]
+    [InlineData(true, "has no PicoCustomer")]
     [InlineData(false, "The last secret of acme expired at 1999-01-31T18:00:00Z")]
     public void File_ThatAdmitsNobody_AtTheStart_GetsAWarning(bool isEmpty, string warning)
     {

@@ -28,7 +28,7 @@ public sealed class OpenStreamsTests
         claims.Declare("db", "access=192.0.2.0/24");
 
         await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(new byte[1], Stop).AsTask());
-        await log.WaitForAsync("Ended 1 open streams to db: its access rule does not admit the client's address", Patience);
+        await log.WaitForAsync("Ended 1 open streams to db: its access rule does not allow the client's address", Patience);
     }
 
     [Fact(Timeout = 120_000)]

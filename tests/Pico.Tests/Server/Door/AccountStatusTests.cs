@@ -32,7 +32,7 @@ public sealed class AccountStatusTests
         Assert.Matches(NotTried, await CheckAsync(scene, "acme-net"));
         Assert.Matches(NotTried, await CheckAsync(scene, "wiki-net"));
         Assert.Matches("^0 (?s:.*)ok +service +accepted", await CheckAsync(scene, "acme-net", "sync"));
-        Assert.Matches("^0 (?s:.*)ok +service +GET / got 200", await CheckAsync(scene, "wiki-net", "sync"));
+        Assert.Matches("^0 (?s:.*)ok +service +GET / returned 200", await CheckAsync(scene, "wiki-net", "sync"));
         await using var forward = await ForwardAsync(scene, "sync");
         await RefusalAsync(forward, OpenOf("acme-net") with { Destination = "db:1" }); // its account is admitted all the same
         Assert.Empty(await ProblemsAsync(scene, _ => true));
@@ -94,7 +94,7 @@ public sealed class AccountStatusTests
         scene.Date.Advance(TimeSpan.FromHours(1));
         await scene.Server.StatusAsync(status => status.Endpoints is [{ State: < EndpointState.Failing }]);
 
-        Assert.Matches(@"^0 (?s:.*)\? +service +not tried.*may be back.*Connection refused", await CheckAsync(scene, "acme-net"));
+        Assert.Matches(@"^0 (?s:.*)\? +service +not tried.*may have recovered.*Connection refused", await CheckAsync(scene, "acme-net"));
     }
 
     [Fact(Timeout = 180_000)]
@@ -108,14 +108,14 @@ public sealed class AccountStatusTests
         scene.Customers.Change("acme", _ => null);
         await Eventually.TrueAsync(async () => (await StatusAsync(scene, "endpoint", "acme-net")).StartsWith('1'));
 
-        Assert.Contains("its record still exists", (await RefusalAsync(forward, OpenOf("acme-net"))).Message, StringComparison.Ordinal);
+        Assert.Contains("its PicoCustomer still exists", (await RefusalAsync(forward, OpenOf("acme-net"))).Message, StringComparison.Ordinal);
         await scene.AskAsync(DoorCaller.Connect, "acme-net", Token(scene, "sync"));
         using var http = new HttpClient(new SocketsHttpHandler { Proxy = new WebProxy($"http://{scene.Server.Server.ProxyAddress}") });
         http.DefaultRequestHeaders.Add("Proxy-Authorization", DoorCaller.Basic("acme-net", Token(scene, "sync")).Split(' ', 2)[1].Trim());
         (await http.GetAsync(new Uri("http://wiki.test/"), Stop)).Dispose();
 
         await ProblemsAsync(scene, problems => problems is [{ Kind: "client", Name: "jobs/sync", State: "warning", Reason: { } reason }]
-            && reason.StartsWith("3 connections were refused: it asks for acme-net, which no record has", StringComparison.Ordinal));
+            && reason.StartsWith("3 connections were refused: it requested acme-net, which no PicoCustomer lists", StringComparison.Ordinal));
         Assert.Matches(UnknownSeries(3), await MetricsAsync(scene));
         await AddAsync(scene, "acme", $"tcp://{scene.Service}");
         await ProblemsAsync(scene, problems => problems is []);

@@ -37,7 +37,7 @@ public sealed class DoorAccessTests
         Assert.Equal(0, scene.Served);
         var lines = await scene.LinesAsync(logins.Length);
         Assert.All(lines, line => Assert.Matches($"^(?!.*\"endpoint\":).*\"protocol\":\"{protocol}\",\"error\":", line));
-        await scene.Log.WaitForAsync("does not name 'acme-net' in full", DoorScene.Patience);
+        await scene.Log.WaitForAsync("does not list the exact ID 'acme-net'", DoorScene.Patience);
         Assert.DoesNotMatch("eyJ|pico_secret", string.Concat(lines.Concat(scene.Log.Messages.Select(message => message.Message))));
         Assert.Equal(Open, await scene.AskAsync(protocol, "ACME-net", good));
     }
@@ -166,8 +166,8 @@ public sealed class DoorAccessTests
         Assert.Equal(LoginRefused, await scene.AskAsync(Socks, "acme-net", scene.Token("acme-net")));
         Assert.Equal("400", await caller.AskAsync(Connect, "acme-net", scene.Token("acme-net"), scene.Service));
 
-        await scene.Log.WaitForAsync("proxy.auth opens the door", DoorScene.Patience);
-        Assert.Contains("only if the server has proxy.auth", await caller.ReadToEndAsync(), StringComparison.Ordinal);
+        await scene.Log.WaitForAsync("set proxy.auth to enable", DoorScene.Patience);
+        Assert.Contains("only if proxy.auth is set", await caller.ReadToEndAsync(), StringComparison.Ordinal);
         Assert.Equal(0, scene.Served);
     }
 

@@ -125,7 +125,7 @@ public sealed class EndCauseTests
         Assert.Equal(
             ["acme-net ann customer_suspended", "globex-net ann no_available_upstreams", "acme-net bob token_revoked"],
             (await scene.LinesAsync(3)).Select(Describe));
-        await scene.Log.WaitForAsync("The customer of the endpoint 'ACME-net' is suspended", DoorScene.Patience);
+        await scene.Log.WaitForAsync("The customer that owns endpoint 'ACME-net' is suspended", DoorScene.Patience);
     }
 
     private static void ChangeEntry(DoorScene scene, Func<CustomerEndpoint, CustomerEndpoint> change) =>

@@ -33,7 +33,7 @@ public sealed class ForwardDestinationTests
         await using (var client = await ConnectAsync(forwarder.LocalAddresses[0].Port))
             await client.ExpectAsync("hello");
 
-        await log.WaitForAsync("to acme-net/127.0.0.1:1: No agent of 'acme-net' has connected to the destination: it is not allowed", DoorScene.Patience);
+        await log.WaitForAsync("to acme-net/127.0.0.1:1: No agent of 'acme-net' could connect to the destination: it is not allowed", DoorScene.Patience);
         await log.WaitForAsync("to globex-net: endpoint_not_permitted", DoorScene.Patience);
         Assert.DoesNotContain(log.Messages, line => line.Message.Contains("work again", StringComparison.Ordinal));
         var lines = await scene.LinesAsync(3);
@@ -55,7 +55,7 @@ public sealed class ForwardDestinationTests
 
         var refusal = await Assert.ThrowsAsync<StreamException>(async () => await forward.Tunnel.OpenAsync(open, Stop));
 
-        Assert.Contains("takes no destination", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("accepts no destination", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 180_000)]
@@ -72,7 +72,7 @@ public sealed class ForwardDestinationTests
         Assert.Equal(0, scene.Served);
         Assert.Matches($"^0 (?s:.*)ok +service +{scene.Service} accepted", await CheckAsync("acme-net", "--destination", scene.Service));
         await scene.AddCustomerAsync("globex", address: $"tcp://{scene.Service}"); // only now, since the service may see its agent's probe
-        Assert.Matches(@"^0 (?s:.*)\? +route +db:1 is not tried(?s:.*)ok +service +accepted", await CheckAsync("globex-net", "--destination", "db:1"));
+        Assert.Matches(@"^0 (?s:.*)\? +route +db:1 was not tried(?s:.*)ok +service +accepted", await CheckAsync("globex-net", "--destination", "db:1"));
         Assert.StartsWith("2 ", await CheckAsync("acme-net", "--destination", "db.corp"), StringComparison.Ordinal);
 
         async Task<string> CheckAsync(string id, params string[] options)

@@ -138,7 +138,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
 
         client.Socket.Close(timeout: 0);
 
-        await Eventually.TrueAsync(async () => await AskAsync("GET", "acme-db") == "502 the client left while it waited for its service");
+        await Eventually.TrueAsync(async () => await AskAsync("GET", "acme-db") == "502 the client disconnected while waiting for its service");
     }
 
     [Fact(Timeout = 180_000)]
@@ -162,10 +162,10 @@ public sealed class ForwardToAllTests : IAsyncDisposable
     }
 
     [Theory(Timeout = 180_000)]
-    [InlineData("POST", "/ports/0123456789abcdeF/acme-db", "404 there is no such page")]
-    [InlineData("POST", "/ports/0123456789abcde/acme-db", "404 there is no such page")]
-    [InlineData("DELETE", "/ports/acme-db", "404 there is no such page")]
-    [InlineData("POST", $"/ports/{Key}", "400 the target is malformed: after the key and a slash, give ENDPOINT or ENDPOINT/HOST:PORT")]
+    [InlineData("POST", "/ports/0123456789abcdeF/acme-db", "404 page not found")]
+    [InlineData("POST", "/ports/0123456789abcde/acme-db", "404 page not found")]
+    [InlineData("DELETE", "/ports/acme-db", "404 page not found")]
+    [InlineData("POST", $"/ports/{Key}", "400 the target is malformed: after the key and a slash, specify ENDPOINT or ENDPOINT/HOST:PORT")]
     [InlineData("POST", $"/ports/{Key}/", "400 the target is malformed")]
     [InlineData("POST", $"/ports/{Key}/acme-db:5432", "400 the target is malformed")]
     [InlineData("POST", $"/ports/{Key}/acme?-db", "400 the target is malformed")]
@@ -183,7 +183,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
     [Fact(Timeout = 180_000)]
     public async Task Port_ThatTheApplicationHolds_IsNamedToTheWorker_AndAtTheNextStart()
     {
-        var message = $"cannot listen for {_port}=*: another program, such as your application, has the port {_port}.";
+        var message = $"cannot listen for {_port}=*: another program, such as your application, is using port {_port}.";
         Start();
         _reserved.Listen();
 
@@ -204,7 +204,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
             ["forward", $"{_port}=*", "--ports-key", Key, "--probe-addr", "127.0.0.1:0", "--ports-file", _folder.File("ports")]);
 
         Assert.Equal(2, exitCode);
-        Assert.Contains("Another forwarder uses the ports file", error, StringComparison.Ordinal);
+        Assert.Contains("Another forwarder is using the ports file", error, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 180_000)]
@@ -221,17 +221,17 @@ public sealed class ForwardToAllTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("15432=* 15433=*", "15433=* is not allowed beside 15432=*: one port with * leads to all targets")]
+    [InlineData("15432=* 15433=*", "15433=* cannot be combined with 15432=*: one port with * serves all targets")]
     [InlineData("15432=* --probe-addr 127.0.0.1:0", "15432=* needs ports-key")]
     [InlineData("15432=* --ports-key short", "16 to 256 letters and digits")]
     [InlineData($"15432=* --ports-key {Key}", "15432=* needs a probe-addr on loopback")]
     [InlineData($"15432=* --ports-key {Key} --probe-addr :8004", "15432=* needs a probe-addr on loopback")]
     [InlineData("0.0.0.0:15432=*", "* chooses its own addresses")]
-    [InlineData("0=*", "give only a port from 1 to 65535")]
-    [InlineData("15432=acme-*", "* stands alone")]
-    [InlineData("15432=*/db.corp:5432", "* stands alone")]
+    [InlineData("0=*", "specify only a port from 1 to 65535")]
+    [InlineData("15432=acme-*", "* must be used alone")]
+    [InlineData("15432=*/db.corp:5432", "* must be used alone")]
     [InlineData("15432 *", "for any endpoint, PORT=*")]
-    [InlineData($"15432=db --ports-key {Key}", "ports-key and ports-file are for a port such as 15432=*")]
+    [InlineData($"15432=db --ports-key {Key}", "ports-key and ports-file apply only to a port such as 15432=*")]
     public async Task Forward_WithWrongOptions_SaysWhatWouldBeRight(string arguments, string advice)
     {
         var (exitCode, output, error) = await CommandLine.RunAsync(["forward", .. arguments.Split(' ')]);

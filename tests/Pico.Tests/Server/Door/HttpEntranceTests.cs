@@ -122,7 +122,7 @@ public sealed class HttpEntranceTests : IAsyncDisposable
 
         var refusal = await Assert.ThrowsAsync<StreamException>(() => OpenAsync(scene, Forward, permits is null ? null : scene.Token(permits)));
 
-        Assert.Contains("Only a token that names it in full", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("requires a token that lists its exact ID", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory(Timeout = 120_000)]

@@ -23,7 +23,7 @@ public sealed class LegLossTests
 
     [Theory]
     [InlineData(TunnelError.TokenExpired, 0, "its agent's token has expired")]
-    [InlineData(TunnelError.PingTimeout, 145, "its agent has not been heard for 145 s")]
+    [InlineData(TunnelError.PingTimeout, 145, "its agent has not responded for 145 s")]
     public void AgentsTunnel_ThatEndsForGood_SaysWhy(TunnelError end, int silence, string reason) =>
         Assert.Equal((StreamError.ServiceReset, reason), LegLoss.OfTunnel(LegSide.Agent, end, TimeSpan.FromSeconds(silence), isNodeStopping: false));
 }

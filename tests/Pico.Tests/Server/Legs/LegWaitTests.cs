@@ -39,7 +39,7 @@ public sealed class LegWaitTests
         scene.ForAgents.Cut();
         scene.StartAgent(new($"ws://{scene.Nodes[otherAgentsNode].Server.UpstreamAddress}"));
 
-        await scene.Log.WaitForAsync("cannot go on: only another agent serves its endpoint", Patience);
+        await scene.Log.WaitForAsync("cannot continue: its endpoint is now served only by a different agent", Patience);
         await Assert.ThrowsAsync<IOException>(() => client.ExpectAsync("x"));
     }
 
@@ -124,7 +124,7 @@ public sealed class LegWaitTests
 
     [Theory(Timeout = 180_000)]
     [InlineData("refused", "HTTP 401")]
-    [InlineData("two words", "holds no token")]
+    [InlineData("two words", "does not contain a token")]
     public async Task NextToken_ThatIsOfNoUse_GivesNewConnectionsNothing_WhileSessionsKeepTheLastOne(string token, string reason)
     {
         await using var scene = await LegScene.StartAsync(clientsNode: 1);
@@ -149,7 +149,7 @@ public sealed class LegWaitTests
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
 
         scene.WriteSecret("two words");
-        await scene.Log.WaitForAsync("The agent keeps the previous one", Patience);
+        await scene.Log.WaitForAsync("The agent keeps using the previous one", Patience);
         await scene.LoseAsync(0);
 
         await client.EchoAsync();

@@ -97,7 +97,7 @@ public sealed class SurvivalTests
 
         await idle.EchoAsync();
         await Task.WhenAll(lost.Select(client => Assert.ThrowsAsync<IOException>(() => client.ReadAsync(new byte[1], Stop).AsTask())));
-        Assert.DoesNotContain(scene.Log.Messages, static line => line.Message.Contains("no way to its other end", StringComparison.Ordinal));
+        Assert.DoesNotContain(scene.Log.Messages, static line => line.Message.Contains("no route to its other end", StringComparison.Ordinal));
         Array.ForEach(lost, static client => client.Dispose());
     }
 

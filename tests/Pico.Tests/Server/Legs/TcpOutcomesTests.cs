@@ -33,7 +33,7 @@ public sealed partial class TcpOutcomesTests
             await AssertTurnedAwayAsync(port);
         await AssertTurnedAwayAtTheDoorAsync(scene, scene.Account());
 
-        const string Reason = "The account jobs/sync is not among the record's clients, so 5 connections to acme-db were refused.";
+        const string Reason = "ServiceAccount jobs/sync is not in the PicoCustomer's clients, so 5 connections to acme-db were refused.";
         await AssertCountsAsync(scene, Failures, "acme not_admitted 5");
         await AssertCountsAsync(scene, Cuts, "acme withdrawn 1");
         var customer = await CustomerAsync(scene, customer => customer.Warnings!.Any(warning => warning.Reason == Reason));
@@ -115,7 +115,7 @@ public sealed partial class TcpOutcomesTests
         await AssertCutAsync(clients);
 
         await AssertCountsAsync(scene, Cuts, "acme agent_lost 14");
-        await CustomerAsync(scene, customer => customer.Warnings is [{ Reason: "14 connections to acme-db were cut when an agent stopped or was lost." }]);
+        await CustomerAsync(scene, customer => customer.Warnings is [{ Reason: "14 connections to acme-db were dropped when an agent stopped or was lost." }]);
     }
 
     [Fact(Timeout = 180_000)]
@@ -185,7 +185,7 @@ public sealed partial class TcpOutcomesTests
         await kept.EchoAsync(); // the forwarder's notice of cuts would have gone before this
 
         await AssertCountsAsync(scene, Cuts, "acme withdrawn 50");
-        Assert.DoesNotContain("another subject", scene.Log.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotMatch("(another|a different) subject", scene.Log.ToString());
     }
 
     [Fact(Timeout = 180_000)]
@@ -201,7 +201,7 @@ public sealed partial class TcpOutcomesTests
         await scene.LoseAsync(1);
         await AssertCutAsync(clients);
 
-        await scene.Log.WaitForAsync("cannot go on: the forwarder's token has another subject", TimeSpan.FromMinutes(1));
+        await scene.Log.WaitForAsync("cannot continue: the forwarder's token has a different subject", TimeSpan.FromMinutes(1));
         await kept.EchoAsync();
         await AssertCountsAsync(scene, Cuts, "acme node_lost 1", [0, LegScene.Spare]);
     }

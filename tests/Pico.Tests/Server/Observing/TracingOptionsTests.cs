@@ -83,7 +83,7 @@ public sealed class TracingOptionsTests
         Assert.False(options.IsEnabled);
         var (name, _, instead, allowed) = Assert.Single(options.Misunderstood());
         Assert.EndsWith("_ENDPOINT", name, StringComparison.Ordinal);
-        Assert.Equal(("there are no traces", right), (instead, allowed));
+        Assert.Equal(("tracing is disabled", right), (instead, allowed));
     }
 
     [Theory]

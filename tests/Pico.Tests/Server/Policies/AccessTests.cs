@@ -25,7 +25,7 @@ public sealed class AccessTests
         foreach (var endpoint in new[] { "web?access=open", "open-all", "open-own?access=token", "open-other?access=token" })
             await site.AddAgentAsync(endpoint, port);
 
-        await site.AgentLog.WaitForAsync("'web' asks for access=open, but its clients need a token", Site.Patience);
+        await site.AgentLog.WaitForAsync("'web' sets access=open, but clients still need a token", Site.Patience);
         Assert.Equal(new EndpointSetting("access", "token", "proxy.auth"), Assert.Single(await site.SettingsAsync("web"), s => s.Name == "access"));
         Assert.Equal("401 unauthorized", (await site.AskAsync("GET web")).Outcome);
         Assert.Equal("401 unauthorized", (await site.AskAsync("OPTIONS web", Preflight)).Outcome);
@@ -48,15 +48,15 @@ public sealed class AccessTests
 
         Assert.Equal("401 unauthorized", (await site.AskAsync("GET web")).Outcome);
         Assert.Equal("200", (await site.AskAsync("GET web", Bearer)).Outcome);
-        await site.AgentLog.WaitForAsync("'other' asks for access=open", Site.Patience);
-        Assert.DoesNotContain(site.AgentLog.Messages, logged => logged.Message.Contains("'web' asks for", StringComparison.Ordinal));
+        await site.AgentLog.WaitForAsync("'other' sets access=open", Site.Patience);
+        Assert.DoesNotContain(site.AgentLog.Messages, logged => logged.Message.Contains("'web' sets", StringComparison.Ordinal));
     }
 
     [Theory]
     [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
     public async Task Program_WhoseAuthorizationReplacesThePassword_IsNamedAsTheCause(string way)
     {
-        const string Cause = "an Authorization of their own", Jupyters = "Authorization: token 0123abcd";
+        const string Cause = "their own Authorization header", Jupyters = "Authorization: token 0123abcd";
         await using var site = await Site.StartAsync(way, configure: WithKeys);
         await site.AddAgentAsync("web?access=basic", await site.AddServiceAsync());
 
@@ -123,7 +123,7 @@ public sealed class AccessTests
         await using var site = await Site.StartAsync();
         await site.AddAgentAsync("web?access=token", await site.AddServiceAsync());
 
-        await site.AgentLog.WaitForAsync("no client gets in", Site.Patience);
+        await site.AgentLog.WaitForAsync("all clients are rejected", Site.Patience);
         var answer = await site.AskAsync("GET web", Bearer);
         Assert.Equal(401, answer.Status);
         Assert.Contains("proxy.auth", answer.Body, StringComparison.Ordinal);

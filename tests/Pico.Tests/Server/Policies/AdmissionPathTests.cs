@@ -94,7 +94,7 @@ public sealed class AdmissionPathTests
 
         await site.AddAgentAsync("web?access=127.9.9.9/8", await site.AddServiceAsync());
 
-        await site.AgentLog.WaitForAsync("'web' admits all of 127.0.0.0/8", Site.Patience);
+        await site.AgentLog.WaitForAsync("'web' allows all of 127.0.0.0/8", Site.Patience);
         Assert.Equal(200, (await site.AskAsync("GET web")).Status);
     }
 
@@ -109,7 +109,7 @@ public sealed class AdmissionPathTests
         Assert.Collection(
             warnings,
             m => Assert.Contains("127/8 means 0.0.0.0/8", m.Message, StringComparison.Ordinal),
-            m => Assert.Contains("write 127.0.0.0/8", m.Message, StringComparison.Ordinal));
+            m => Assert.Contains("use 127.0.0.0/8", m.Message, StringComparison.Ordinal));
     }
 
     [Theory(Timeout = 120_000)]

@@ -141,7 +141,7 @@ public sealed class HostAndOriginTests
         var answer = await site.AskAsync("MOVE web/a", Https, "Destination: https://web.example.com/b");
 
         Assert.Equal("502 upstream_unreachable", answer.Outcome);
-        Assert.Contains("closed the connection without an answer", answer.Body, StringComparison.Ordinal);
+        Assert.Contains("closed the connection without responding", answer.Body, StringComparison.Ordinal);
         // This agent does not say whether its service speaks TLS.
         Assert.Contains(": https://web.example.com/b", head, StringComparison.Ordinal);
     }

@@ -123,9 +123,9 @@ public sealed class ForwardTests
     }
 
     [Theory]
-    [InlineData("nobody", "Nobody listens")]
+    [InlineData("nobody", "No agent serves")]
     [InlineData("web", "not TCP")]
-    [InlineData("-x-", "no endpoint ID")]
+    [InlineData("-x-", "not a valid endpoint ID")]
     public async Task Open_WhatIsNoTcpEndpoint_IsRefusedInWords(string endpoint, string words)
     {
         await using var server = await TestServer.StartAsync();

@@ -74,7 +74,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
 
         await MoveAsync(balancer, after[1]);
 
-        await _log.WaitForAsync("has no such tunnel", Patience);
+        await _log.WaitForAsync("tunnel no longer exists", Patience);
         AssertDials(2, balancer);
         Assert.Equal(HttpStatusCode.OK, await PostAsync(after[1], "/"));
     }
@@ -94,7 +94,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
         await nodeClock.ElapseAsync(new(typeof(FirstNode), "WaitForFormerClusterAsync"));
 
         await WhenRegisteredAsync(after, tunnels: 2);
-        await Eventually.TrueAsync(() => Logged("node-1 closed (TransportLost: it cannot be resumed: The node node-1 is gone") == 2);
+        await Eventually.TrueAsync(() => Logged("node-1 closed (TransportLost: it cannot be resumed: Server node-1 is gone") == 2);
         AssertDials(4, balancer);
     }
 

@@ -159,7 +159,7 @@ public sealed class ResumingTests : IAsyncLifetime
 
         using var response = await asking;
         Assert.Equal(HttpStatusCode.GatewayTimeout, response.StatusCode);
-        Assert.Contains("The line to the agent", await response.Content.ReadAsStringAsync(Cancel), StringComparison.Ordinal);
+        Assert.Contains("The link to the agent", await response.Content.ReadAsStringAsync(Cancel), StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 180_000)]

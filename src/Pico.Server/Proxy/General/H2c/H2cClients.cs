@@ -90,7 +90,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
                 await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 // The service is not to blame, and the upstream is left out already. With this error the request may come back once the line has resumed.
                 if (opening.IsCanceled)
-                    throw new StreamNotOpenedException(new(StreamError.TunnelLost, $"The line to the agent of '{endpoint.EndpointId}' is silent."));
+                    throw new StreamNotOpenedException(new(StreamError.TunnelLost, $"The link to the agent of '{endpoint.EndpointId}' is unresponsive."));
             }
 
             var stream = await opening;
@@ -106,7 +106,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         }
         catch (OperationCanceledException e) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw Refused(upstream, new StreamException(StreamError.ServiceTimeout, $"The service of '{upstream.EndpointId}' accepted no connection in time.", e));
+            throw Refused(upstream, new StreamException(StreamError.ServiceTimeout, $"The connection to the service of '{upstream.EndpointId}' timed out.", e));
         }
     }
 

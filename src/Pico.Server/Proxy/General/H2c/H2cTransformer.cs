@@ -30,7 +30,7 @@ internal sealed class H2cTransformer(RequestBody? body, ExchangeClock clock, Req
 
         // The default would decode and normalize the path.
         if (!OriginTarget.TryGet(httpContext, out var target))
-            throw new FormatException("The request's target is none that a service could be asked for.");
+            throw new FormatException("The request target is invalid.");
         proxyRequest.RequestUri = new Uri(destinationPrefix + (target.StartsWith('/') ? OriginTarget.ToAscii(target) : "/"), RawTarget);
 
         var incoming = httpContext.Request.Headers;
@@ -58,7 +58,7 @@ internal sealed class H2cTransformer(RequestBody? body, ExchangeClock clock, Req
         clock.Answered();
         if (SizeOf(proxyResponse) > maxHeadSize)
             throw new HttpIOException(
-                HttpRequestError.ConfigurationLimitExceeded, $"The response's head has more than {maxHeadSize} bytes (proxy.max-response-head-size).");
+                HttpRequestError.ConfigurationLimitExceeded, $"The response headers exceed {maxHeadSize} bytes (proxy.max-response-head-size).");
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
         EndToEndFields.Copy(proxyResponse, httpContext.Response.Headers);
         if (!ProxyErrors.IsKept(httpContext.Response.StatusCode, Encoding.Latin1.GetBytes(httpContext.Response.Headers[ProxyErrors.HeaderName].ToString())))

@@ -57,7 +57,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
     {
         await former;
         if (!IsRepeatable)
-            throw new IOException("The request was begun again, but its body is gone.");
+            throw new IOException("The request was retried, but its body is no longer available.");
 
         clock.BodyBegins();
         using var refused = _client.StopOn(cancellationToken);

@@ -69,7 +69,7 @@ internal static class ServiceFaults
 
     /// <summary>What happened, for the log. The outer exceptions only say that the request failed.</summary>
     public static string Describe(Exception? exception) =>
-        exception is null ? "" : $"The exchange with the service by HTTP/2 failed: {exception.GetBaseException().Message}";
+        exception is null ? "" : $"The HTTP/2 request to the service failed: {exception.GetBaseException().Message}";
 
     private static bool IsInvalid(HttpRequestError? error) =>
         error is HttpRequestError.HttpProtocolError or HttpRequestError.InvalidResponse or HttpRequestError.ConfigurationLimitExceeded;

@@ -66,7 +66,7 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
                     _input.AdvanceTo(buffer.Start, buffer.End);
                     break;
                 case HeadStatus.Incomplete:
-                    return new(ProxyError.UpstreamUnreachable, "The service closed the connection before its response's head was complete.");
+                    return new(ProxyError.UpstreamUnreachable, "The service closed the connection before its response headers were complete.");
                 default:
                     IsHeadTooLarge = true;
                     return Malformed(ResponseFault.InLargeHead(maxHeadSize));
@@ -108,7 +108,7 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
         if (take is not null && response.Status == (int)System.Net.HttpStatusCode.SwitchingProtocols)
             return take(response, head, _fields.Fields);
         if (response.Status < StatusCodes.Status200OK)
-            return new(ProxyError.UpstreamProtocolError, "The service switched protocols unasked.");
+            return new(ProxyError.UpstreamProtocolError, "The service switched protocols unexpectedly.");
 
         Offer = ConnectionAuthentication.OfferIn(response.Status, head, _fields.Fields);
         IdleLifetime = IdleTimeout.In(head, _fields.Fields);
@@ -240,9 +240,9 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
         return flushed;
     }
 
-    private static ForwardResult Malformed(string fault) => new(ProxyError.UpstreamProtocolError, $"The service broke HTTP {fault}.");
+    private static ForwardResult Malformed(string fault) => new(ProxyError.UpstreamProtocolError, $"The service sent invalid HTTP {fault}.");
 
-    private static ForwardResult CutShort() => new(ProxyError.UpstreamUnreachable, "The service closed the connection before its response's end.");
+    private static ForwardResult CutShort() => new(ProxyError.UpstreamUnreachable, "The service closed the connection before the end of its response.");
 }
 
 /// <summary>Takes a 101 response's head; its bytes are gone afterwards.</summary>

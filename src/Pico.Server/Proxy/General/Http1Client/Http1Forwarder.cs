@@ -47,7 +47,7 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
         var framing = upgrade is null ? RequestFramings.Of(context) : RequestFraming.None;
         var head = new ArrayBufferWriter<byte>(UsualHead);
         if (!ContextHeadWriter.TryWrite(head, context, framing, upgrade, watch, out var parentAt)) // 1
-            return new(ProxyError.BadRequest, "The request has something that HTTP/1.1 cannot say.");
+            return new(ProxyError.BadRequest, "The request cannot be represented in HTTP/1.1.");
 
         var isLong = upgrade is not null || ExchangeRules.AsksForEvents(context.Request);
         var client = isLong ? ClientAddress(context) : null;
@@ -152,11 +152,11 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             if (result.Error == ProxyError.None && !isAccepted && upgrade is { IsExtendedConnect: true } && exchange.Response.Status < StatusCodes.Status300MultipleChoices)
             {
                 // To a client of extended CONNECT any 2xx says that the stream is open (RFC 8441 5).
-                result = new(ProxyError.UpstreamProtocolError, "The service answered instead of switching protocols.");
+                result = new(ProxyError.UpstreamProtocolError, "The service responded instead of switching protocols.");
             }
 
             if (isAccepted && GeneralPath.FinOf(context)?.Release() == true)
-                result = new(ProxyError.ClientGone, "The client had left before its service switched protocols.");
+                result = new(ProxyError.ClientGone, "The client disconnected before the service switched protocols.");
 
             if (result.Error == ProxyError.None)
             {
@@ -178,7 +178,7 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
             ForwardResult TakeUpgrade(in ResponseHead response, ReadOnlySpan<byte> bytes, ReadOnlySpan<HeaderField> fields)
             {
                 if (!upgrade.IsAcceptedBy(response, bytes, fields))
-                    return new(ProxyError.UpstreamProtocolError, "The service's 101 does not accept what was asked for.");
+                    return new(ProxyError.UpstreamProtocolError, "The service's 101 response does not match the requested upgrade.");
                 UpgradedStream.Apply(context, upgrade, response, bytes, fields);
                 ContextObservation.Answered(context, watch);
                 isAccepted = true;
@@ -217,7 +217,7 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
         (ProxyError.None, StreamException) => new(ProxyError.UpstreamUnreachable, exception.Message),
         (ProxyError.None, InvalidOperationException) => new(ProxyError.UpstreamProtocolError, exception.Message),
         (ProxyError.None, _) => new(ProxyError.ClientGone, exception.Message),
-        (var reason, _) => new(reason, "The client left, or something stood still for too long."),
+        (var reason, _) => new(reason, "The client disconnected, or the transfer stalled for too long."),
     };
 
     private static bool AuthenticatesConnection(IHeaderDictionary headers)

@@ -58,7 +58,7 @@ internal static class UpgradedStream
         };
         clock.Fail(await upgraded.RunAsync(work, watch, clock.Time, clock.Token));
         await input.CompleteAsync();
-        return new(clock.Reason, "The upgraded stream broke.", IsUpgraded: true);
+        return new(clock.Reason, "The upgraded stream failed.", IsUpgraded: true);
 
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
         async ValueTask SendAsync(ReadOnlySequence<byte> data)

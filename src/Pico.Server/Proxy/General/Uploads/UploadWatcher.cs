@@ -13,7 +13,7 @@ namespace Pico.Server.Proxy.General.Uploads;
 internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILogger<UploadWatcher> logger)
 {
     private const string ForMemory =
-        "An upload was reset: the service did not keep up with it, and unread uploads take too much of this node's memory.";
+        "An upload was reset: the service did not keep up with it, and unread uploads are using too much of this server's memory.";
 
     /// <summary>The poll interval. A burst of data causes earlier polls.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);

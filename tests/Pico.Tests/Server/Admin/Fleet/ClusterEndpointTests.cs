@@ -67,7 +67,7 @@ public sealed class ClusterEndpointTests
             Assert.Equal(HttpStatusCode.InternalServerError, await scene.RequestAsync(1, "orders"));
 
         var orders = await scene.GetAsync("/status/endpoints/orders?scope=cluster", StatusJson.Default.EndpointStatus, e => e.State == EndpointState.Failing);
-        Assert.Equal("the service answers 500", orders.Reason);
+        Assert.Equal("the service returns 500", orders.Reason);
         Assert.Equal(["node-0", "node-1"], orders.Nodes!.Select(node => node.Node));
         Assert.Null((await scene.GetAsync("/status/endpoints/orders", StatusJson.Default.EndpointStatus)).Reason);
     }
@@ -184,7 +184,7 @@ public sealed class ClusterEndpointTests
         await using var second = await scene.JoinAsync();
 
         await scene.GetAsync("/events", StatusJson.Default.EventPage, page => page.Items.Any(each =>
-            each is { Kind: EventKind.NodeFailed, Subject: "newcomer" } && each.Message.EndsWith("was started again.", StringComparison.Ordinal)));
+            each is { Kind: EventKind.NodeFailed, Subject: "newcomer" } && each.Message.EndsWith("restarted.", StringComparison.Ordinal)));
     }
 
     private static ServerEvent Of(EventKind kind, string node, int second) =>

@@ -61,7 +61,7 @@ public sealed class CurrentStatusTests
         Assert.Null(fresh.LastSeen);
         await Assert.ThrowsAsync<System.Net.WebSockets.WebSocketException>(() => scene.ConnectAsync(0, "acme"));
         var refused = await scene.CustomerAsync("acme", customer => customer.Cause == "refused");
-        Assert.Contains("belongs to an earlier record of the customer acme", refused.Reason, StringComparison.Ordinal);
+        Assert.Contains("belongs to an earlier PicoCustomer named acme", refused.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class CurrentStatusTests
         await replaced.Tunnel.CloseAsync(TunnelError.None, "replaced by another tunnel");
 
         Assert.Equal(broken.LastSeen!.Reason, (await scene.CustomerAsync("acme", customer => customer.Agents is [])).Reason);
-        Assert.Contains("broke", broken.LastSeen.Reason, StringComparison.Ordinal);
+        Assert.Contains("was lost", broken.LastSeen.Reason, StringComparison.Ordinal);
     }
 
     [Fact]

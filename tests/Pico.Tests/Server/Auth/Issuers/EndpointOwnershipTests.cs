@@ -51,8 +51,8 @@ public sealed class EndpointOwnershipTests
     {
         _claims.IsKnown = false;
         Assert.True(EndpointPatterns.TryParse(["orders"], out var patterns, out _));
-        Judge(Account("shop"), "orders", "not known yet");
-        Judge(new VerifiedToken { Identity = "x", Endpoints = EndpointPatterns.All }, "orders", "not known yet");
+        Judge(Account("shop"), "orders", "has not been able to read PicoEndpoints yet");
+        Judge(new VerifiedToken { Identity = "x", Endpoints = EndpointPatterns.All }, "orders", "has not been able to read PicoEndpoints yet");
         Judge(new VerifiedToken { Identity = "x", Endpoints = patterns }, "orders", null);
     }
 

@@ -80,7 +80,7 @@ public sealed class RenewalAccessTests
             (jwt, Changed(":5", ":5,'cutOff':true"), "different limits"),
             (jwt, scene.Mint(Claims, hours: -1), "expired"),
             (jwt, scene.Mint(Claims, hours: 9, "unknown"), "signature"),
-            (jwt, "", "a token is needed"),
+            (jwt, "", "a token is required"),
             (pod, Changed("'1'", "'2'", Pod, "cluster"), Holder),
             (pod, Changed("'web'", "'job'", Pod, "cluster"), Holder),
             (pod, Changed("'pico'", "'api'", Pod, "cluster"), "audience"),

@@ -55,7 +55,7 @@ public sealed class PortsFileTests : IDisposable
         await using var holder = await TestServer.StartAsync(o => o.Proxy.BindAddress = $"127.0.0.1:{port}");
         await using var server = await StartAsync($"web: {{listen: '127.0.0.1:{port}', protocol: http}}");
 
-        Assert.Equal("another process listens there.", (await server.PortAsync("web", "failed")).Error);
+        Assert.Equal("the address is already in use.", (await server.PortAsync("web", "failed")).Error);
         await server.StatusAsync(s => s is { Totals.PortsFailed: 1, Nodes: [{ State: "ready" }] });
         await holder.Server.StopAsync(Stop);
 
@@ -105,11 +105,11 @@ public sealed class PortsFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("- db", "one mapping")]
-    [InlineData("db: ':1'\ndb: ':2'", "each key once")]
-    [InlineData("db: ':1'\n---\nweb: ':2'", "one mapping")]
+    [InlineData("- db", "a single mapping")]
+    [InlineData("db: ':1'\ndb: ':2'", "without duplicate keys")]
+    [InlineData("db: ':1'\n---\nweb: ':2'", "a single mapping")]
     [InlineData("db: {listen: ':1'", "line ")]
-    [InlineData("db: {listen: ':1', tsl: true}", "cannot have tsl=true")]
+    [InlineData("db: {listen: ':1', tsl: true}", "does not accept tsl=true")]
     [InlineData("db: 543210", "[host]:port")]
     public async Task File_WrongAtTheStart_StopsTheServerWithTheReason(string text, string reason)
     {

@@ -70,7 +70,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         Put("pico", "low", 1023);
         await using var server = await StartAsync();
 
-        Assert.Equal("the endpoint b (PicoEndpoint) has the same port.", (await server.PortAsync("a", "failed")).Error);
+        Assert.Equal("the endpoint b (PicoEndpoint) uses the same port.", (await server.PortAsync("a", "failed")).Error);
         await server.PortAsync("b", "failed");
         Assert.Contains("outside proxy.service-ports", (await server.PortAsync("low", "failed")).Error, StringComparison.Ordinal);
 
@@ -91,13 +91,13 @@ public sealed class RemotePortTests : IAsyncDisposable
 
         Put("pico", "acme-db");
 
-        foreach (var (agent, reason) in new[] { (account, "is remote: no ServiceAccount may register it"), (prefix, "is remote: a token must name it in full, and this one permits acme-*") })
+        foreach (var (agent, reason) in new[] { (account, "is remote: a ServiceAccount cannot register it"), (prefix, "is remote: a token must list its exact ID, but this one permits acme-*") })
         {
             Assert.Contains(reason, (await agent.Handler.RegistrationEnded.Task).Reason, StringComparison.Ordinal);
             Assert.Contains(reason, await agent.RegisterAsync("acme-db"), StringComparison.Ordinal);
         }
 
-        Assert.Contains("does not permit 'acme-db', but other", await other.RegisterAsync("acme-db"), StringComparison.Ordinal);
+        Assert.Contains("does not permit 'acme-db'; it permits other", await other.RegisterAsync("acme-db"), StringComparison.Ordinal);
         Assert.Equal(1, (await server.PortAsync("acme-db", "none")).Upstreams);
         Assert.Null(await account.RegisterAsync("elsewhere"));
     }
@@ -127,7 +127,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         await using var server = await StartAsync(hasAccounts: false, time: time);
         await _log.WaitForAsync("is not permitted", TimeSpan.FromMinutes(1));
         await using (var early = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Token("*")))
-            Assert.Contains("not known yet", await early.RegisterAsync("db"), StringComparison.Ordinal);
+            Assert.Contains("has not been able to read PicoEndpoints yet", await early.RegisterAsync("db"), StringComparison.Ordinal);
         Assert.NotEqual("ready", (await server.StatusAsync()).Nodes[0].State);
 
         Assert.Equal(TimeSpan.FromSeconds(30), await time.ElapseAsync(typeof(EndpointClaims)));

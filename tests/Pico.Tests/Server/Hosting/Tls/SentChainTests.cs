@@ -118,7 +118,7 @@ public sealed class SentChainTests : IDisposable
 
         using var port = Start();
 
-        Assert.Contains("(TRUSTED CERTIFICATE) is not read; convert it with 'openssl x509", Assert.Single(Warnings()), StringComparison.Ordinal);
+        Assert.Contains("(TRUSTED CERTIFICATE) is ignored; convert it with 'openssl x509", Assert.Single(Warnings()), StringComparison.Ordinal);
         Assert.Equal("CN=old", Assert.Single(port.Current.ClientPolicy!.CustomTrustStore).Subject);
     }
 

@@ -63,8 +63,8 @@ public sealed class Http1OddResponseTests
 
     [Theory]
     [InlineData("SSH-2.0-OpenSSH_9.2\r\n", "at the start of a response, with \"SSH-2.0-OpenSSH_9.2\"")]
-    [InlineData("HTTP/1.1 200 OK\r\nno colon\r\n\r\n", "in a response's head, at \"no colon\"")]
-    [InlineData("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\nzz\r\n", "in a response's chunks, at \"zz\"")]
+    [InlineData("HTTP/1.1 200 OK\r\nno colon\r\n\r\n", "in the response headers, at \"no colon\"")]
+    [InlineData("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\nzz\r\n", "in the response chunks, at \"zz\"")]
     public async Task Response_Refused_IsLoggedWithItsBadLine(string response, string fault)
     {
         await using var harness = await Http1Harness.StartAsync(_ => response);

@@ -107,8 +107,8 @@ public sealed class ChunkedScannerTests
     }
 
     [Theory]
-    [InlineData("zz\r\nhello", "in a response's chunks, at \"zz\"")]
-    [InlineData("0\r\nA: b\r\nno colon\r\n\r\n", "in a response's trailers, at \"no colon\"")]
+    [InlineData("zz\r\nhello", "in the response chunks, at \"zz\"")]
+    [InlineData("0\r\nA: b\r\nno colon\r\n\r\n", "in the response trailers, at \"no colon\"")]
     [InlineData("5\r\nhelloX", null)]
     [InlineData("5", null)]
     [InlineData("", null)]

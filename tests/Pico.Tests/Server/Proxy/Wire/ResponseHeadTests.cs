@@ -81,7 +81,7 @@ public sealed class ResponseHeadTests
         ReadOnlySpan<byte> bytes = Bytes.Of(head);
         var fields = new HeaderList();
         Assert.Equal(HeadStatus.Malformed, ResponseHead.Parse(ref bytes, fields, toHead: false, out _));
-        Assert.Equal($"in a response's head, at {line}", ResponseFault.InHead(bytes, fields));
+        Assert.Equal($"in the response headers, at {line}", ResponseFault.InHead(bytes, fields));
     }
 
     [Fact]
