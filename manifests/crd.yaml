@@ -8,6 +8,7 @@ metadata:
   name: picoendpoints.pico.dev
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
   labels:
     app.kubernetes.io/part-of: pico
 spec:
@@ -86,8 +87,8 @@ spec:
       schema:
         openAPIV3Schema:
           description: >-
-            Exposes a service of this namespace under an endpoint ID: either a port of pods that have the agent sidecar (selector and port), or a Service
-            (serviceRef), for which the controller runs an agent. With remote, it makes a service of another network a Service of this cluster.
+            Exposes a service in this namespace under an endpoint ID: either a port of pods that have the agent sidecar (selector and port), or a Service
+            (serviceRef), for which the controller runs an agent. With remote, it exposes a service in another network as a Service in this cluster.
           type: object
           required: [spec]
           properties:
@@ -102,37 +103,37 @@ spec:
               required: [endpointId]
               x-kubernetes-validations:
                 - rule: has(self.remote) || has(self.selector) != has(self.serviceRef)
-                  message: give either selector with port, or serviceRef, or remote
+                  message: specify exactly one of selector with port, serviceRef, or remote
                 - rule: "!has(self.remote) || !(has(self.selector) || has(self.serviceRef) || has(self.tls) || has(self.healthCheck))"
-                  message: selector, serviceRef, tls and healthCheck are for agents in this cluster; leave them out with remote
+                  message: selector, serviceRef, tls and healthCheck apply only to agents in this cluster; omit them with remote
                 - rule: has(self.remote) || !has(self.service)
-                  message: service is for remote; an existing Service is named by serviceRef
+                  message: service requires remote; use serviceRef for an existing Service
                 - rule: has(self.selector) == has(self.port)
-                  message: selector and port belong together; a Service's port is serviceRef.port
+                  message: selector and port must be set together; for a Service, use serviceRef.port
                 - rule: has(self.serviceRef) || !(has(self.server) || has(self.tokenSecretRef) || has(self.replicas))
-                  message: server, tokenSecretRef and replicas are for serviceRef; pods with a sidecar take annotations instead
+                  message: server, tokenSecretRef and replicas require serviceRef; for pods with a sidecar, use annotations instead
                 - rule: "!has(self.tls) || self.protocol in ['HTTPS', 'H2']"
-                  message: tls is for protocol HTTPS or H2
+                  message: tls requires protocol HTTPS or H2
                 - rule: "!(self.protocol in ['TCP', 'H2C', 'H2']) || !has(self.healthCheck) || !has(self.healthCheck.path)"
-                  message: healthCheck.path is for HTTP and HTTPS; leave it out to check by a connect
+                  message: healthCheck.path requires HTTP or HTTPS; omit it to use a TCP check
                 - rule: >-
                     self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                     || has(self.sessionPersistence) && self.sessionPersistence.type != 'Address')
-                  message: hostHeader, origin, forwarded, responseTimeout and sessions by Cookie or Header are for HTTP, not for TCP
+                  message: hostHeader, origin, forwarded, responseTimeout and Cookie or Header session persistence apply only to HTTP, not TCP
                 - rule: "!has(self.sessionPersistence) || self.sessionPersistence.type != 'Header' || has(self.sessionPersistence.sessionName)"
-                  message: sessionPersistence of type Header needs the header's name as sessionName
+                  message: sessionPersistence of type Header requires the header name in sessionName
               properties:
                 endpointId:
                   description: >-
-                    The endpoint's ID, unique in the whole of Pico. An ID that a PicoCustomer claims is available only to a remote resource.
-                    If several resources name the same ID, a remote one owns it. If none is remote, the oldest valid one owns it.
+                    The endpoint's ID, unique across the Pico installation. An ID that a PicoCustomer claims is available only to a remote resource.
+                    If several resources name the same ID, a remote resource takes precedence; otherwise, the earliest valid claim wins.
                   type: string
                   minLength: 1
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 protocol:
                   description: >-
-                    The service's protocol: HTTP (HTTP/1.1, WebSocket), H2C (HTTP/2 without TLS, gRPC), HTTPS (HTTP/1.1, the agent speaks TLS to it),
+                    The service's protocol: HTTP (HTTP/1.1, WebSocket), H2C (HTTP/2 without TLS, gRPC), HTTPS (HTTP/1.1 with TLS from agent to service),
                     H2 (HTTP/2 with TLS), or TCP.
                   type: string
                   enum: [HTTP, H2C, HTTPS, H2, TCP]
@@ -177,7 +178,7 @@ spec:
                   minimum: 1
                   maximum: 65535
                 serviceRef:
-                  description: A Service of this namespace. The controller runs the agents for it.
+                  description: A Service in this namespace. The controller runs the agents for it.
                   type: object
                   required: [name, port]
                   properties:
@@ -188,13 +189,13 @@ spec:
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                     port:
-                      description: The number or the name of one of its ports.
+                      description: The Service port's number or name.
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                         - rule: "type(self) == int ? self >= 1 && self <= 65535 : self != ''"
-                          message: give the number of a port of the Service, 1 to 65535, or its name
+                          message: must be a port number (1 to 65535) or port name of the Service
                 remote:
-                  description: "Write remote: {} if agents outside the cluster serve it, with a token that names the ID in full. Only in Pico's own namespace."
+                  description: "Set remote: {} if agents outside the cluster serve the endpoint. Their token must list its exact ID. Only in Pico's namespace."
                   type: object
                 service:
                   description: "With remote: the controller creates a Service with this resource's name that routes to the endpoint."
@@ -209,8 +210,8 @@ spec:
                       maximum: 65535
                     from:
                       description: >-
-                        Who may connect to the Service, as the peers of a NetworkPolicy. It does not guard the proxy port.
-                        Needs networkPolicy.enabled in the chart. Default the chart's networkPolicy.remoteFrom, or every pod if that is empty.
+                        NetworkPolicy peers that may connect to the Service. This does not restrict the proxy port.
+                        Requires networkPolicy.enabled in the chart. Defaults to the chart's networkPolicy.remoteFrom, or every pod if that is empty.
                       type: array
                       minItems: 1
                       maxItems: 64
@@ -219,7 +220,7 @@ spec:
                         minProperties: 1
                         properties:
                           namespaceSelector:
-                            description: Namespaces by their labels. Without it, podSelector means Pico's own namespace.
+                            description: Selects namespaces by label. If omitted, podSelector applies to Pico's own namespace.
                             type: object
                             properties:
                               matchLabels:
@@ -249,7 +250,7 @@ spec:
                                         type: string
                                         maxLength: 63
                           podSelector:
-                            description: Pods by their labels.
+                            description: Selects pods by label.
                             type: object
                             properties:
                               matchLabels:
@@ -279,7 +280,7 @@ spec:
                                         type: string
                                         maxLength: 63
                           ipBlock:
-                            description: A network, such as 10.0.0.0/8.
+                            description: A CIDR range, such as 10.0.0.0/8.
                             type: object
                             required: [cidr]
                             properties:
@@ -305,11 +306,11 @@ spec:
                       description: Skip certificate verification.
                       type: boolean
                 healthCheck:
-                  description: If given, the agent checks the service, and withdraws the endpoint while it is unhealthy.
+                  description: If set, the agent checks the service, and withdraws the endpoint while it is unhealthy.
                   type: object
                   properties:
                     path:
-                      description: An HTTP path that must answer GET with 2xx; a redirect fails. Without it, a connect is enough.
+                      description: An HTTP path that must respond to GET with 2xx; a redirect counts as a failure. If omitted, a TCP check is used.
                       type: string
                       maxLength: 1000
                       pattern: ^/[!-~]*$
@@ -319,14 +320,14 @@ spec:
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: self.matches('^([1-9][0-9]{2,6}ms|[1-9][0-9]{0,3}([.][0-9]+)?s([0-9]{1,3}ms)?|[1-9][0-9]{0,2}([.][0-9]+)?m([0-5]?[0-9]s)?|([1-9]|1[0-9]|2[0-3])([.][0-9]+h|h([0-5]?[0-9]m)?([0-5]?[0-9]s)?)|0[.][1-9][0-9]*[smhd]|24h|1d)$')
-                          message: give a duration from 100ms to 24h, such as 10s or 1m30s
+                          message: must be a duration from 100ms to 24h, such as 10s or 1m30s
                     timeout:
                       description: How long a check may take. Default 2s.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: self.matches('^([1-9][0-9]{2,6}ms|[1-9][0-9]{0,3}([.][0-9]+)?s([0-9]{1,3}ms)?|[1-9][0-9]{0,2}([.][0-9]+)?m([0-5]?[0-9]s)?|([1-9]|1[0-9]|2[0-3])([.][0-9]+h|h([0-5]?[0-9]m)?([0-5]?[0-9]s)?)|0[.][1-9][0-9]*[smhd]|24h|1d)$')
-                          message: give a duration from 100ms to 24h, such as 10s or 1m30s
+                          message: must be a duration from 100ms to 24h, such as 10s or 1m30s
                     healthyThreshold:
                       description: Consecutive successful checks before the service is healthy again. Default 1.
                       type: integer
@@ -341,20 +342,20 @@ spec:
                       maximum: 100
                 hostHeader:
                   description: >-
-                    The Host that the service gets instead of the client's, such as localhost:5173;
-                    or local, the address that the agent connects to, which sets origin too.
+                    Overrides the Host header sent to the service, such as localhost:5173.
+                    The value "local" uses the address that the agent connects to, and also sets origin.
                     That address is localhost:PORT for pods, and SERVICE.NAMESPACE.svc:PORT for a Service.
                   type: string
                   maxLength: 260
                   pattern: '^[-A-Za-z0-9._:\[\]]+$'
                 origin:
-                  description: The Origin that the service gets from the endpoint's own pages, such as http://localhost:5173; or local.
+                  description: Overrides the Origin header of requests from the endpoint's own pages. Use a value such as http://localhost:5173, or local.
                   type: string
                   maxLength: 270
                   pattern: '^(local|https?://[-A-Za-z0-9._:\[\]]+/?)$'
                 forwarded:
                   description: >-
-                    With address, the service gets X-Forwarded-For, but no forwarded host, port or protocol.
+                    If set to "address", the service gets X-Forwarded-For, but no forwarded host, port or protocol.
                     Use it for an application that compares those with a replaced Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
                   type: string
                   enum: [address]
@@ -365,7 +366,7 @@ spec:
                   type: object
                   properties:
                     type:
-                      description: By a Cookie that Pico sets, by a Header in which the service names its sessions, or by the client's Address.
+                      description: Identifies sessions by a Cookie that Pico sets, a Header with the service's session ID, or the client's Address.
                       type: string
                       enum: [Cookie, Header, Address]
                       default: Cookie
@@ -383,7 +384,7 @@ spec:
                     - rule: >-
                         self.matches('^(0|([0-9]+([.][0-9]+)?(d|h|m|s|ms))+)$')
                         && (self.contains('d') ? !self.matches('^0*([2-9]|[1-9][0-9]+)[.0-9]*d') : duration(self) <= duration('24h'))
-                      message: give a duration up to 24h, such as 5m, or 0s for no limit
+                      message: must be a duration up to 24h, such as 5m, or 0s for no limit
                 idleTimeout:
                   description: How long a body, an upgraded connection or a TCP stream may be idle, such as 30m; up to 24h, or 0s for no limit.
                   type: string
@@ -393,7 +394,7 @@ spec:
                     - rule: >-
                         self.matches('^(0|([0-9]+([.][0-9]+)?(d|h|m|s|ms))+)$')
                         && (self.contains('d') ? !self.matches('^0*([2-9]|[1-9][0-9]+)[.0-9]*d') : duration(self) <= duration('24h'))
-                      message: give a duration up to 24h, such as 5m, or 0s for no limit
+                      message: must be a duration up to 24h, such as 5m, or 0s for no limit
                 maxStreams:
                   description: Maximum concurrent requests and connections per server.
                   type: integer
@@ -410,7 +411,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: has(self.token) || has(self.basic) || has(self.preflight) || has(self.networks)
-                      message: give token, basic, preflight or networks
+                      message: specify token, basic, preflight or networks
                   properties:
                     token:
                       description: Require a token, even if the port does not.
@@ -419,7 +420,7 @@ spec:
                       description: Require a token, and also accept it as the password of HTTP Basic authentication.
                       type: boolean
                     preflight:
-                      description: A CORS preflight passes without a token.
+                      description: Allow CORS preflight requests without a token.
                       type: boolean
                     networks:
                       description: Allowlist of client IP addresses or CIDR ranges, such as 10.0.0.0/8.
@@ -430,13 +431,13 @@ spec:
                       maxItems: 64
                       x-kubernetes-validations:
                         - rule: "self.all(n, !n.matches(n.contains(':') ? '/(129|1[3-9][0-9]|[2-9][0-9][0-9])$' : '/(3[3-9]|[4-9][0-9]|[1-9][0-9][0-9])$'))"
-                          message: a network's prefix has at most 32 bits, or 128 with IPv6
+                          message: a CIDR prefix length must be at most 32, or 128 for IPv6
                       items:
                         type: string
                         maxLength: 49
                         pattern: ^[0-9A-Fa-f:.]+(/[0-9]{1,3})?$
                 replicas:
-                  description: "With serviceRef: how many agents run. Default 2. With a single agent, draining its Kubernetes node interrupts the endpoint."
+                  description: "With serviceRef: the number of agents. Default 2. With a single agent, draining its Kubernetes node interrupts the endpoint."
                   type: integer
                   format: int32
                   minimum: 1
@@ -448,8 +449,8 @@ spec:
                   pattern: ^(ws|wss|http|https)://[^/?#@]+(/[^?#]*)?$
                 tokenSecretRef:
                   description: >-
-                    With serviceRef: a Secret of this namespace whose key pico-token is the agent's credential, instead of a token of its ServiceAccount. The key has
-                    that one name, so that no Secret that was not meant for it can be sent to a server.
+                    With serviceRef: a Secret in this namespace whose key pico-token is the agent's credential, instead of its ServiceAccount token. The key name
+                    is fixed, so that unrelated Secrets cannot be sent to a server.
                   type: object
                   required: [name]
                   properties:
@@ -466,6 +467,18 @@ spec:
                   description: The generation of the spec that this status describes.
                   type: integer
                   format: int64
+                claim:
+                  description: When the resource claimed its endpoint ID. Of several resources with the same ID, the earliest owns it.
+                  type: object
+                  required: [endpointId, since]
+                  properties:
+                    endpointId:
+                      description: The ID that the controller last saw in the spec.
+                      type: string
+                    since:
+                      description: When the resource was created, or when the controller saw its ID change.
+                      type: string
+                      format: date-time
                 agents:
                   description: Ready agents out of all live agents.
                   type: string
@@ -474,10 +487,10 @@ spec:
                   type: integer
                   format: int32
                 url:
-                  description: The endpoint's URL, if the controller has the option url-template.
+                  description: The endpoint's URL, if the controller's url-template option is set.
                   type: string
                 release:
-                  description: The release of Pico that serves a remote endpoint.
+                  description: The Pico release that serves a remote endpoint.
                   type: string
                 address:
                   description: The name and port of a remote endpoint's Service.
@@ -487,7 +500,7 @@ spec:
                   type: integer
                   format: int32
                 tokenExpires:
-                  description: When the first of the connected remote agents' tokens expires.
+                  description: The earliest token expiry among the connected remote agents.
                   type: string
                   format: date-time
                 conditions:
@@ -524,6 +537,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/part-of: pico
@@ -579,8 +593,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: A customer whose agents may connect, and the endpoints that they
-          may register. Deleting or suspending it disconnects them. pico invite writes
-          it. It holds no secret, and takes effect only in Pico's own namespace.
+          may register. Deleting or suspending it disconnects them. Generated by `pico
+          invite`. It holds no secret, and takes effect only in Pico's own namespace.
         properties:
           apiVersion:
             type: string
@@ -593,10 +607,10 @@ spec:
               clients:
                 description: The ServiceAccounts whose pods may reach its endpoints,
                   each as NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Such a pod connects
-                  by the annotation pico.dev/forward, and reaches only agents that
+                  using the annotation pico.dev/forward, and reaches only agents that
                   have authenticated with this customer's secret. Removing an item
-                  ends its connections. An invalid item admits nobody. A server before
-                  0.4.0 suspends a PicoCustomer that has this field.
+                  closes its connections. An invalid item allows no one. Servers before
+                  0.4.0 suspend any PicoCustomer that has this field.
                 items:
                   maxLength: 317
                   type: string
@@ -610,7 +624,7 @@ spec:
                   properties:
                     expires:
                       description: When the secret expires, such as 2027-01-31T18:00:00Z.
-                        Default never.
+                        By default, it never expires.
                       format: date-time
                       type: string
                     sha256:
@@ -621,7 +635,7 @@ spec:
                   - sha256
                   type: object
                   x-kubernetes-validations:
-                  - message: give the SHA-256 of the secret as 64 hexadecimal digits,
+                  - message: must be the SHA-256 of the secret as 64 hexadecimal digits,
                       never the secret itself
                     rule: self.sha256.matches('^[0-9a-fA-F]{64}$')
                 maxItems: 16
@@ -654,12 +668,12 @@ spec:
                           nullable: true
                           type: array
                           x-kubernetes-validations:
-                          - message: a network's prefix has at most 32 bits, or 128
-                              with IPv6
+                          - message: a CIDR prefix length must be at most 32, or 128
+                              for IPv6
                             rule: 'self.all(n, !n.matches(n.contains('':'') ? ''/(129|1[3-9][0-9]|[2-9][0-9][0-9])$''
                               : ''/(3[3-9]|[4-9][0-9]|[1-9][0-9][0-9])$''))'
                         preflight:
-                          description: A CORS preflight passes without a token.
+                          description: Allow CORS preflight requests without a token.
                           type: boolean
                         token:
                           description: Require a token, even if the port does not.
@@ -667,11 +681,11 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
-                      - message: give token, basic, preflight or networks
+                      - message: specify token, basic, preflight or networks
                         rule: has(self.token) || has(self.basic) || has(self.preflight)
                           || has(self.networks)
                     forwarded:
-                      description: With address, the service gets X-Forwarded-For,
+                      description: If set to "address", the service gets X-Forwarded-For,
                         but no forwarded host, port or protocol. Use it for an application
                         that compares those with a replaced Host or Origin. Sidecars
                         before 0.7.0 do not serve such an endpoint.
@@ -679,15 +693,15 @@ spec:
                       - address
                       type: string
                     from:
-                      description: Who may connect to the Service, as the peers of
-                        a NetworkPolicy. It does not guard the proxy port. Needs networkPolicy.enabled
-                        in the chart. Default the chart's networkPolicy.remoteFrom,
+                      description: NetworkPolicy peers that may connect to the Service.
+                        This does not restrict the proxy port. Requires networkPolicy.enabled
+                        in the chart. Defaults to the chart's networkPolicy.remoteFrom,
                         or every pod if that is empty.
                       items:
                         minProperties: 1
                         properties:
                           ipBlock:
-                            description: A network, such as 10.0.0.0/8.
+                            description: A CIDR range, such as 10.0.0.0/8.
                             properties:
                               cidr:
                                 maxLength: 49
@@ -702,8 +716,8 @@ spec:
                             - cidr
                             type: object
                           namespaceSelector:
-                            description: Namespaces by their labels. Without it, podSelector
-                              means Pico's own namespace.
+                            description: Selects namespaces by label. If omitted,
+                              podSelector applies to Pico's own namespace.
                             properties:
                               matchExpressions:
                                 items:
@@ -739,7 +753,7 @@ spec:
                                 type: object
                             type: object
                           podSelector:
-                            description: Pods by their labels.
+                            description: Selects pods by label.
                             properties:
                               matchExpressions:
                                 items:
@@ -779,8 +793,9 @@ spec:
                       minItems: 1
                       type: array
                     hostHeader:
-                      description: The Host that the service gets instead of the client's,
-                        such as localhost:5173. Only the agent's file can say local.
+                      description: Overrides the Host header sent to the service,
+                        such as localhost:5173. The value local is valid only in the
+                        agent's config file.
                       maxLength: 260
                       pattern: ^[-A-Za-z0-9._:\[\]]+$
                       type: string
@@ -790,7 +805,7 @@ spec:
                       maxLength: 32
                       type: string
                       x-kubernetes-validations:
-                      - message: give a duration up to 24h, such as 5m, or 0s for
+                      - message: must be a duration up to 24h, such as 5m, or 0s for
                           no limit
                         rule: 'self.matches(''^(0|([0-9]+([.][0-9]+)?(d|h|m|s|ms))+)$'')
                           && (self.contains(''d'') ? !self.matches(''^0*([2-9]|[1-9][0-9]+)[.0-9]*d'')
@@ -809,9 +824,9 @@ spec:
                       minLength: 1
                       type: string
                     origin:
-                      description: The Origin that the service gets from the endpoint's
-                        own pages, such as http://localhost:5173. Only the agent's
-                        file can say local.
+                      description: Overrides the Origin header of requests from the
+                        endpoint's own pages, such as http://localhost:5173. The value
+                        local is valid only in the agent's config file.
                       maxLength: 270
                       pattern: ^(local|https?://[-A-Za-z0-9._:\[\]]+/?)$
                       type: string
@@ -819,7 +834,7 @@ spec:
                       description: The port of the Service CUSTOMER-NAME, which the
                         controller creates together with a remote PicoEndpoint. Without
                         it, there is no Service. Clients then use pico.dev/forward
-                        or the SOCKS5 and HTTP proxy, or you write that PicoEndpoint
+                        or the SOCKS5 and HTTP proxy, or you create that PicoEndpoint
                         yourself.
                       format: int32
                       maximum: 65535
@@ -836,11 +851,11 @@ spec:
                       - TCP
                       type: string
                     public:
-                      description: Allows access by every client of the proxy port,
-                        pico forward and the TLS passthrough port. By default, the
-                        endpoint is reachable only through its Service or dedicated
-                        port, by the listed clients, and with tokens that name its
-                        full ID.
+                      description: Allows any client to connect through the proxy
+                        port, `pico forward` or TLS passthrough port. By default,
+                        the endpoint is reachable only through its Service or dedicated
+                        port, by the listed clients, and with tokens that list its
+                        exact ID.
                       type: boolean
                     responseTimeout:
                       description: How long the service may take to begin a response,
@@ -848,14 +863,14 @@ spec:
                       maxLength: 32
                       type: string
                       x-kubernetes-validations:
-                      - message: give a duration up to 24h, such as 5m, or 0s for
+                      - message: must be a duration up to 24h, such as 5m, or 0s for
                           no limit
                         rule: 'self.matches(''^(0|([0-9]+([.][0-9]+)?(d|h|m|s|ms))+)$'')
                           && (self.contains(''d'') ? !self.matches(''^0*([2-9]|[1-9][0-9]+)[.0-9]*d'')
                           : duration(self) <= duration(''24h''))'
                     sessionPersistence:
-                      description: If given, the requests of one client are kept at
-                        one agent.
+                      description: If set, a client's requests are routed to the same
+                        agent.
                       properties:
                         sessionName:
                           description: The name of the cookie (default pico-ENDPOINT),
@@ -865,8 +880,8 @@ spec:
                           type: string
                         type:
                           default: Cookie
-                          description: By a Cookie that Pico sets, by a Header in
-                            which the service names its sessions, or by the client's
+                          description: Identifies sessions by a Cookie that Pico sets,
+                            a Header with the service's session ID, or the client's
                             Address.
                           enum:
                           - Cookie
@@ -878,23 +893,25 @@ spec:
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: give a name of lower-case letters and digits, without
-                      a hyphen; the customer's name is put before it
+                  - message: name must be lowercase letters and digits, without hyphens;
+                      the customer's name is added as a prefix
                     rule: self.name.matches('^[a-z0-9]+$')
-                  - message: from guards a Service; give port too, or leave it out
+                  - message: from applies only to a Service; set port too, or remove
+                      the from field
                     rule: has(self.port) || !has(self.from)
-                  - message: hostHeader, origin, forwarded, responseTimeout and sessions
-                      by Cookie or Header are for HTTP, not for TCP
+                  - message: hostHeader, origin, forwarded, responseTimeout and Cookie
+                      or Header session persistence apply only to HTTP, not TCP
                     rule: '!has(self.protocol) || self.protocol != ''TCP'' || !(has(self.hostHeader)
                       || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                       || has(self.sessionPersistence) && self.sessionPersistence.type
                       != ''Address'')'
-                  - message: only the agent knows what local stands for; give hostHeader
-                      and origin in full, or set them in the agent's file
+                  - message: only the agent can resolve local; use explicit values
+                      for hostHeader and origin, or set them in the agent's config
+                      file
                     rule: '!(has(self.hostHeader) && self.hostHeader == ''local''
                       || has(self.origin) && self.origin == ''local'')'
-                  - message: sessionPersistence of type Header needs the header's
-                      name as sessionName
+                  - message: sessionPersistence of type Header requires the header
+                      name in sessionName
                     rule: '!has(self.sessionPersistence) || self.sessionPersistence.type
                       != ''Header'' || has(self.sessionPersistence.sessionName)'
                 maxItems: 64
@@ -916,7 +933,7 @@ spec:
                     address:
                       type: string
                     credential:
-                      description: The start of the hash of its secret.
+                      description: The prefix of its secret's hash.
                       type: string
                     name:
                       type: string
@@ -977,13 +994,13 @@ spec:
                     message:
                       type: string
                     state:
-                      description: Ready, or why it is not.
+                      description: Ready, or the reason it is not ready.
                       type: string
                   type: object
                 type: array
               heldIds:
-                description: The endpoint IDs that no workload's PicoEndpoint can
-                  take from this PicoCustomer.
+                description: Endpoint IDs reserved for this PicoCustomer; workloads'
+                  PicoEndpoints cannot claim them.
                 items:
                   type: string
                 type: array
@@ -1001,7 +1018,7 @@ spec:
                 type: object
               lastSeen:
                 description: While no agent is connected, when and why the last one
-                  left.
+                  disconnected.
                 properties:
                   address:
                     type: string
@@ -1022,18 +1039,18 @@ spec:
                 description: Ready endpoints out of the total.
                 type: string
               release:
-                description: The release of Pico that serves it.
+                description: The Pico release that manages this resource.
                 type: string
             type: object
         required:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: the name begins each endpoint ID, so give 1 to 61 lower-case letters,
-            digits and hyphens
+        - message: the name is the prefix of each endpoint ID, so it must be 1 to
+            61 lowercase letters, digits and hyphens
           rule: self.metadata.name.matches('^[a-z0-9]([-a-z0-9]{0,59}[a-z0-9])?$')
-        - message: an endpoint ID is CUSTOMER-NAME and has at most 63 characters;
-            shorten one of them
+        - message: an endpoint ID is CUSTOMER-NAME and must be at most 63 characters;
+            shorten the customer or endpoint name
           rule: '!has(self.spec.endpoints) || self.spec.endpoints.all(e, size(self.metadata.name)
             + size(e.name) < 63)'
         - message: an entry with a port gets a Service, whose name must begin with

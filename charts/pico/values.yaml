@@ -2,7 +2,7 @@
 
 # -- For `condition: pico.enabled` in an umbrella chart. It has no effect by itself.
 enabled: true
-# -- Replaces the chart's name in the names of all objects.
+# -- Replaces the chart name in all object names.
 nameOverride: ""
 # -- Replaces the full prefix of all object names.
 fullnameOverride: ""
@@ -30,7 +30,7 @@ images:
   registry: ""
   # -- Names of image pull Secrets for Pico's own pods, in the release's namespace.
   pullSecrets: []
-  # -- Names of image pull Secrets for agents, in each agent's namespace. The injector adds them to the pod's own.
+  # -- Names of image pull Secrets for agents, in each agent's namespace. They are appended to the pod's imagePullSecrets.
   agentPullSecrets: []
   # -- Copy those Secrets from the release's namespace to every namespace with an agent. Anyone who can create a pod there can then read them.
   copyAgentPullSecrets: false
@@ -45,14 +45,14 @@ images:
     repository: pico-agent
     # -- Default: the chart's appVersion.
     tag: ""
-    # -- Takes precedence over the tag. If this image has a different version than the controller, also set tag, so that the controller can tell.
+    # -- Takes precedence over the tag. If this image has a different version than the controller, also set tag, so the controller knows its version.
     digest: ""
     pullPolicy: IfNotPresent
 
 # The servers: clients send requests to them, and agents open tunnels to them.
 server:
   # -- Set to false in a workload cluster, whose agents connect to servers elsewhere (docs/workload-clusters.md). Requires injector.agent.server.
-  # The other values under server then have no effect, nor do auth, ingress and gateway.
+  # All other `server`, `auth`, `ingress` and `gateway` values are then ignored.
   enabled: true
   # -- Number of servers. Ignored if autoscaling is enabled.
   replicas: 3
@@ -84,8 +84,8 @@ server:
     gossip: 8002
     # -- The port for health checks, metrics and the status page.
     admin: 8003
-  # -- The servers' ports for the Services of remote PicoEndpoints, one for each. "" disables remote endpoints and PicoCustomers.
-  # A Service whose port is outside a new range is down until all servers have that range, so only widen it.
+  # -- Server port range; each remote PicoEndpoint's Service uses one port. "" disables remote endpoints and PicoCustomers.
+  # A Service whose port is outside a new range is down until all servers have that range, so never narrow it.
   servicePorts: 20000-29999
   # TLS termination: names of Secrets of type kubernetes.io/tls. Renewed certificates are reloaded without a restart.
   tls:
@@ -201,8 +201,8 @@ cluster:
     # -- The Secret's data keys to read. Each holds gossip keys (32 bytes in base64), one per line. The first key encrypts, and all keys decrypt.
     entries: [keys]
 
-# Authentication. Each keysSecret names a Secret with keys that verify tokens, and the values after it select the Secret's data keys. Without a Secret, no token
-# is required. For agents, that is true only if serviceAccounts is disabled and issuers is empty.
+# Authentication. Each keysSecret names a Secret with token verification keys; the values below it select its data keys. Without a Secret, no token
+# is required. Agents still need one unless serviceAccounts is disabled and issuers is empty.
 auth:
   # Agents authenticate with their pods' ServiceAccount tokens (audience: injector.agent.tokenAudience), and need no Secret. So do the clients that a
   # PicoCustomer lists (audience: pico-clients.NAMESPACE.RELEASE).
@@ -222,7 +222,7 @@ auth:
   #     local: true                     # alternatively, for this cluster's ServiceAccounts: PicoEndpoints control access
   issuers: []
   agents:
-    # -- The Secret with the keys that verify tokens on the upstream port. Also set secretEntries, publicKeyEntries or jwksEntry.
+    # -- The Secret with token verification keys for the upstream port. Also set secretEntries, publicKeyEntries or jwksEntry.
     keysSecret: ""
     # -- Data keys of keysSecret that hold shared secrets (HMAC).
     secretEntries: []
@@ -234,12 +234,12 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- If true, a token without the pico.endpoints claim permits no endpoints instead of all.
+    # -- If true, a token without the pico.endpoints claim permits no endpoints; otherwise, all endpoints.
     requireEndpoints: false
     # -- Revoked tokens, by subject, jti or fingerprint (sha256:…). Adding one closes its open connections without restarting the servers.
     revoked: []
   clients:
-    # -- The Secret with the keys that verify tokens on the proxy port. Also set secretEntries, publicKeyEntries or jwksEntry.
+    # -- The Secret with token verification keys for the proxy port. Also set secretEntries, publicKeyEntries or jwksEntry.
     keysSecret: ""
     # -- Data keys of keysSecret that hold shared secrets (HMAC).
     secretEntries: []
@@ -251,12 +251,12 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- If true, a token without the pico.endpoints claim permits no endpoints instead of all.
+    # -- If true, a token without the pico.endpoints claim permits no endpoints; otherwise, all endpoints.
     requireEndpoints: false
     # -- Revoked tokens, as for agents. Also accepts a client's ServiceAccount as NAMESPACE/NAME, which does not require keysSecret.
     revoked: []
   operators:
-    # -- The Secret with the keys that verify tokens on the admin port. Also set secretEntries, publicKeyEntries or jwksEntry.
+    # -- The Secret with token verification keys for the admin port. Also set secretEntries, publicKeyEntries or jwksEntry.
     keysSecret: ""
     # -- Data keys of keysSecret that hold shared secrets (HMAC).
     secretEntries: []
@@ -288,7 +288,7 @@ controller:
   urlTemplate: ""
   # -- Run agents for PicoEndpoints with a serviceRef. If false, the controller is not allowed to create Deployments or ServiceAccounts.
   serviceRefs: true
-  # -- Query each agent's own port, and set the Ready condition based on whether it can serve requests.
+  # -- Probe each agent, so the Ready condition reflects whether it can serve requests.
   checkAgents: true
   # -- For an API server that cannot reach pod addresses, as on EKS with an overlay CNI. The ports below must be free on the nodes, and the namespace must allow
   # privileged pods. An upgrade then stops one old controller before a new one is ready, so keep at least two replicas.
@@ -348,7 +348,7 @@ injector:
   failurePolicy: Ignore
   # -- Annotations for the MutatingWebhookConfiguration only (ci/aks-values.yaml).
   annotations: {}
-  # -- auto: native sidecars if the API server and all kubelets are 1.29 or later. native: if the API server is. container: plain containers.
+  # -- auto: native sidecars if the API server and all kubelets are 1.29 or later. native: checks only the API server. container: plain containers.
   sidecarMode: auto
   # -- Agent sidecars, and the agents of a serviceRef. A pod's annotations override server, serverCa, config and resources (docs/sidecars.md).
   agent:
@@ -356,13 +356,13 @@ injector:
     server: ""
     # -- The CA bundle that agents trust for a wss:// server: configmap/NAME or secret/NAME in each agent's namespace, with PEM certificates under ca.crt.
     # trust-manager can distribute it, and it can be created or changed later. If empty, agents use the system's CAs. Forward sidecars use the same bundle for
-    # the proxy port, so include both CAs if the ports' certificates have different ones.
+    # the proxy port, so include both CAs if they differ.
     serverCa: ""
     # -- The audience of the agents' ServiceAccount tokens.
     tokenAudience: pico
     # -- Default options of `pico agent` (docs/configuration.md), as a map: {http-proxy: "http://proxy.example.com:3128", log: {level: debug}}. Accepts the
-    # options that annotations accept, except server and endpoints. For a private CA, use --set-file injector.agent.config.server-tls.ca=ca.pem.
-    # server-tls applies only to agents of injector.agent.server, and http-proxy is not used for this release's own Services. Forward sidecars use only log.
+    # options that annotations accept, except `server` and `endpoints`. For a private CA, use --set-file injector.agent.config.server-tls.ca=ca.pem.
+    # server-tls applies only to agents of injector.agent.server, and http-proxy is not used for this release's own Services. Forward sidecars use only `log`.
     # Anyone who can read a pod can read these values.
     config: {}
     # -- Node selector for the agents of a serviceRef.
@@ -419,7 +419,7 @@ ingress:
     tls: []
 
 gateway:
-  # -- Whether routes disable the request timeout. Gateway API 1.1 lacks that field. null: yes, unless Helm finds that the cluster lacks it (needs crd.install).
+  # -- Whether routes disable the request timeout. null means true unless the cluster lacks that field, as in Gateway API 1.1 (detection requires crd.install).
   timeouts: null
   # Gateway API routes (HTTPRoute).
   proxy:
@@ -435,14 +435,14 @@ gateway:
 
 # Google's load balancers, behind an Ingress or a Gateway on GKE (ci/gke-private-values.yaml).
 gke:
-  # -- Point their health checks at /ready on the admin port, with a BackendConfig per Ingress, or a HealthCheckPolicy and a GCPBackendPolicy per route.
+  # -- Point load balancer health checks at /ready on the admin port, with a BackendConfig per Ingress, or a HealthCheckPolicy and a GCPBackendPolicy per route.
   enabled: false
   # -- How long a response or a WebSocket may last. Google's default is 30.
   timeoutSeconds: 86400
 
 networkPolicy:
   # -- Each remote endpoint's Service has its own policy. When you change this value, new connections to the servers can fail until the controller has
-  # written or deleted them all. To avoid that, temporarily apply a policy that allows all traffic to the servers.
+  # written or deleted every policy. To avoid that, temporarily apply a policy that allows all traffic to the servers.
   # Do the same when you change server.ports or controller.ports, because the policies allow only the new ports.
   # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/kubernetes.md#network-policies.
   enabled: false
@@ -462,7 +462,7 @@ monitoring:
     # -- A PodMonitor for the agents in all watched namespaces. Defaults to podMonitor.enabled. Can also be used with serviceMonitor.
     agents: null
     interval: 30s
-    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, with the name of its own Helm release.
+    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, naming its own Helm release.
     labels: {}
     # -- Credentials for scraping the admin port if auth.operators requires a token, such as {credentials: {name: my-token, key: pico-token}}.
     authorization: {}
@@ -470,7 +470,7 @@ monitoring:
   serviceMonitor:
     enabled: false
     interval: 30s
-    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, with the name of its own Helm release.
+    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, naming its own Helm release.
     labels: {}
     # -- Credentials for scraping the admin port if auth.operators requires a token, such as {credentials: {name: my-token, key: pico-token}}.
     authorization: {}
@@ -478,7 +478,7 @@ monitoring:
   # -- Alerts (files/alerts.yaml), as a PrometheusRule.
   prometheusRule:
     enabled: false
-    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, with the name of its own Helm release.
+    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, naming its own Helm release.
     labels: {}
     # -- Base URL of your copy of docs/, for the alerts' runbook_url, such as https://docs.example.com/pico/.
     runbookBase: ""
@@ -490,7 +490,7 @@ monitoring:
     annotations: {}
 
 # helm test sends a request end to end, and checks the servers' status. With server.enabled: false, it checks that injector.agent.server accepts this
-# cluster's tokens. It then uses the agents' TLS settings, and ignores the values below except enabled and agentTokenSecret.
+# cluster's tokens. It then uses the agents' TLS settings, and only tests.enabled and tests.agentTokenSecret apply.
 tests:
   enabled: true
   # -- A Secret in the release's namespace with an agent token under the key pico-token. By default, the test uses its ServiceAccount token.
@@ -499,7 +499,7 @@ tests:
   clientTokenSecret: ""
   # -- A Secret with an operator token under pico-token. Needed if auth.operators requires tokens.
   operatorTokenSecret: ""
-  # -- The CA bundle that the test trusts for TLS. Has the same format as injector.agent.serverCa, which is the default.
+  # -- The CA bundle that the test trusts for TLS. Defaults to injector.agent.serverCa (same format).
   ca: ""
   # -- The name that the test expects in the certificates of the proxy and upstream ports.
   # Default: server.tls.proxyServerName and upstreamServerName, otherwise the full name of each Service.

@@ -113,7 +113,7 @@ public sealed class AgentOptions
         EndpointSpecParser.RefuseDuplicates(Endpoints, errors);
         errors.AddRange(Endpoints.Where(e => e.PolicyProblem is not null).Select(e => $"Endpoint \"{e.Id}\": {e.PolicyProblem}."));
         if (Servers.Count == 0)
-            errors.Add("No server is configured; specify its upstream port, such as ws://localhost:8001.");
+            errors.Add("No server is configured; specify a server's upstream port, such as ws://localhost:8001.");
         foreach (var server in Servers)
         {
             if (!Dialing.ServerUrl.TryParse(server.OriginalString, out _, out var error))

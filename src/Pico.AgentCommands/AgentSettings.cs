@@ -26,7 +26,7 @@ public sealed class AgentSettings
                 EndpointSpecParser.Parse, spec => spec.ToString(), (values, errors) => EndpointMapping.Read(values, (_, error) => errors.Add(error))?.ToString()),
             s => s.Agent.Endpoints, (s, v) => s.Agent.Endpoints = v,
             "Endpoints to serve, as ID/ADDRESS; also accepted as arguments. ADDRESS is a port on localhost (127.0.0.1 or ::1) or host:port, "
-            + "optionally after http://, https://, h2c://, h2:// or tcp://. Settings follow as a query: ?health=/ready&health-interval=5s, "
+            + "optionally prefixed with http://, https://, h2c://, h2:// or tcp://. Settings follow as a query: ?health=/ready&health-interval=5s, "
             + "?ca=ca.pem, ?until=2027-01-31T18:00Z. With proxy://?allow=db.corp:5432+10.2.0.0/24:443, clients pick a destination via SOCKS5 or HTTP CONNECT.",
             effect: ChangeRule.Harmless("each endpoint is judged by its address and its settings"))
         .Add(
@@ -34,10 +34,10 @@ public sealed class AgentSettings
             "YAML file with more endpoints. Reloaded on change. It need not exist at startup.", effect: ChangeRule.OfFile(FileUse.Obeyed))
         .Add(
             "pod-labels-file", SharedOptions.File, s => s.PodLabelsFile, (s, v) => s.PodLabelsFile = v,
-            "File with the pod's labels (downward API), for an endpoints file that pods share. An endpoint with a selector is served only if it matches. "
-            + "Reloaded on change. If a pico-ready file is in the same directory, the agent registers only while it contains true.",
+            "Pod labels file (downward API), for a shared endpoints file. An endpoint with a selector is served only on matching pods. "
+            + "Reloaded on change. If its directory has a pico-ready file, the agent registers only while that contains 'true'.",
             effect: ChangeRule.Widens.Naming(FileUse.Read))
-        .Rule("pod-labels-file", s => s.PodLabelsFile.Length > 0 && s.EndpointsFile.Length == 0 ? "nothing to select from; specify --endpoints-file too" : null)
+        .Rule("pod-labels-file", s => s.PodLabelsFile.Length > 0 && s.EndpointsFile.Length == 0 ? "has no effect alone; specify --endpoints-file too" : null)
         .Rule("endpoints", s => s.Agent.Endpoints.Count == 0 && s.EndpointsFile.Length == 0 ? "nothing to serve; use --endpoints or --endpoints-file" : null)
         .Include(OfAgent(), s => s.Agent)
         .Include(LogOptions.Definitions, s => s.Log);
@@ -83,7 +83,7 @@ public sealed class AgentSettings
     private static OptionSet<AgentOptions> OfAgent() => new OptionSet<AgentOptions>()
         .Add(
             "server", OptionTypes.List(SharedOptions.Server), o => o.Servers, (o, v) => o.Servers = v,
-            "The servers' upstream port. With several, each tunnel prefers the next in the list.",
+            "URLs of the servers' upstream port. Tunnels are assigned to them round-robin.",
             effect: ChangeRule.By<IReadOnlyList<Uri>>(
                 "fewer servers, or another order, let nobody new in", (before, after) => after.Except(before).Any() ? Effect.Widens : Effect.Changes))
         .Rule("server", o => o.Servers.Count == 0 ? "is empty; specify a server's upstream port, such as ws://localhost:8001" : null)
@@ -92,7 +92,7 @@ public sealed class AgentSettings
         .Add(
             ServerCa, OptionTypes.Parsed("pem", "PEM certificates, without a private key", ReadCertificates, pem => pem),
             o => o.ServerTls.CaPem, (o, v) => o.ServerTls = o.ServerTls with { CaPem = v },
-            "CA certificates for wss:// servers as PEM text, replacing the system's. Those in server-tls.ca-file are trusted too. pico invite sets it.",
+            "Inline CA certificates (PEM) for wss:// servers, replacing system CAs. Combined with server-tls.ca-file. Set by 'pico invite'.",
             effect: ChangeRule.Widens)
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
@@ -107,7 +107,7 @@ public sealed class AgentSettings
             effect: ChangeRule.Harmless("all tunnels share the same servers, endpoints and limits"))
         .Add(
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
-            "Time for requests and streams to finish when the agent stops, or an endpoint leaves the endpoints file or changes its address.",
+            "Time allowed for requests and streams to finish at shutdown, or when an endpoint is removed or its address changes.",
             effect: ChangeRule.Limit<TimeSpan>((before, after) => after < before))
         .Add(
             "reconnect.min-delay", OptionTypes.Duration(Moment), o => o.ReconnectMinDelay, (o, v) => o.ReconnectMinDelay = v,
@@ -119,13 +119,13 @@ public sealed class AgentSettings
         .Add(
             "congestion-control", OptionTypes.Matching("name", Tunnel.Lines.CongestionControl.Allowed, Tunnel.Lines.CongestionControl.IsValid),
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,
-            "TCP congestion control for tunnels, where the kernel permits it. system: the kernel's default.",
+            "TCP congestion control for tunnels, if the kernel permits. 'system' uses the kernel's default.",
             effect: ChangeRule.By<string>(
                 "the system's own choice takes the usual share of the line",
                 (_, after) => after == Tunnel.Lines.CongestionControl.OfSystem ? Effect.Changes : Effect.Widens))
         .Add(
             "max-bandwidth", new BandwidthType(), o => o.MaxBandwidth, (o, v) => o.MaxBandwidth = v,
-            "Maximum rate in each direction, for all connections together, such as 10Mbit/s or 2MB/s. No limit if unset.",
+            "Maximum rate in each direction, across all connections, such as 10Mbit/s or 2MB/s. No limit if unset.",
             effect: ChangeRule.Limit<long>((before, after) => after > 0 && (before == 0 || after < before)))
         .Add(
             "server-connect-timeout", OptionTypes.Duration(Moment), o => o.ServerConnectTimeout, (o, v) => o.ServerConnectTimeout = v,
@@ -135,19 +135,19 @@ public sealed class AgentSettings
             "Total timeout for connecting to a service, including TLS.", effect: OnlyTiming)
         .Add(
             "max-concurrent-connects", OptionTypes.Number(1, ushort.MaxValue), o => o.MaxConcurrentConnects, (o, v) => o.MaxConcurrentConnects = v,
-            "Maximum concurrent connection attempts to services, at most half to one service. Others wait.",
+            "Maximum concurrent connection attempts to services; one service can use half. Further attempts wait.",
             effect: ChangeRule.Limit<int>((before, after) => after < before))
         .Add(
             "bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
             "Address of the agent's own port: /health, /ready, /metrics, /status, /check and /drain. Disabled if unset.", effect: OpensIfSet)
         .Add(
             "status-socket", SharedOptions.File, o => o.StatusSocket, (o, v) => o.StatusSocket = v,
-            "Unix socket that serves the same paths as the agent's own port, except /drain. pico-agent install sets it. Disabled if unset.",
+            "Unix socket serving the same paths as --bind-addr, except /drain. Set by 'pico-agent install'. Disabled if unset.",
             effect: OpensIfSet.Naming(FileUse.Written))
         .Add(
             "connection-log", OptionTypes.Matching("output", "stdout, or a file path", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal)),
             o => o.ConnectionLog, (o, v) => o.ConnectionLog = v,
-            "Log a JSON line for each connection to a service, and another if it is long-lived, to stdout or to a file that is reopened after rotation. "
+            "Where to log service connections: stdout or a file (reopened after rotation). Each produces one JSON line, or two if long-lived. "
             + "Disabled if unset.",
             effect: ChangeRule.By<string>("a first log records more", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens)
                 .Naming(FileUse.Written))
@@ -155,9 +155,9 @@ public sealed class AgentSettings
         .Add(
             "drain-key", OptionTypes.Matching("key", "at least 16 letters and digits", t => t.Length >= 16 && t.All(char.IsAsciiLetterOrDigit)),
             o => o.DrainKey, (o, v) => o.DrainKey = v,
-            "Enables GET /drain/KEY on the agent's own port for other hosts. A local POST /drain needs no key.", secret: true, effect: OpensIfSet)
+            "Lets other hosts call GET /drain/KEY on the agent's port. A local POST /drain needs no key.", secret: true, effect: OpensIfSet)
         .Add(
             "strict-readiness", OptionTypes.Switch, o => o.StrictReadiness, (o, v) => o.StrictReadiness = v,
-            "Fail /ready whenever none of the endpoints is registered. By default, /ready succeeds after the first registration or 30 s, "
+            "Fail /ready whenever no endpoint is registered. By default, /ready succeeds after the first registration or 30 s, "
             + "until the agent drains.", effect: ChangeRule.Harmless("it only changes an answer of the agent's own port"));
 }

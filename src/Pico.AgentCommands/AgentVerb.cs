@@ -34,7 +34,7 @@ public static class AgentVerb
                 ("A development server that accepts only its own host name", $"{program} agent --endpoints 'web/5173?host=local'"),
                 ("With a credential from a file, over TLS", $"{program} agent --endpoints orders/4000 --server wss://pico.example.com --token-file /run/secrets/pico"),
                 ("Through a corporate proxy, with a client certificate", $"{program} agent --endpoints orders/4000 --server wss://pico.example.com --http-proxy http://proxy.corp.example:3128 --server-tls.certificate-file me.pem --server-tls.key-file me.key"),
-                ("Endpoints from a watched file, and the agent's own port for probes", $"{program} agent --endpoints-file endpoints.yaml --bind-addr :8004"),
+                ("Watch an endpoints file and open a port for probes", $"{program} agent --endpoints-file endpoints.yaml --bind-addr :8004"),
             ],
             CommonOptions = ["endpoints", "endpoints-file", "server", "server-tls.ca-file", "http-proxy", "token-file", "name", "bind-addr", "log.level", "log.format"],
             Docs = "docs/endpoints.md, docs/configuration.md",

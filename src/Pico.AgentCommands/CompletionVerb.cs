@@ -17,11 +17,11 @@ public static class CompletionVerb
             Name = "completion",
             Summary = "Print the completion script for bash, zsh or fish.",
             Details =
-                "Prints a shell script that completes commands, options, values, files and names from a server. Each completion runs this binary, which "
-                + "waits at most a second for the server. Load the script with source, as --help shows.",
+                "Prints a shell script that completes commands, options, values, files and server-side names. Each completion runs this binary, which "
+                + "waits at most a second for the server. See --help for how to load it.",
             Examples =
             [
-                ("For bash; add it to ~/.bashrc to keep it", $"source <({program} completion bash)"),
+                ("For bash; add it to ~/.bashrc to make it permanent", $"source <({program} completion bash)"),
                 ("For zsh, after compinit", $"source <({program} completion zsh)"),
                 ("For fish", $"{program} completion fish | source"),
             ],

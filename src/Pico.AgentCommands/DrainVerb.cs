@@ -12,7 +12,7 @@ public static class DrainVerb
             Name = "drain",
             Summary = "Drain the agent on this host and wait until it finishes.",
             Details =
-                "Tells a running agent, through its own port, to withdraw its endpoints. Returns when requests in flight have finished, as "
+                "Tells the agent at --bind-addr to withdraw its endpoints. Returns when requests in flight have finished, as "
                 + "a preStop hook requires. The agent exits five seconds later unless it is stopped first.",
             Examples =
             [

@@ -35,7 +35,7 @@ public sealed class ForwardSettings
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, OptionTypes.ExistingFile,
-            "Checked for each new connection. A change made on another host can take 5 s.")
+            "Checked for each new connection. Changes from another host apply within 5 s.")
         .Add(
             "server-connect-timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), o => o.ServerConnectTimeout, (o, v) => o.ServerConnectTimeout = v,
             "Timeout for connecting to each server address.")
@@ -44,7 +44,7 @@ public sealed class ForwardSettings
             "Time for connections to finish at shutdown.")
         .Add(
             "probe-addr", OptionTypes.OptionalAddress, o => o.ProbeAddress, (o, v) => o.ProbeAddress = v,
-            "For a sidecar: the address that the probe and drain commands connect to. New connections then wait about 10 s for a server. Disabled if unset.")
+            "Listen address for a sidecar's 'probe' and 'drain' commands. If set, new connections wait about 10 s for a server. Disabled if unset.")
         .Add(
             "ports-key", OptionTypes.Matching("key", "16 to 256 letters and digits", PortForwarderOptions.IsPortsKey),
             o => o.PortsKey, (o, v) => o.PortsKey = v,
@@ -52,7 +52,7 @@ public sealed class ForwardSettings
             secret: true)
         .Add(
             "ports-file", SharedOptions.File, o => o.PortsFile, (o, v) => o.PortsFile = v,
-            "For PORT=*: the file that preserves addresses across restarts. Its directory must be writable. Without it, workers must ask again.");
+            "For PORT=*: file that preserves addresses across restarts, in a writable directory. If unset, workers must request them again.");
 
     // A sidecar starts without the file, which the kubelet brings when its ConfigMap is made.
     private static bool LacksCaFile(PortForwarderOptions options) =>

@@ -29,15 +29,15 @@ public static class ForwardVerb
                 "Forwards connections from local ports to endpoints, such as a database or SSH, through a server's proxy port. "
                 + "Specify each port as PORT=ENDPOINT, or as PORT=ENDPOINT/HOST:PORT for a destination of a proxy:// endpoint. "
                 + "PORT=* assigns each target its own loopback address when a worker requests one. It needs --ports-key and --probe-addr. "
-                + "A single port can also be two arguments: PORT ENDPOINT. An HTTP endpoint needs a token that lists its exact ID. "
+                + "For a single port, PORT ENDPOINT also works. An HTTP endpoint needs a token that lists its exact ID. "
                 + "Supports half-close. SIGTERM or Ctrl-C lets open connections finish.",
             Examples =
             [
                 ("psql -h localhost reaches the endpoint db", $"{program} forward 5432=db --server ws://pico.example.com:8000"),
-                ("Two ports, one of them to a destination", $"{program} forward 5432=acme-db 8443=acme-net/wiki.corp:443 --token-file /run/secrets/pico"),
-                ("Any customer, for workers that know the key in PICO_PORTS_KEY",
+                ("An endpoint and a proxy destination", $"{program} forward 5432=acme-db 8443=acme-net/wiki.corp:443 --token-file /run/secrets/pico"),
+                ("Let workers that know PICO_PORTS_KEY reach any customer",
                     $"{program} forward '15432=*' --probe-addr 127.0.0.1:8004 --ports-file /var/lib/pico/ports --token-file /run/secrets/pico"),
-                ("For anyone who can reach this host, over TLS with a token",
+                ("Listen on all interfaces; connect with TLS and a token",
                     $"{program} forward 0.0.0.0:6379=cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
             Docs = "docs/expose.md, docs/workers.md, docs/configuration.md",
@@ -47,7 +47,7 @@ public static class ForwardVerb
         .Argument(
             "port", ForwardSettings.Listen, s => s.Forwarder.Listen, (s, v) => s.Forwarder.Listen = v,
             "Where to listen: a port on loopback, or host:port. Repeatable if followed by =ENDPOINT, =ENDPOINT/HOST:PORT or =*.")
-        .Argument("endpoint", Endpoint, s => s.Forwarder.EndpointId, (s, v) => s.Forwarder.EndpointId = v, "The endpoint, if PORT has no =.")
+        .Argument("endpoint", Endpoint, s => s.Forwarder.EndpointId, (s, v) => s.Forwarder.EndpointId = v, "Endpoint ID, unless included in PORT.")
         .OrArguments("port", IsWholePort, Ports, s => s.Forwarder.Ports, (s, v) => s.Forwarder.Ports = v);
 
     // A word that only ends in = may be part of a secret, which no message is to repeat.

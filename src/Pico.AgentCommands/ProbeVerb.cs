@@ -16,10 +16,10 @@ public static class ProbeVerb
         new VerbText
         {
             Name = "probe",
-            Summary = "Exit with 0 if the agent on this host is running, or is ready.",
+            Summary = "Exit with 0 if the agent on this host is running (or ready, with --ready).",
             Details =
-                "Checks a running agent through its own port. Use it as an exec probe where the agent's port cannot be reached from outside, as in a "
-                + "service mesh. A draining agent passes. One that is starting has 3 s to open its port.",
+                "Checks the agent at --bind-addr. Use it as an exec probe where the agent's port cannot be reached from outside, as in a "
+                + "service mesh. A draining agent passes. A starting agent has 3 s to open its port.",
             Examples =
             [
                 ("In a container whose agent has --bind-addr :8004, or PICO_BIND_ADDR", $"{program} probe"),

@@ -10,7 +10,7 @@ public static class SharedOptions
 {
     /// <summary>A server's URL (<see cref="ServerUrl"/>).</summary>
     public static OptionType<Uri> Server { get; } = OptionTypes.Parsed(
-        "url", "a URL like ws://host:port, wss://host:port, http://host:port or https://host:port, no username, query or fragment; or host:port",
+        "url", "a URL like ws://host:port, wss://host:port, http://host:port or https://host:port, without username, query or fragment; or host:port",
         text => ServerUrl.TryParse(OptionTypes.WithScheme(text), out var url, out _) ? url : null, url => url.ToString().TrimEnd('/'));
 
     /// <summary>A file that need not exist yet. A secret in its place is refused, since the log names the file.</summary>
@@ -23,7 +23,7 @@ public static class SharedOptions
         where T : class, new() => options
         .Add(
             "server-tls.ca-file", caFile ?? OptionTypes.ExistingFile, o => get(o).CaFile, (o, v) => set(o, get(o) with { CaFile = v }),
-            $"CA certificates (PEM) for {schemes} servers, replacing the system's. Reread on every reconnect.", effect: ChangeRule.Widens.Naming(FileUse.Read))
+            $"CA certificates (PEM) for {schemes} servers, replacing system CAs. Reread on every reconnect.", effect: ChangeRule.Widens.Naming(FileUse.Read))
         .Add(
             "server-tls.certificate-file", OptionTypes.ExistingFile, o => get(o).CertificateFile, (o, v) => set(o, get(o) with { CertificateFile = v }),
             "Client certificate (PEM), followed by intermediates. Reread on every reconnect.", effect: ChangeRule.OfFile(FileUse.Sent))
@@ -40,19 +40,19 @@ public static class SharedOptions
         .Rule("server-tls.certificate-file", o => get(o).Problem)
         .Rule(
             "server", o => get(o) != TlsSettings.Default && !servers(o).Any(s => s.Scheme is "wss" or "https")
-                ? $"no server begins with {schemes}, so the server-tls options would have no effect" : null);
+                ? $"no server URL begins with {schemes}, so the server-tls options would have no effect" : null);
 
     /// <summary>Adds the HTTP proxy on the way to the servers.</summary>
     public static OptionSet<T> AddHttpProxy<T>(this OptionSet<T> options, Func<T, HttpProxySettings> get, Action<T, HttpProxySettings> set)
         where T : class, new() => options
         .Add(
-            "http-proxy", OptionTypes.Matching("url", "a URL http://[user:password@]host:port or https://…, or none", HttpProxySettings.IsValid),
+            "http-proxy", OptionTypes.Matching("url", "a URL like http://[user:password@]host:port or https://…, or none", HttpProxySettings.IsValid),
             o => get(o).Url, (o, v) => set(o, get(o) with { Url = v }),
             "HTTP proxy (CONNECT) for reaching servers, or none. Overrides NO_PROXY. The password is never shown.",
             secret: true, defaultText: "from HTTPS_PROXY (for wss://), HTTP_PROXY (for ws://), ALL_PROXY and NO_PROXY", effect: ChangeRule.Widens)
         .Add(
             "http-proxy-ca-file", OptionTypes.ExistingFile, o => get(o).CaFile, (o, v) => set(o, get(o) with { CaFile = v }),
-            "CA certificates (PEM) for an https:// proxy, replacing the system's. Reread on every reconnect.", effect: ChangeRule.Widens.Naming(FileUse.Read));
+            "CA certificates (PEM) for an https:// proxy, replacing system CAs. Reread on every reconnect.", effect: ChangeRule.Widens.Naming(FileUse.Read));
 
     /// <summary>Adds the credential for the server, as text or in a <paramref name="file"/>; <paramref name="fileIs"/> says when that is read.</summary>
     public static OptionSet<T> AddToken<T>(

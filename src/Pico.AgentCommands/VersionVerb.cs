@@ -19,7 +19,7 @@ public static class VersionVerb
             Name = "version",
             Summary = "Print the version.",
             Details = "Prints Pico's version, runtime and platform.",
-            Examples = [("What is installed here?", $"{program} version")],
+            Examples = [("Show the installed version", $"{program} version")],
             Docs = "README.md",
         },
         () => new OptionSet<NoOptions>(),

@@ -11,7 +11,7 @@ public static class AgentVersions
         (new(0, 2, 0), "resuming a tunnel after its connection breaks"),
         (new(0, 2, 0), "priority for small messages on a slow link"),
         (new(0, 3, 0), "closing the connections of an endpoint that is removed from its configuration"),
-        (new(0, 3, 0), "trying the next address when one hangs"),
+        (new(0, 3, 0), "trying the next address when a connection attempt hangs"),
         (new(0, 3, 0), "releasing the flow-control credit of idle connections"),
         (new(0, 3, 0), "reporting when an ingress certificate expires"),
         (new(0, 3, 0), "the SOCKS5 and HTTP proxy, and failover between a proxy:// endpoint's agents"),

@@ -13,7 +13,7 @@ public static class PastedText
     public static IEnumerable<string> Explain(string text)
     {
         if (Find(text, Dashes) is { } dash)
-            yield return $"{dash} is a typographic dash; type plain hyphens, and two before a flag, as in --help";
+            yield return $"{dash} is a typographic dash; type plain hyphens (two before a flag, as in --help)";
         if (Find(text, Quotes) is { } quote)
             yield return $"{quote} is a curly quote, which is treated as part of the value; type ' or \" instead";
         if (ExplainSpace(text) is { } space)

@@ -114,7 +114,7 @@ public sealed partial class TunnelConnection
     /// <summary>Returns the error for a rejected resume. If the tunnel still runs, the peer has claimed unsent bytes, so this ends the tunnel.</summary>
     private TunnelException Misfit(long peerReceived)
     {
-        var message = _resumable!.CanAttach(0) ? $"the peer claims {peerReceived} bytes, which is more than were sent" : "the tunnel has closed";
+        var message = _resumable!.CanAttach(0) ? $"the peer claims to have received {peerReceived} bytes, more than were sent" : "the tunnel has closed";
         if (_resumable.CanAttach(0))
             BeginEnd(new TunnelEnd(TunnelError.ProtocolError, message), sayWhy: true);
         return new TunnelException(TunnelError.UnknownTunnel, message);

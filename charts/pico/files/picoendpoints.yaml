@@ -124,7 +124,7 @@ spec:
                 endpointId:
                   description: >-
                     The endpoint's ID, unique across the Pico installation. An ID that a PicoCustomer claims is available only to a remote resource.
-                    If several resources name the same ID, a remote one owns it. If none is remote, the valid one that claimed it first owns it.
+                    If several resources name the same ID, a remote resource takes precedence; otherwise, the earliest valid claim wins.
                   type: string
                   minLength: 1
                   maxLength: 63
@@ -187,7 +187,7 @@ spec:
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                     port:
-                      description: The number or the name of one of its ports.
+                      description: The Service port's number or name.
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                         - rule: "type(self) == int ? self >= 1 && self <= 65535 : self != ''"
@@ -341,7 +341,7 @@ spec:
                 hostHeader:
                   description: >-
                     Overrides the Host header sent to the service, such as localhost:5173.
-                    The value local uses the address that the agent connects to, and also sets origin.
+                    The value "local" uses the address that the agent connects to, and also sets origin.
                     That address is localhost:PORT for pods, and SERVICE.NAMESPACE.svc:PORT for a Service.
                   type: string
                   maxLength: 260
@@ -353,7 +353,7 @@ spec:
                   pattern: '^(local|https?://[-A-Za-z0-9._:\[\]]+/?)$'
                 forwarded:
                   description: >-
-                    If set to address, the service gets X-Forwarded-For, but no forwarded host, port or protocol.
+                    If set to "address", the service gets X-Forwarded-For, but no forwarded host, port or protocol.
                     Use it for an application that compares those with a replaced Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
                   type: string
                   enum: [address]

@@ -25,7 +25,7 @@ internal sealed class TargetPage(string key, TargetPorts ports, TimeProvider tim
             return LocalServer.Text(404, "page not found");
         // Clients escape the brackets of an IPv6 address, and some also the slash and the colon.
         if (parts is not [_, var written] || request.Query.Length > 0 || ForwardedPort.NormalizeTarget(Uri.UnescapeDataString(written)) is not { } target)
-            return LocalServer.Text(400, $"the target is malformed: after the key and a slash, specify {ForwardedPort.TargetForm}");
+            return LocalServer.Text(400, $"the target is malformed: after /ports/KEY/, specify {ForwardedPort.TargetForm}");
         try
         {
             switch (request.Method)

@@ -259,7 +259,7 @@ internal sealed partial class TargetPorts : IDisposable
 
     private string Explain(SocketException failure) => $"cannot listen for {Port}=*: " + failure.SocketErrorCode switch
     {
-        SocketError.AddressAlreadyInUse => $"another program, such as your application, is using port {Port}. Choose an unused port for *",
+        SocketError.AddressAlreadyInUse => $"another program, such as your application, is using port {Port}. Choose an unused port for PORT=*",
         SocketError.AddressNotAvailable => "this system's loopback does not cover all of 127.0.0.0/8. Use a separate port for each endpoint",
         SocketError.AccessDenied => "this user is not allowed to bind that port. Use port 1024 or higher",
         SocketError.TooManyOpenSockets => "this process has run out of file descriptors. Raise its limit (ulimit -n)",

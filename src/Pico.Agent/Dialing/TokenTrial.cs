@@ -16,7 +16,7 @@ namespace Pico.Agent.Dialing;
 internal sealed partial class TokenTrial(Credential candidate, string file, TokenExaminer examiner, TimeProvider time, ILogger logger)
 {
     /// <summary>The advice appended to messages about an unusable new token.</summary>
-    public const string Advice = "The agent keeps using the previous one, but only until it restarts. Correct the file";
+    public const string Advice = "The agent keeps using the previous token, but only until it restarts. Correct the file";
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly RepeatedMessage _refusal = new(time);

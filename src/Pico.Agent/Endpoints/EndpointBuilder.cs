@@ -140,7 +140,7 @@ internal sealed class EndpointBuilder
         else if (address.IsProxy && !_hasAllow)
             error = $"a proxy needs the allow setting, with destinations such as {AllowRule.Examples}";
         else if (!address.IsProxy && _hasAllow)
-            error = $"allow applies only to {ServiceAddress.Proxy}; use access to restrict who can connect";
+            error = $"the allow setting applies only to {ServiceAddress.Proxy}; use the access setting to restrict who can connect";
         else if (address.IsProxy && (_firstTlsKey ?? _firstHealthKey ?? (_checksHealth ? "health" : null)) is { } key)
             error = $"{key} does not apply to a proxy, which has no service of its own";
         else if (_firstTlsKey is not null && !address.UsesTls)

@@ -213,7 +213,7 @@ internal sealed partial class LocalServer : IDisposable
         var path = "/" + line[1].Split('?', 2)[0].TrimStart('/');
         var isWritable = WritablePath is not null && path.StartsWith(WritablePath, StringComparison.Ordinal);
         if (!isWritable && line[0] != "GET" && (line[0], path) != ("POST", "/drain"))
-            return Text(405, "only GET is allowed, and POST for /drain");
+            return Text(405, "only GET is allowed (/drain also accepts POST)");
         var isOrder = isLocal && line[0] == "POST" && !HasField(head, "Origin") && !HasField(head, "Sec-Fetch-Site");
         return await _answer(new LocalRequest(path, isOrder, line[1].Split('?', 2) is [_, var query] ? query : "", line[0]), stop)
             ?? Text(404, "available paths: /health, /ready, /metrics, /status, /check and /drain");

@@ -21,8 +21,8 @@ internal sealed class AllowList : IEquatable<AllowList>
         var texts = text.Replace('+', ' ').Replace(',', ' ').Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         error = texts.Length switch
         {
-            0 => $"allow is empty: specify destinations such as {AllowRule.Examples}",
-            > MaxRules => $"allow has {texts.Length} rules: the maximum is {MaxRules}",
+            0 => $"the allow list is empty: specify destinations such as {AllowRule.Examples}",
+            > MaxRules => $"the allow list has {texts.Length} rules: the maximum is {MaxRules}",
             _ => null,
         };
         var rules = new AllowRule[texts.Length];

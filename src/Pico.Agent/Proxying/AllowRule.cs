@@ -94,7 +94,7 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
         var name = Destination.NormalizeName(HostName.ToAscii(host[prefix.Length..]));
         error = name switch
         {
-            null => $"not a valid host name, and * can only replace the labels before a domain: specify a rule such as {Examples}",
+            null => $"not a valid host name (a wildcard must have the form *.DOMAIN): specify a rule such as {Examples}",
             "localhost" => "loopback cannot be allowed by name: specify the address itself, such as 127.0.0.1:5432",
             _ => null,
         };

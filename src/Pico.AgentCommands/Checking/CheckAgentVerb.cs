@@ -17,12 +17,12 @@ internal static class CheckAgentVerb
             Details =
                 "Accepts the agent's options, and checks the server's name, TCP, the proxy, TLS, WebSocket, the credential, each endpoint's permission and "
                 + "each service. It changes nothing and takes no traffic, so it is safe to run alongside a running agent. It first lists the files and "
-                + "health requests in --config, and on a terminal asks before using any that are not already in effect. It exits with 1 if a step fails, "
-                + "or if a running agent's own file has changed since it started.",
+                + "health checks in --config, and on a terminal asks before using any that are not already in effect. It exits with 1 if a step fails, "
+                + "or if a running agent's configuration has changed since it started.",
             Examples =
             [
                 ("Before you install a file", $"{program} check --config acme.yaml"),
-                ("The file of an installed agent, as root", $"{program} check --config /etc/pico-agent/acme.yaml"),
+                ("Check an installed agent's file, as root", $"{program} check --config /etc/pico-agent/acme.yaml"),
             ],
             CommonOptions = ["endpoints", "server", "server-tls.ca-file", "http-proxy", "token-file"],
             Docs = "docs/customers.md",

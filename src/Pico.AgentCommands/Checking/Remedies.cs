@@ -28,15 +28,15 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     private const string OfClientCertificate =
         "Get a valid client certificate from the server's operator, and set server-tls.certificate-file and server-tls.key-file.";
 
-    private const string WindowsUpdate = "Windows downloads most public roots, and its lists of them, from ctldl.windowsupdate.com, bypassing http-proxy";
+    private const string WindowsUpdate = "Windows downloads most public root certificates and trust lists from ctldl.windowsupdate.com, bypassing http-proxy";
 
     private string OfMtu => isWindows
         ? "The path may drop large packets. Lower this machine's MTU, or enable TCP MSS clamping on the router."
         : "The path may drop large packets. Lower this machine's MTU, enable TCP MSS clamping on the router, or run: sysctl net.ipv4.tcp_mtu_probing=1";
 
-    private string OfTls => $"Allow TLS to {server.Host} through the firewall unchanged, and check server and server-tls in the file.";
+    private string OfTls => $"Allow TLS to {server.Host} through the firewall unchanged, and check the file's server and server-tls settings.";
 
-    private string OfWebSocket => $"Allow WebSockets (the Upgrade header) to {server.Host} through proxies and firewalls, and check server in the file.";
+    private string OfWebSocket => $"Allow WebSockets (the Upgrade header) to {server.Host} through proxies and firewalls, and check the file's server URL.";
 
     /// <summary>The remedy for a failing service. <paramref name="fault"/> is null unless TLS failed.</summary>
     public static string OfService(TlsFault? fault) => fault switch
@@ -61,7 +61,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         }
 
         return credential is { Token.Length: > 0 }
-            ? "Ask the server's operator for a new file. If this machine generated the secret, send the operator its hash, which install prints."
+            ? "Ask the server's operator for a new file. If this machine generated the secret, send the operator its hash, which 'pico-agent install' prints."
             : "The file has no secret. pico-agent install generates one, and prints the hash that the server's operator needs.";
     }
 
@@ -74,7 +74,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         TlsException when step == CheckStep.Proxy => "Correct http-proxy or http-proxy-ca-file in the file, or ask the proxy's operator.",
         TlsException { Refusal: { HasOtherName: true, Certificate: { } certificate } } =>
             $"The certificate is for {NameOf(certificate)}. If that is this network's login page, log in with a browser. "
-            + "Otherwise correct server or server-tls.server-name in the file, or ask the server's operator.",
+            + "Otherwise correct the server URL or server-tls.server-name in the file, or ask the server's operator.",
         TlsException { Refusal: { Certificate: { } certificate } refusal } => OfCertificate(refusal.Fault, certificate),
         TlsException { Fault: TlsFault.ClientCertificate } => OfClientCertificate,
         TlsException { Fault: TlsFault.NoTls } => "Check the server's port in the file. If it is correct, ask the server's operator.",
@@ -96,7 +96,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     {
         CheckStep.Name or CheckStep.Tcp when proxy is not null =>
             "Correct the proxy's address (http-proxy in the file), and make sure that this machine can reach it.",
-        CheckStep.Name => $"Correct server in the file, or make sure that this machine can resolve {server.Host}. {ProxyHint}",
+        CheckStep.Name => $"Correct the server URL in the file, or make sure that this machine can resolve {server.Host}. {ProxyHint}",
         CheckStep.Tcp => $"Allow outbound TCP to {server.Host}, port {server.Port}, in the firewall. {ProxyHint}",
         CheckStep.Proxy => $"Configure the proxy to allow CONNECT to {server.Host}:{server.Port}, or set a different http-proxy in the file.",
         CheckStep.Tls => OfTls,

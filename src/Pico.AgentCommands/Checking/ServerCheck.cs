@@ -147,7 +147,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         // An older node does not support dry-run registration, and would send real requests to this process. So skip the step.
         if (!tunnel.Remote.KnowsDry)
         {
-            report.Note(CheckStep.Permission, "not checked: this server version cannot check it without routing traffic here");
+            report.Note(CheckStep.Permission, "not checked: this server version cannot test a registration without routing traffic here");
             return;
         }
 

@@ -92,7 +92,7 @@ internal static class EndpointFileParser
         {
             if (!parser.TryConsume<MappingStart>(out _))
             {
-                Report(parser.Current!, $"expected a mapping with the key endpoints, such as {Example}");
+                Report(parser.Current!, $"expected a mapping with an 'endpoints' key, such as {Example}");
                 parser.SkipThisAndNestedEvents();
                 return;
             }

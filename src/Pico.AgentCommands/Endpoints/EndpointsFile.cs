@@ -142,7 +142,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
             return;
         }
 
-        _gone = $"the endpoints file {path} cannot be read, so its last endpoints are still served: {_unreadable}";
+        _gone = $"the endpoints file {path} cannot be read, so the previous endpoints are still served: {_unreadable}";
         LogGone(path, _unreadable);
     }
 

@@ -82,13 +82,13 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         // Compare with both the installed file and the copy that the service loaded. They may differ, and no restriction in either may be dropped unnoticed.
         string[] files = Array.FindAll([agent.Config, agent.ConfigInForce], File.Exists);
         var others = Array.FindAll(files, file => FileChanges.WouldReplace(file, content));
-        var unknown = new Change(Effect.Widens, $"{agent.Config} is missing or invalid, so any of its limits may be lost");
+        var unknown = new Change(Effect.Widens, $"{agent.Config} is missing or invalid, so its previous limits may be lost");
         List<Change> changes = files.Length == 0 ? [unknown] : [];
         foreach (var installed in others.Select(file => AgentConfig.Read(agent, file)))
             changes = [.. changes.Union(installed.HasMistakes ? [unknown] : ConfigChanges.Compare(installed.Settings, settings, now))];
 
         if (!await setup.IsRunningAsync())
-            changes.Add(new(Effect.Widens, $"{agent.Service} is stopped, and will be started again"));
+            changes.Add(new(Effect.Widens, $"{agent.Service} is stopped, and will be started"));
         else if (!await setup.StartsAtBootAsync())
             changes.Add(new(Effect.Widens, $"{agent.Service} will start at boot again"));
         return new(changes, others is [var path, ..] ? await File.ReadAllBytesAsync(path) : null)

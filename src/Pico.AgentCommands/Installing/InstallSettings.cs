@@ -23,15 +23,15 @@ internal sealed class InstallSettings
     public static OptionSet<InstallSettings> Definitions { get; } = new OptionSet<InstallSettings>()
         .Add(
             "force", OptionTypes.Switch, s => s.IsForced, (s, v) => s.IsForced = v,
-            "Install even if a check fails, for example for a service that starts later. The agent keeps trying.")
+            "Install even if a check fails, such as when a service starts later. The agent keeps trying.")
         .Add(
             "replace", OptionTypes.Switch, s => s.Replaces, (s, v) => s.Replaces = v,
-            "Replace an installed agent of that name even if the file points to another server.")
+            "Replace an agent with the same name even if the file specifies another server.")
         .Add(
             "if-wider", OptionTypes.Choice(("ask", IfWider.Ask), ("install", IfWider.Install), ("refuse", IfWider.Refuse)),
             s => s.IfWider, (s, v) => s.IfWider = v,
-            "What to do if the file allows more than what is installed, names a new file on this host, or the service is stopped. refuse fails, and "
-            + "install never asks. Without a terminal, ask warns and installs.");
+            "What to do if installing would widen access, use a new local file or start a stopped service. 'refuse' fails; "
+            + "'install' proceeds; 'ask' prompts or, without a terminal, warns and proceeds.");
 
     /// <summary>The agent's configuration.</summary>
     public string File { get; set; } = "";

@@ -34,7 +34,7 @@ internal static class InstallVerb
             Summary = "Check a configuration, and run it as a systemd or Windows service.",
             Details =
                 "Checks NAME.yaml, copies it and this binary, starts the hardened service pico-agent@NAME without root, and waits until its endpoints "
-                + "are registered. If the file has no secret, it generates one and prints its hash. Run it again with a new file or binary: HTTP requests "
+                + "are registered. If the file has no secret, it generates one and prints its hash. Rerun it to update the file or binary: HTTP requests "
                 + "wait for the restart, and TCP connections close. It shows what changes, asks if access widens, and keeps the previous file. If anything "
                 + "fails, the previous agent is kept. A file with only a secret replaces the installed token, and keeps all other settings. It needs root. "
                 + "Under systemd, a connected agent is not restarted if nothing has changed. "
@@ -42,7 +42,7 @@ internal static class InstallVerb
             Examples =
             [
                 ("Install or update", $"{program} install acme.yaml"),
-                ("In a script that must not undo your limits", $"{program} install acme.yaml --if-wider refuse"),
+                ("In a script: fail rather than widen access", $"{program} install acme.yaml --if-wider refuse"),
                 ("Apply the vendor's new secret", $"{program} install acme.token"),
             ],
             Docs = "docs/customers.md",
@@ -50,7 +50,7 @@ internal static class InstallVerb
         () => InstallSettings.Definitions,
         (settings, context) => RunAsync(settings, createSetup, context))
         .Argument(
-            "file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "The agent's configuration, or a new secret. Also names the service.");
+            "file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "Configuration or new secret file. Determines the service name.");
 
     private static async Task<int> RunAsync(InstallSettings install, Func<InstalledAgent, IServiceSetup> createSetup, VerbContext context)
     {
@@ -81,7 +81,7 @@ internal static class InstallVerb
         }
 
         if (setup.FindForeignFile(config) is { } foreign)
-            return context.Fail($"{foreign} already exists, and install replaces only its own files. Move it, or rename {install.File}.");
+            return context.Fail($"{foreign} already exists, and the installer replaces only its own files. Move it, or rename {install.File}.");
         if (!install.Replaces && FindOtherServer(agent, settings) is { } other)
             return context.Fail($"{agent.Service} connects to {other}. For another vendor, rename {install.File}. If the server has moved, use --replace.");
         try
@@ -168,7 +168,7 @@ internal static class InstallVerb
         if (setup.FindWarning(settings) is { } warning)
             context.Warn(warning);
         if (plan.Previous is not null)
-            await context.Out.WriteLineAsync($"The previous one is {agent.PreviousConfig}.");
+            await context.Out.WriteLineAsync($"The previous configuration is {agent.PreviousConfig}.");
         if ((secret is null && options.TokenFile.Length > 0) || options.ServerTls.KeyFile.Length > 0 || NamedFile.ListClientFiles(settings).Any())
             await context.Out.WriteLineAsync($"After you renew its token, certificate or key, run: {agent.Restart}");
         if (mustRegister)
@@ -195,11 +195,11 @@ internal static class InstallVerb
         {
             var architecture = RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "x64";
             return "this build needs .NET's JIT compiler, which the hardened service forbids. "
-                + $"Ask your vendor for pico-agent-VERSION-linux-{architecture}.tar.gz, and run install with the binary from it.";
+                + $"Ask your vendor for pico-agent-VERSION-linux-{architecture}.tar.gz, and run 'install' with the binary it contains.";
         }
 
         return File.Exists(Path.Combine(AppContext.BaseDirectory, "pico-agent.dll"))
-            ? "this program needs .NET and other files. Ask your vendor for pico-agent-VERSION-win-x64.zip, and run install with the binary from it."
+            ? "this program needs .NET and other files. Ask your vendor for pico-agent-VERSION-win-x64.zip, and run 'install' with the binary it contains."
             : null;
     }
 

@@ -12,9 +12,9 @@ internal static class UninstallVerb
             Name = "uninstall",
             Summary = "Stop an installed agent, and remove it with its configuration and secret.",
             Details =
-                "Cuts off all access immediately, like stop. Then removes the service pico-agent@NAME, its binary, its configuration and its secret. Its "
+                "Cuts off all access immediately, like 'stop'. Then removes the service pico-agent@NAME, its binary, its configuration and its secret. Its "
                 + "journal entries are kept. It needs root. On Windows it needs an administrator, and removes the agent's whole folder, with its logs.",
-            Examples = [("Remove what install acme.yaml set up", $"{program} uninstall acme")],
+            Examples = [("Undo 'install acme.yaml'", $"{program} uninstall acme")],
             Docs = "docs/customers.md",
         },
         () => new OptionSet<Settings>(),

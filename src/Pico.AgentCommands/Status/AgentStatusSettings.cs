@@ -10,10 +10,10 @@ internal sealed class AgentStatusSettings
     public static OptionSet<AgentStatusSettings> Definitions { get; } = new OptionSet<AgentStatusSettings>()
         .Add(
             "bind-addr", OptionTypes.OptionalAddress, s => s.BindAddress, (s, v) => s.BindAddress = v,
-            "The --bind-addr of an agent that was not set up by install.")
+            "The --bind-addr of an agent not created by 'pico-agent install'.")
         .Add(
             "status-socket", SharedOptions.File, s => s.StatusSocket, (s, v) => s.StatusSocket = v,
-            "The --status-socket of an agent that was not set up by install.")
+            "The --status-socket of an agent not created by 'pico-agent install'.")
         .Add("json", OptionTypes.Switch, s => s.PrintsJson, (s, v) => s.PrintsJson = v, "Print each agent's response as JSON.");
 
     /// <summary>The installed agent to query, or empty for all.</summary>

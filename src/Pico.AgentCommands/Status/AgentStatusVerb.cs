@@ -17,12 +17,12 @@ internal static class AgentStatusVerb
             Name = "status",
             Summary = "Show the tunnels, endpoints and traffic of the agents on this host.",
             Details =
-                "Queries each agent set up by install (requires root), or any other agent through its own port. It exits with 0 if each is connected, its "
+                "Queries each installed agent (requires root), or any other agent through its own port. It exits with 0 if each is connected, its "
                 + "endpoints are registered, their services respond, its files are in effect, and its connection log is being written.",
             Examples =
             [
                 ("All installed agents", $"{program} status"),
-                ("One of them, for a monitoring script", $"{program} status acme --json"),
+                ("One agent, for a monitoring script", $"{program} status acme --json"),
                 ("An agent that runs with --bind-addr :8004", $"{program} status --bind-addr :8004"),
             ],
             Docs = "docs/customers.md",

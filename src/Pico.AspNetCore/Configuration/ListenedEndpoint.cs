@@ -118,7 +118,7 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         else if (HasUnusedTls && !Options.HasServerOverride)
         {
             // An override only gets a warning: up to 0.8.0 it was ignored, so the application started.
-            yield return "No server begins with wss://, so CaFile, CertificateFile and ServerName would not be used.";
+            yield return "No server URL begins with wss://, so CaFile, CertificateFile and ServerName would not be used.";
         }
 
         foreach (var problem in agent.Validate())

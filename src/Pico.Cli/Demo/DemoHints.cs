@@ -28,7 +28,7 @@ internal static class DemoHints
     /// <summary>Returns the URL at which local agents and <c>forward</c> reach <paramref name="bound"/>.</summary>
     public static Uri UrlOf(IPEndPoint bound) => new($"ws://{Reachable(bound)}");
 
-    private static string ShowInvitation(string? file) => file is null ? "" : $"\nRead the invitation, the one file that a customer gets:\n  cat \"{file}\"";
+    private static string ShowInvitation(string? file) => file is null ? "" : $"\nRead the invitation, the only file a customer receives:\n  cat \"{file}\"";
 
     private static string Shown(IPEndPoint bound) => Reachable(bound).Address.Equals(IPAddress.Loopback) ? $"localhost:{bound.Port}" : $"{Reachable(bound)}";
 

@@ -116,7 +116,7 @@ internal sealed record Invitation(
             "",
             .. FileName == Path.GetFileName(OutPath) ? [] : (string[])[$"Save this file as {FileName}."],
             .. steps,
-            "The manual is customers.md, in the agent's archive.",
+            "For instructions, see customers.md in the agent's archive.",
         ];
         return string.Concat(lines.Select(line => $"# {line}".TrimEnd() + "\n"));
     }

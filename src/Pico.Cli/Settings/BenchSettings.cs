@@ -13,15 +13,15 @@ internal sealed class BenchSettings
     private const int MaxRate = 1_000_000;
 
     public static OptionSet<BenchSettings> Definitions { get; } = new OptionSet<BenchSettings>()
-        .Add("server", OptionTypes.HttpPort, s => s.Server, (s, v) => s.Server = v, "The server's proxy port, as clients reach it.")
+        .Add("server", OptionTypes.HttpPort, s => s.Server, (s, v) => s.Server = v, "The proxy port's client-facing URL.")
         .AddServerTls(s => s.ServerTls, (s, v) => s.ServerTls = v, s => [new Uri(s.Server)], "https://")
         .AddToken(s => s.Token, (s, v) => s.Token = v, s => s.TokenFile, (s, v) => s.TokenFile = v, OptionTypes.ExistingFile, "Read once at startup.")
-        .Add("connections", OptionTypes.Number(1, MaxConnections), s => s.Connections, (s, v) => s.Connections = v, "Number of connections, each with one request at a time.")
+        .Add("connections", OptionTypes.Number(1, MaxConnections), s => s.Connections, (s, v) => s.Connections = v, "Number of connections; each sends requests sequentially.")
         .Add("duration", OptionTypes.Duration(TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24)), s => s.Duration, (s, v) => s.Duration = v, "How long to send requests. Requests in flight then finish.")
-        .Add("requests", OptionTypes.Number(0, int.MaxValue), s => s.Requests, (s, v) => s.Requests = v, "Number of requests to send, ignoring duration. 0: use duration.")
+        .Add("requests", OptionTypes.Number(0, int.MaxValue), s => s.Requests, (s, v) => s.Requests = v, "Total requests. Overrides --duration unless 0.")
         .Add(
             "rate", OptionTypes.Number(0, MaxRate), s => s.Rate, (s, v) => s.Rate = v,
-            "Fixed total rate, in requests per second. Latency counts from when a request was due, so a stall shows in full. Requests still waiting for "
+            "Total requests per second. Latency is measured from the scheduled send time, so it includes stalls. Requests still waiting for "
             + "a connection at the end count as not sent. 0: send as fast as responses arrive.")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v,

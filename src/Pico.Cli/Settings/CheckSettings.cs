@@ -23,7 +23,7 @@ internal sealed class CheckSettings
         .Add(
             "proxy-server-name", OptionTypes.Matching("name", "a host name", t => Uri.CheckHostName(t) != UriHostNameType.Unknown),
             s => s.ProxyServerName, (s, v) => s.ProxyServerName = v,
-            "The name to expect in the proxy port's certificate, if it differs from the upstream port's.", defaultText: "server-tls.server-name")
+            "Expected name in the proxy port's certificate, if different from the upstream port's.", defaultText: "server-tls.server-name")
         .Add(
             "endpoint", OptionTypes.Matching("endpoint", EndpointId.Rule, t => EndpointId.IsValid(t)), s => s.Endpoint, (s, v) => s.Endpoint = v,
             "Endpoint to register. No other agent should serve it.")
@@ -31,7 +31,7 @@ internal sealed class CheckSettings
         .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "File with the client's token.")
         .Add(
             "requests", OptionTypes.Number(1, MostRequests), s => s.Requests, (s, v) => s.Requests = v,
-            "Requests that must succeed in a row, each on a new connection.")
+            "Consecutive successful requests required, each on a new connection.")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1)), s => s.Timeout, (s, v) => s.Timeout = v,
             "Overall timeout.")

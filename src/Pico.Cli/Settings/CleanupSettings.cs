@@ -14,13 +14,13 @@ internal sealed class CleanupSettings
         .Include(ControllerSettings.OfLease(), s => s.Controller.Leadership)
         .Add(
             "controller-deployment", ControllerSettings.Name, s => s.Deployment, (s, v) => s.Deployment = v,
-            "The controller's Deployment. It is scaled to zero first, so that it cannot recreate objects.", defaultText: "none; assumed to be stopped")
+            "The controller's Deployment, scaled to zero first so it cannot recreate objects.", defaultText: "none; assumed to be stopped")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1)), s => s.Timeout, (s, v) => s.Timeout = v,
             "Overall timeout.")
         .Add(
             "best-effort", OptionTypes.Switch, s => s.IsBestEffort, (s, v) => s.IsBestEffort = v,
-            "Report what could not be removed, but exit with 0, so that the uninstall continues.")
+            "Report failed deletions, but exit with 0 so the uninstall continues.")
         .Include(LogOptions.Definitions, s => s.Log);
 
     public ControllerOptions Controller { get; } = new();

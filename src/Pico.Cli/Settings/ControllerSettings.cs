@@ -47,17 +47,17 @@ internal sealed class ControllerSettings
             "Namespace of the controller, its Lease and its Secret.", defaultText: "the namespace of the pod or kubeconfig context")
         .Add(
             "watch-namespaces", OptionTypes.List(Name), o => o.WatchNamespaces, (o, v) => o.WatchNamespaces = v,
-            "Namespaces to watch. If set, Roles in them are sufficient.", defaultText: "all")
+            "Namespaces to watch. If set, namespaced Roles are sufficient.", defaultText: "all")
         .Add(
             "release", Name, o => o.Release, (o, v) => o.Release = v,
-            "The name of this installation, unique in the cluster. The controller puts it in the label pico.dev/release of its objects, and leaves other releases' objects alone.",
+            "Installation name, unique in the cluster. The controller sets it as its objects' pico.dev/release label and ignores other releases' objects.",
             defaultText: "derived from the namespace and the Lease's name")
         .Add(
             "gossip-key.secret-name", Name, o => o.GossipKeySecret, (o, v) => o.GossipKeySecret = v,
-            "The Secret that holds the servers' gossip key, which the controller creates if it is missing.")
+            "Secret for the servers' gossip key. Created if missing.")
         .Add(
             "copy-pull-secrets", OptionTypes.List(Name), o => o.CopiedPullSecrets, (o, v) => o.CopiedPullSecrets = v,
-            "Pull secrets that the controller copies from its own namespace to the namespaces with agents, whose users can then read them.")
+            "Pull secrets to copy from the controller's namespace to agents' namespaces. Users there can read the copies.")
         .Add(
             "kube-config", OptionTypes.ExistingFile, o => o.KubeConfigFile, (o, v) => o.KubeConfigFile = v,
             "Kubeconfig file. If unset: $KUBECONFIG, then ~/.kube/config, then the pod's ServiceAccount.");
@@ -76,7 +76,7 @@ internal sealed class ControllerSettings
             "Address for /health, /ready and /metrics.")
         .Add(
             "controller-deployment", Name, o => o.Deployment, (o, v) => o.Deployment = v,
-            "The controller's own Deployment. It gets conditions and Events about installation problems.")
+            "The controller's Deployment, where conditions and Events report installation problems.")
         .Add(
             "local-servers", OptionTypes.Switch, o => o.HasLocalServers, (o, v) => o.HasLocalServers = v,
             "Whether this installation has its own servers. Without them, pico.dev/forward, PicoCustomers and remote endpoints are unavailable.")
@@ -85,17 +85,17 @@ internal sealed class ControllerSettings
             "Run agents for PicoEndpoints with a serviceRef. Needs permission to create Deployments and ServiceAccounts.")
         .Add(
             "check-agents", OptionTypes.Switch, o => o.CheckAgents, (o, v) => o.CheckAgents = v,
-            "Ask agents whether they are registered and can reach their services. If disabled, a PicoEndpoint is Ready as soon as an agent's container is.")
+            "Ask agents whether they are registered and can reach their services. If disabled, a PicoEndpoint is Ready once an agent's container is ready.")
         .Add(
             "gossip-key.entry", OptionTypes.Matching("name", "a Secret key: letters, digits, '-', '_' and '.'", t => t.Length > 0 && t.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')),
-            o => o.GossipKeyEntry, (o, v) => o.GossipKeyEntry = v, "The data key that holds the gossip key in a Secret that the controller creates.")
+            o => o.GossipKeyEntry, (o, v) => o.GossipKeyEntry = v, "Name of the gossip key's entry in the generated Secret.")
         .Add(
             "workers", OptionTypes.Number(1, MaxWorkers), o => o.Workers, (o, v) => o.Workers = v,
             "Maximum concurrent reconciliations.")
         .Add(
             "touch-pods", OptionTypes.Switch, o => o.TouchPods, (o, v) => o.TouchPods = v,
-            "Annotate pods, so that agents follow their readiness and see changed endpoints immediately instead of within two minutes. "
-            + "Needs the patch permission on pods.")
+            "Annotate pods so agents track pod readiness and see endpoint changes immediately instead of within two minutes. "
+            + "Needs permission to patch pods.")
         .Add(
             "url-template", OptionTypes.Matching("url", "a URL with {endpoint} in it", t => t.Length > 0), o => o.UrlTemplate, (o, v) => o.UrlTemplate = v,
             "URL shown in a PicoEndpoint's status. {endpoint} stands for the endpoint ID.");
@@ -103,8 +103,9 @@ internal sealed class ControllerSettings
     private static OptionSet<AgentTemplate> OfAgent() => new OptionSet<AgentTemplate>()
         .Add(
             "agent.probe-command", OptionTypes.Switch, o => o.HasProbeCommand, (o, v) => o.HasProbeCommand = v,
-            "Probe sidecars in a service mesh with pico-agent probe. Disable this for an older image; they then have no probes. "
-            + "Sidecars then also close their connections before the application stops, and the rollout of a serviceRef does not wait for a server.")
+            "Probe sidecars in a service mesh with 'pico-agent probe'. Disable for older images. "
+            + "If disabled, mesh sidecars have no probes, sidecars close connections before the application stops, "
+            + "and serviceRef rollouts do not wait for a server.")
         .Add(
             "agent.image", OptionTypes.Matching("image", "a container image", t => t.Length > 0 && !t.Any(char.IsWhiteSpace)), o => o.Image, (o, v) => o.Image = v,
             "The agents' image.")
@@ -113,11 +114,12 @@ internal sealed class ControllerSettings
             o => o.ImagePullPolicy, (o, v) => o.ImagePullPolicy = v, "The agents' image pull policy.")
         .Add(
             "agent.image-pull-secrets", OptionTypes.List(Name), o => o.ImagePullSecrets, (o, v) => o.ImagePullSecrets = v,
-            "Secrets for pulling the agent's image, in the namespace of each agent. The injector adds them to the pod's own.")
+            "Image pull secrets in each agent's namespace. The injector appends them to the pod's imagePullSecrets.")
         .Add(
             "agent.sidecar-mode", OptionTypes.Choice(("auto", SidecarMode.Auto), ("native", SidecarMode.Native), ("container", SidecarMode.Container)),
             o => o.SidecarMode, (o, v) => o.SidecarMode = v,
-            "How an agent is added to a pod. auto: as a native sidecar if the API server and all kubelets are 1.29 or later. native: if the API server is. container: as a plain container.")
+            "How agents are injected. auto: native sidecar if the API server and all kubelets are 1.29 or later. "
+            + "native: like auto, ignoring kubelet versions. container: regular container.")
         .Add(
             "agent.server", OptionTypes.Matching("url", "URLs, as for the agent's --server", t => AgentSettings.Definitions.Check("server", t) is null),
             o => o.Server, (o, v) => o.Server = v, "The servers' upstream port.")
@@ -126,15 +128,15 @@ internal sealed class ControllerSettings
             "CA certificates for wss:// servers, in each agent's namespace. The object can be created or changed later.", defaultText: "the system CAs")
         .Add(
             "agent.server-name", HostName, o => o.ServerName, (o, v) => o.ServerName = v,
-            "The name that agents expect in the certificate of agent.server.", defaultText: "the host of that URL")
+            "Name that agents expect in the agent.server certificate.", defaultText: "the host of that URL")
         .Add(
             "agent.config", new TextMapType("""{"log": {"level": "debug"}}"""), o => o.Config, (o, v) => o.Config = v,
-            "Default options for agents: those that an annotation can set, except server and endpoints. Annotations override them.", secret: true)
+            "Defaults for agent options that annotations can set, except 'server' and 'endpoints'. Annotations take precedence.", secret: true)
         .Rules(o => AgentConfigRules.Check(o).Select(problem => ("agent.config", problem)))
-        .Add("agent.tolerations", AgentPlacement.Tolerations, o => o.Tolerations, (o, v) => o.Tolerations = v, "Tolerations for the agents of a serviceRef.")
+        .Add("agent.tolerations", AgentPlacement.Tolerations, o => o.Tolerations, (o, v) => o.Tolerations = v, "Tolerations for serviceRef agents.")
         .Add(
             "agent.node-selector", new TextMapType("""{"pool": "edge"}"""), o => o.NodeSelector, (o, v) => o.NodeSelector = v,
-            "Node selector for the agents of a serviceRef, in addition to kubernetes.io/os=linux.")
+            "Node selector for serviceRef agents, in addition to kubernetes.io/os=linux.")
         .Add(
             "agent.token-audience", OptionTypes.Matching("text", "the audience that servers expect", t => t.Length > 0), o => o.TokenAudience, (o, v) => o.TokenAudience = v,
             "Audience of the agents' ServiceAccount tokens.")
@@ -144,20 +146,20 @@ internal sealed class ControllerSettings
             "Audience of the ServiceAccount tokens for pico.dev/forward. If unset, that annotation adds no sidecar.")
         .Add(
             "agent.proxy-url", OptionTypes.Matching("url", "a URL, as for forward's --server", t => SharedOptions.Server.TryParse(t, out _)),
-            o => o.ProxyUrl, (o, v) => o.ProxyUrl = v, "The servers' proxy port, for the sidecars of pico.dev/forward.")
+            o => o.ProxyUrl, (o, v) => o.ProxyUrl = v, "The servers' proxy port, for pico.dev/forward sidecars.")
         .Add(
             "agent.proxy-ca", Authorities, o => o.ProxyCa, (o, v) => o.ProxyCa = v,
             "CA certificates for a wss:// agent.proxy-url, in each sidecar's namespace. The object can be created or changed later.",
             defaultText: "the system CAs")
         .Add(
             "agent.proxy-name", HostName, o => o.ProxyName, (o, v) => o.ProxyName = v,
-            "The name that sidecars expect in the certificate of agent.proxy-url.", defaultText: "the host of that URL")
+            "Name that sidecars expect in the agent.proxy-url certificate.", defaultText: "the host of that URL")
         .Add(
             "agent.token-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(10), TimeSpan.FromDays(1)), o => o.TokenLifetime, (o, v) => o.TokenLifetime = v,
-            "Lifetime of the agents' tokens, which renew automatically. A sidecar gets a longer one if its pod's grace period needs that.")
+            "Lifetime of the agents' tokens, which renew automatically. For sidecars, it is extended to cover the pod's grace period.")
         .Add(
             "agent.port", OptionTypes.Number(1024, ushort.MaxValue), o => o.Port, (o, v) => o.Port = v,
-            "The agents' own port. If a container in the pod declares it, the agent uses the next one.")
+            "The agents' listening port. If another container declares it, the next port is used.")
         .Add(
             "agent.run-as-user", OptionTypes.Number(0, int.MaxValue), o => o.RunAsUser, (o, v) => o.RunAsUser = v,
             "The agents' user ID. 0: the image or platform decides.")
@@ -179,7 +181,7 @@ internal sealed class ControllerSettings
             "The certificate (PEM) that the servers' admin port must present. If unset, the controller uses plain HTTP.")
         .Add(
             "remote.default-from", NetworkPeers.OptionType, o => o.DefaultFrom, (o, v) => o.DefaultFrom = v,
-            "Who may connect to a remote endpoint's Service that does not set from. Applies only while remote.network-policy exists.",
+            "Who may connect to a remote endpoint's Service if 'from' is unset. Applies only while remote.network-policy exists.",
             defaultText: "every pod")
         .Add(
             "remote.network-policy", Name, o => o.NetworkPolicy, (o, v) => o.NetworkPolicy = v,
@@ -205,10 +207,10 @@ internal sealed class ControllerSettings
             "MutatingWebhookConfiguration whose CA bundle the controller maintains.")
         .Add(
             "webhook.certificate-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(1), TimeSpan.FromDays(3650)), o => o.CertificateLifetime,
-            (o, v) => o.CertificateLifetime = v, "Lifetime of generated certificates. They are renewed after two thirds of their lifetime.")
+            (o, v) => o.CertificateLifetime = v, "Lifetime of generated certificates. Renewal occurs two thirds of the way through.")
         .Add(
             "webhook.drain-delay", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromSeconds(20)), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
-            "How long the webhook keeps serving at shutdown, so that no pod misses its agent while the API server switches over.")
+            "How long the webhook keeps serving at shutdown, so injection continues while the API server switches over.")
         .Add(
             "webhook.excluded-namespaces", OptionTypes.List(Name), o => o.ExcludedNamespaces, (o, v) => o.ExcludedNamespaces = v,
             "Namespaces excluded from injection, in addition to kube-system.");

@@ -26,8 +26,8 @@ internal sealed class InviteSettings
             "endpoints",
             OptionTypes.List("endpoint,…", "NAME/ADDRESS[?SETTINGS] such as db/tcp://10.0.0.5:5432", EndpointSpecParser.Parse, spec => spec.ToString()),
             s => s.Endpoints, (s, v) => s.Endpoints = v,
-            "The customer's services, as NAME/ADDRESS with the agent's settings; also accepted as arguments. The endpoint ID is CUSTOMER-NAME.")
-        .Add("server", OptionTypes.List(Server), s => s.Servers, (s, v) => s.Servers = v, "The upstream port, as the customer reaches it.")
+            "The customer's services, as NAME/ADDRESS with optional settings; also accepted as arguments. The endpoint ID is CUSTOMER-NAME.")
+        .Add("server", OptionTypes.List(Server), s => s.Servers, (s, v) => s.Servers = v, "The upstream port's customer-facing URL.")
         .Add(
             "out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v,
             "The invitation file, readable only by its owner.", defaultText: "CUSTOMER.yaml, or CUSTOMER.token without endpoints")
@@ -44,14 +44,14 @@ internal sealed class InviteSettings
             "Do not generate a secret. The customer generates one and sends its hash, which --sha256 then adds.")
         .Add(
             "sha256", OptionTypes.AnyText, s => s.Hash, (s, v) => s.Hash = v,
-            "Add this hash of a customer's own secret to the PicoCustomer, and write no file.")
+            "Hash of a customer-generated secret to add to the PicoCustomer. Writes no file.")
         .Add(
             "record", TokenTypes.NewFile, s => s.Record, (s, v) => s.Record = v,
-            "Add to an existing PicoCustomer, read from this file or from - for standard input.")
+            "File with the PicoCustomer to update, or - for standard input.")
         .Add(
             "keep-secret", OptionTypes.Switch, s => s.KeepsSecret, (s, v) => s.KeepsSecret = v,
-            "Change only the endpoints and clients in --record. Generate no secret or invitation, and print the lines that the customer adds to its file, "
-            + "so that its limits and CA are preserved.")
+            "Change only the endpoints and clients in --record. Instead of generating a secret and invitation, print lines to add to the customer's file, "
+            + "preserving its limits and CA.")
         .Add(
             "new-secret", OptionTypes.Switch, s => s.ReplacesSecret, (s, v) => s.ReplacesSecret = v,
             "Rotate the secrets in --record: the old ones expire after --overlap. Without endpoints, the invitation has only the secret, "
@@ -64,7 +64,7 @@ internal sealed class InviteSettings
             "CA certificates (PEM) of a server with a private certificate. They are embedded in the invitation.")
         .Add(
             "public", OptionTypes.List(OptionTypes.AnyText), s => s.Public, (s, v) => s.Public = v,
-            "The NAMEs that are also reachable through the proxy port and the TLS passthrough port.", defaultText: "none")
+            "Endpoints (by NAME) to also expose on the proxy and TLS passthrough ports.", defaultText: "none")
         .Add(
             "client", OptionTypes.List(OptionTypes.Matching("account", CustomerClients.Rule, CustomerClients.IsItem)), s => s.Clients, (s, v) => s.Clients = v,
             "Add these ServiceAccounts to the PicoCustomer's clients: NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Their pods reach the customer with the "
@@ -78,8 +78,8 @@ internal sealed class InviteSettings
             defaultText: "the chart's networkPolicy.remoteFrom, or every pod")
         .Add(
             "output", OptionTypes.Matching("format", "yaml or json", _ => true), s => s.Output, (s, v) => s.Output = v,
-            "yaml prints the PicoCustomer. json prints the PicoCustomer, the secret and the invitation, and writes that file only with --out. Only the "
-            + "flag is honored, so that a variable meant for other commands cannot print a secret.")
+            "yaml prints the PicoCustomer. json prints the PicoCustomer, secret and invitation, and writes a file only with --out. "
+            + "Must be a flag, so environment variables meant for other commands cannot expose a secret.")
         .Add(
             "expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v,
             "The secret's lifetime. By default, it never expires.")
@@ -175,7 +175,7 @@ internal sealed class InviteSettings
         if (Endpoints.Count == 0 && (Record.Length == 0 || HasOwnSecret || (KeepsSecret && Clients.Count == 0)))
             yield return ("endpoints", "none specified; list the customer's services, such as db/tcp://10.0.0.5:5432");
         if (WritesInvitation && Servers.Count == 0)
-            yield return ("server", "is missing; specify the upstream port as the customer reaches it, such as wss://agents.example.com");
+            yield return ("server", "is missing; specify the upstream port's customer-facing URL, such as wss://agents.example.com");
         if (Hash.Length > 0 && (HasOwnSecret || Out.Length > 0))
             yield return ("sha256", "only changes the PicoCustomer; omit --own-secret and --out");
         if (HasOwnSecret && Lifetime > TimeSpan.Zero)
@@ -197,7 +197,7 @@ internal sealed class InviteSettings
         if (From.Count > 0 && (HasNoServices || Endpoints.Count == 0))
             yield return ("from", "protects the Services of the endpoints that you list; list at least one, and omit --no-services");
         if (From.Count > 0 && Clients.Count > 0)
-            yield return ("from", "protects Services, but with --client new endpoints get none; omit one of the two");
+            yield return ("from", "protects Services, but --client creates endpoints without Services; omit one of the two options");
         if (From.Count > PeerSpec.MaxPeers)
             yield return ("from", $"has {From.Count} peers; the maximum is {PeerSpec.MaxPeers}");
         if (Out == "-")

@@ -31,12 +31,12 @@ internal sealed class KubernetesSettings
             + "watch picoendpoints there.", defaultText: "all")
         .Add(
             "cluster.kubernetes.revoked-folder", OptionTypes.AnyText, s => s.RevokedFolder, (s, v) => s.RevokedFolder = v,
-            "Where a ConfigMap with the keys agents, clients and operators is mounted. They are the default revocation files for the upstream, proxy and admin "
+            "Mount path of a ConfigMap whose keys 'agents', 'clients' and 'operators' are the default revocation files for the upstream, proxy and admin "
             + "ports.")
         .Add(
             "cluster.kubernetes.revoked-config-map", OptionTypes.AnyText, s => s.RevokedConfigMap, (s, v) => s.RevokedConfigMap = v,
-            "The name of that ConfigMap. The server watches it, so that a revocation applies immediately, before the kubelet updates the files. Needs the "
-            + "list and watch permissions on it.")
+            "The revocation ConfigMap's name. The server watches it to apply revocations immediately, before the kubelet updates the files. "
+            + "Needs permission to list and watch it.")
         .Add(
             "kube-config", OptionTypes.ExistingFile, s => s.ConfigFile, (s, v) => s.ConfigFile = v,
             "Kubeconfig file. If unset, only the pod's ServiceAccount is used.")

@@ -15,7 +15,7 @@ internal sealed class StatusCheckSettings
     public static OptionType<string> PathType { get; } = OptionTypes.Matching("path", "a path that begins with /", t => t.StartsWith('/') && !t.Any(char.IsControl));
 
     public static OptionSet<StatusCheckSettings> Definitions { get; } = new OptionSet<StatusCheckSettings>()
-        .Add("proxy", OptionTypes.HttpPort, s => s.Proxy, (s, v) => s.Proxy = v, "The server's proxy port, as clients reach it.")
+        .Add("proxy", OptionTypes.HttpPort, s => s.Proxy, (s, v) => s.Proxy = v, "The proxy port's client-facing URL.")
         .Include(AdminSettings.Definitions, s => s.Admin)
         .AddServerTls(s => s.Admin.ServerTls, (s, v) => s.Admin.ServerTls = v, s => [new Uri(s.Admin.Server), new Uri(s.Proxy)], "https://")
         .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "File with the client's token for the proxy port.")
@@ -24,7 +24,7 @@ internal sealed class StatusCheckSettings
             "Path to GET. Choose one without side effects.")
         .Add(
             "destination", OptionTypes.Matching("host:port", ForwardedPort.DestinationForm, ForwardedPort.IsDestination),
-            s => s.Destination, (s, v) => s.Destination = v, "For a proxy:// endpoint: the host and port that its agent should connect to.");
+            s => s.Destination, (s, v) => s.Destination = v, "Host and port to reach through a proxy:// endpoint.");
 
     /// <summary>The endpoint.</summary>
     public string Id { get; set; } = "";

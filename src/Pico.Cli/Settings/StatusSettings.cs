@@ -54,29 +54,29 @@ internal sealed class StatusSettings
         .Add("watch", OptionTypes.Switch, s => s.Watch, (s, v) => s.Watch = v, "Refresh on every change until Ctrl-C. Each update is one JSON line or YAML document.")
         .Add(
             "search", OptionTypes.AnyText, s => s.Search, (s, v) => s.Search = v,
-            "Only the rows whose name contains this text. For agents and tunnels, it also searches CLUSTER/NAMESPACE. "
+            "Only rows whose name contains this text. For agents and tunnels, it also searches CLUSTER/NAMESPACE. "
             + "For connections, it searches the subject, the destination and the client's address.")
         .Add("zone", OptionTypes.AnyText, s => s.Zone, (s, v) => s.Zone = v, "Only servers, agents or tunnels in this availability zone.")
         .Add("protocol", Words("http", "h2c", "tcp"), s => s.Protocol, (s, v) => s.Protocol = v, "Only endpoints of this protocol.")
         .Add(
             "state", Words("healthy", "degraded", "failing", "unavailable", "unhealthy", "offline", "connected", "suspended"),
-            s => s.State, (s, v) => s.State = v, "Only endpoints or customers in this state. unhealthy matches any problem.")
+            s => s.State, (s, v) => s.State = v, "Only endpoints or customers in this state. 'unhealthy' matches any problem.")
         .Add("customer", OptionTypes.AnyText, s => s.Customer, (s, v) => s.Customer = v, "Only agents, events or connections of this customer.")
         .Add("level", Words("info", "warning", "error"), s => s.Level, (s, v) => s.Level = v, "Only events of at least this severity.")
-        .Add("holder", OptionTypes.AnyText, s => s.Holder, (s, v) => s.Holder = v, "Only endpoints that have an upstream on the server with this ID.")
+        .Add("holder", OptionTypes.AnyText, s => s.Holder, (s, v) => s.Holder = v, "Only endpoints with an upstream on this server (node ID).")
         .Add("endpoint", OptionTypes.AnyText, s => s.Endpoint, (s, v) => s.Endpoint = v, "Only agents, tunnels or connections of this endpoint.")
         .Add("subject", OptionTypes.AnyText, s => s.Subject, (s, v) => s.Subject = v, "Only connections whose token has exactly this subject or jti.")
         .Add(
             "cause", Words(HealthCauses.OfCustomers.Select(cause => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{cause}"))), s => s.Cause,
-            (s, v) => s.Cause = v, "Only customers that have this cause or warning.")
+            (s, v) => s.Cause = v, "Only customers with this cause or warning.")
         .Add(
             "selector", OptionTypes.AnyText, s => s.Selector, (s, v) => s.Selector = v,
             "Only customers whose PicoCustomers have all of these labels: KEY=VALUE, KEY!=VALUE, KEY or !KEY, separated by commas.")
         .Add(
             "sort", OptionTypes.Choice<string>([.. "id state rate errors latency name since traffic version".Split(' ').Select(word => (word, word))]),
             s => s.Sort, (s, v) => s.Sort = v,
-            "Order of the list; with id, problems come first. Endpoints: state, rate, errors or latency, the worst or highest first. Customers: state, "
-            + "name, since (the latest first), traffic (the most first) or version (the oldest first).");
+            "Sort order; 'id' lists problems first. Endpoints: state, rate, errors or latency (worst or highest first). Customers: state, "
+            + "name, since (latest first), traffic (highest first) or version (oldest first).");
 
     public StatusSection Section { get; set; }
 

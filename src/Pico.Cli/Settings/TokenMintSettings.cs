@@ -31,8 +31,8 @@ internal sealed class TokenMintSettings
         .Rule("cut-off", s => s.CutOff && s.Lifetime == TimeSpan.Zero ? "needs a token that expires; set --expires to a duration" : null)
         .Add(
             "short", OptionTypes.Switch, s => s.IsShort, (s, v) => s.IsShort = v,
-            "Create a token that fits a SOCKS5 password: omit typ and iat, which no server reads, and fail if it still has more than 255 bytes. With "
-            + "ES256, there is room for 110 bytes of claims.")
+            "Create a token that fits a SOCKS5 password: omit typ and iat, which no server reads, and fail if it still exceeds 255 bytes. "
+            + "ES256 leaves room for 110 bytes of claims.")
         .Add("subject", OptionTypes.AnyText, s => s.Subject, (s, v) => s.Subject = v, "Subject (sub), which servers display.")
         .Add("issuer", OptionTypes.AnyText, s => s.Issuer, (s, v) => s.Issuer = v, "Issuer (iss), if servers require one.")
         .Add("audience", OptionTypes.AnyText, s => s.Audience, (s, v) => s.Audience = v, "Audience (aud), if servers require one.")

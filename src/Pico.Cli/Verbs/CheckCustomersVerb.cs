@@ -15,8 +15,8 @@ internal static class CheckCustomersVerb
             Name = "check-customers",
             Summary = "Validate a customers file before a server reads it.",
             Details =
-                "Reads the file as upstream.auth.customers-file, and prints every error with its line number, and what each invalid PicoCustomer would "
-                + "lose. It warns if the file has no PicoCustomers, or if all of a customer's secrets have expired. Exit code: 0 if the file is valid, 1 "
+                "Reads the file as upstream.auth.customers-file, and prints every error with its line number, and its effect on the "
+                + "PicoCustomer. It warns if the file has no PicoCustomers, or if all of a customer's secrets have expired. Exit code: 0 if the file is valid, 1 "
                 + "if a PicoCustomer has an error, 2 if a server would not start with the file.",
             Examples =
             [

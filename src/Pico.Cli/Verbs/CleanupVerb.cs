@@ -17,10 +17,10 @@ internal static class CleanupVerb
                 "Deletes the controller's Deployments, ServiceAccounts, ConfigMaps, Secrets and Lease, "
                 + "and the Services and NetworkPolicies of customers and remote endpoints. These have the label "
                 + "app.kubernetes.io/managed-by=pico-controller. Other releases' objects and all PicoEndpoints and PicoCustomers are kept. "
-                + "Stop the controller first, or name its Deployment; otherwise it recreates them. helm uninstall runs this command.",
+                + "Stop the controller first, or specify --controller-deployment; otherwise it recreates the objects. helm uninstall runs this command.",
             Examples =
             [
-                ("Before Pico is uninstalled without Helm", "pico cleanup --namespace pico --controller-deployment pico-controller"),
+                ("Before uninstalling Pico without Helm", "pico cleanup --namespace pico --controller-deployment pico-controller"),
                 ("For a controller that watches two namespaces", "pico cleanup --namespace pico --watch-namespaces shop,billing"),
             ],
             Docs = "docs/kubernetes.md",

@@ -32,7 +32,7 @@ internal static class InviteVerb
                 ("With a Service for each endpoint", $"{Acme} web/localhost:4000 --server wss://agents.example.com --out acme.yaml | kubectl apply -f -"),
                 ("Without Kubernetes", $"{Acme} --server wss://agents.example.com >> customers.yaml"),
                 ("Only the pods of one namespace may connect", $"{Acme} --server wss://agents.example.com --from shop"),
-                ("For an application: no Service, no file, all as JSON", $"{Acme} --server wss://agents.example.com --no-services --output json"),
+                ("For an application: JSON output, no Service or file", $"{Acme} --server wss://agents.example.com --no-services --output json"),
                 ("One more service, with the same secret", "pico invite acme web/localhost:4000 --record acme-record.yaml --keep-secret"),
                 ("One more ServiceAccount", "pico invite acme --record acme-record.yaml --keep-secret --client reports/nightly"),
                 ("A new secret, in acme.token", "kubectl -n pico get pcu acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
@@ -137,7 +137,7 @@ internal static class InviteVerb
         foreach (var endpoint in withService)
         {
             if (settings.HasNoServices)
-                context.Warn($"existing endpoints keep their Services; to remove the one for {endpoint.Id}, delete its port from the PicoCustomer");
+                context.Warn($"existing endpoints keep their Services; to remove the Service for {endpoint.Id}, delete its port from the PicoCustomer");
             else if (endpoint.Allow is not null)
                 context.Warn($"the Service of {endpoint.Id} exposes its whole allow list; with --no-services, a new endpoint needs a token (docs/door.md)");
         }
@@ -149,7 +149,7 @@ internal static class InviteVerb
 
         var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
         if (settings.WritesInvitation && lacking.Length > 0)
-            context.Warn($"the new file lacks {string.Join(", ", lacking)}, which the PicoCustomer has; list all endpoints to replace the customer's file");
+            context.Warn($"the new file lacks {string.Join(", ", lacking)}, which the PicoCustomer defines; list all endpoints to replace the customer's file");
     }
 
     // The text to add is printed last, so that it is easy to copy.

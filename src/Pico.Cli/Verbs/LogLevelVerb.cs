@@ -19,7 +19,7 @@ internal static class LogLevelVerb
             Examples =
             [
                 ("What does the server log?", "pico log-level"),
-                ("Everything about requests, for ten minutes", "pico log-level debug Pico.Server.Proxy --for 10m"),
+                ("Debug request handling for ten minutes", "pico log-level debug Pico.Server.Proxy --for 10m"),
                 ("Undo that", "pico log-level default Pico.Server.Proxy"),
             ],
             Docs = StatusVerb.Docs,
@@ -27,7 +27,7 @@ internal static class LogLevelVerb
         () => LogLevelSettings.Definitions,
         RunAsync)
         .Argument("level", LogLevelSettings.Levels, s => s.Level, (s, v) => s.Level = v, "Minimum log level, or default (as configured). Omit it to show the current levels.", required: false)
-        .Argument("category", LogLevelSettings.Categories, s => s.Category, (s, v) => s.Category = v, "Prefix of the log categories. Omit it for all.", required: false);
+        .Argument("category", LogLevelSettings.Categories, s => s.Category, (s, v) => s.Category = v, "Prefix of the log categories. Defaults to all.", required: false);
 
     private static async Task<int> RunAsync(LogLevelSettings settings, VerbContext context)
     {

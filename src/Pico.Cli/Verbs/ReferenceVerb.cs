@@ -13,8 +13,8 @@ internal static class ReferenceVerb
         {
             Name = "reference",
             Summary = "Print the options reference, in Markdown.",
-            Details = "Prints the commands of docs/configuration.md from the definitions of the options.",
-            Examples = [("Write them to a file", "pico reference > commands.md")],
+            Details = "Prints the command sections of docs/configuration.md from the option definitions.",
+            Examples = [("Save to a file", "pico reference > commands.md")],
             Docs = "docs/configuration.md",
         },
         () => new OptionSet<NoOptions>(),

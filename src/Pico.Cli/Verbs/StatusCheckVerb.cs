@@ -18,8 +18,8 @@ internal static class StatusCheckVerb
             Summary = "Diagnose the request path to an endpoint, step by step.",
             Details =
                 "Checks the proxy address, connection, TLS, server, route and tunnels, then sends a real GET to the service. Reports the "
-                + "failing step and a remedy. For a TCP endpoint, it opens one connection, as forward does. A proxy:// endpoint needs --destination "
-                + "for that. A step that cannot be tried is marked with ?. Exit code: 0 if no step fails, 1 if one does, 2 for invalid usage.",
+                + "failing step and a remedy. For a TCP endpoint, it opens one connection, like 'pico forward'. A proxy:// endpoint needs "
+                + "--destination. A step that cannot be tried is marked with ?. Exit code: 0 if no step fails, 1 if one does, 2 for invalid usage.",
             Examples =
             [
                 ("Why is my-endpoint not responding? (server on this host)", "pico status check my-endpoint"),

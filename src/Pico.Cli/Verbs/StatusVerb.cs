@@ -30,7 +30,7 @@ internal static class StatusVerb
                 ("What is broken, and why?", "pico status endpoints --state unhealthy --sort errors"),
                 ("One endpoint with all of its upstreams", "pico status endpoint my-endpoint --server http://pico.example.com:8003"),
                 ("Why is it not responding? Step by step", "pico status check my-endpoint"),
-                ("The agents that are connected to another server, live", "pico status tunnels --node pico-1 --watch"),
+                ("Watch the agents connected to another server", "pico status tunnels --node pico-1 --watch"),
                 ("Over TLS, with a certificate and a token", "pico status --server https://pico.example.com:8003 --server-tls.ca-file ca.pem --server-tls.certificate-file me.pem --server-tls.key-file me.key --token-file token"),
                 ("For scripts", "pico status endpoints --output json | jq '.[].id'"),
             ],
@@ -41,7 +41,7 @@ internal static class StatusVerb
         .Argument(
             "what", StatusSettings.Sections, s => s.Section, (s, v) => s.Section = v,
             "customers, customer NAME, agents, connections, events, nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, "
-            + "or all (the default): the overview.",
+            + "or all (the default overview).",
             required: false)
         .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "The name, for 'status endpoint' or 'status customer'.", required: false)
         .With(StatusCheckVerb.Create())

@@ -17,14 +17,14 @@ internal static class TokenInspectVerb
         new VerbText
         {
             Name = "inspect",
-            Summary = "Explain a token: its expiry, its permissions and any reason to reject it.",
+            Summary = "Show a token's expiry, permissions and any reasons for rejection.",
             Details =
                 "Shows a token's validity, expiry and permissions and, with --key, the key that verifies it. Never prints the token. Exit "
                 + "code: 0 if the checks pass, 1 if a server would reject the token, 2 for invalid usage or an invalid key file. "
                 + "Other local users can see arguments, so use --file or standard input in production.",
             Examples =
             [
-                ("An agent's token, with the keys that the servers have", "pico token inspect --file agent.token --key keys/pico.pub"),
+                ("Verify an agent's token with the servers' keys", "pico token inspect --file agent.token --key keys/pico.pub"),
                 ("Would a server with these options accept the token?", "pico token inspect --file agent.token --key keys/pico.pub --issuer https://ci.example.com --audience pico"),
                 ("From a pipe", "kubectl get secret pico-agent -o jsonpath='{.data.token}' | base64 -d | pico token inspect -"),
                 ("In a script: check that the token is valid for another hour", "pico token inspect --file agent.token --output json | jq -e '(.expires | fromdateiso8601) > now + 3600'"),

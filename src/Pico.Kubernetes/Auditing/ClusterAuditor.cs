@@ -51,7 +51,7 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
             var refusal = lacksPods ? view.FailedCreates.In(target.Key.Namespace).Where(f => f.WorkloadUid == target.Uid).MaxBy(f => f.At)?.Message : told;
             if (refusal is null)
                 continue;
-            var text = $"The API server rejects the pods of {target.Kind} {target.Key}, which have a Pico sidecar. If that is the cause, change "
+            var text = $"The API server rejects the pods of {target.Kind} {target.Key}, which have a Pico sidecar. If the sidecar is the cause, change "
                 + $"injector.agent or annotations such as {PicoNames.Prefix}cpu-limit and {PicoNames.Prefix}run-as-user. Error: {refusal}";
             events.Warning(target, nameof(ProblemKind.AdmissionRefused), text);
             yield return new(ProblemKind.AdmissionRefused, text);
@@ -69,7 +69,7 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
             var isAtWork = releases.IsAtWork(owner, @namespace);
             if (isAtWork && releases.ChosenBy(@namespace) is not null)
                 continue;
-            var text = $"The release {releases.Own} ignores namespace {@namespace}, owned by the release {owner}{(isAtWork ? "" : ", which it cannot find")}. "
+            var text = $"The release {releases.Own} ignores namespace {@namespace}, owned by the release {owner}{(isAtWork ? "" : " (not found)")}. "
                 + $"To change that, run: kubectl label namespace {@namespace} {PicoNames.Release}={releases.Own} --overwrite";
             if (!isAtWork)
                 events.Warning(target, nameof(ProblemKind.OtherRelease), text);

@@ -45,7 +45,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
         // Younger pods may be newcomers, or the displaced team's replacements. So they count, but are no reason to delete the claim.
         var werePodsFirst = !owner!.IsRemote && displaced.Exists(p => p.Created < owner.ClaimedSince);
         var remedy = werePodsFirst
-            ? "The pods had the ID first. If it is theirs, delete that PicoEndpoint. An admission policy can restrict claims (docs/kubernetes.md)."
+            ? "The pods had the ID first. If they should keep it, delete that PicoEndpoint. An admission policy can restrict claims (docs/kubernetes.md)."
             : "Check which namespace should have the ID. If the claim is legitimate, change the pods' annotation.";
         return new(
             ProblemKind.EndpointTaken,
@@ -64,7 +64,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
 
         var warning = $"Pods in another namespace serve the endpoint {id} too, and receive some of its requests. " + (areClaimsEnforced
             ? $"Claim the ID with a PicoEndpoint, or use a different ID in {PicoNames.Endpoints}."
-            : "Use a different ID, or ask the servers' administrator to restrict this one to your namespace.");
+            : "Use a different ID, or ask the servers' administrator to restrict this ID to your namespace.");
         foreach (var pod in annotated)
             events.Warning(EventTarget.Of(pod), nameof(ProblemKind.EndpointShared), warning);
         if (ofOwner.Length > 0)
@@ -101,7 +101,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
         var prefixHelps = followsLocalRules && !$"{id}-".StartsWith(prefix, StringComparison.Ordinal);
         var where = prefixHelps ? $", such as {PicoNames.Endpoints}: \"{prefix}{id}/PORT\"" : $" in {PicoNames.Endpoints}";
         return isDisplaced
-            ? "If the ID is yours, create a PicoEndpoint for it, and ask your cluster administrator to delete the other namespace's. "
+            ? "If the ID is yours, create a PicoEndpoint for it, and ask your cluster administrator to delete the conflicting PicoEndpoint. "
                 + $"Otherwise, use a different ID{where}."
             : $"Use an ID that the servers permit{where}.";
     }

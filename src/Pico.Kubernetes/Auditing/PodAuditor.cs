@@ -32,8 +32,8 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         var what = $"The agent image {pod.UnpulledImage} for pod {pod.Key} cannot be pulled.";
         return pod.Agent == PicoNames.Gateway
             ? $"{what} Correct images.agent or images.agentPullSecrets."
-            : $"{what} New pods get {options.Agent.Image}, unless they have {PicoNames.Prefix}image. A pod keeps its image and pull secrets, so once images.agent and "
-                + $"images.agentPullSecrets are right, run: kubectl delete pod {pod.Key.Name} --namespace {pod.Key.Namespace}";
+            : $"{what} New pods get {options.Agent.Image}, unless they set {PicoNames.Prefix}image. A pod keeps its image and pull secrets, so once images.agent and "
+                + $"images.agentPullSecrets are correct, run: kubectl delete pod {pod.Key.Name} --namespace {pod.Key.Namespace}";
     }
 
     /// <summary>A message for each of the pod's sidecars that was made before TLS was switched on or off.</summary>

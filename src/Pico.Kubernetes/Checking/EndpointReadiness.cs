@@ -95,11 +95,11 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         {
             return workload.HasNoReplicas
                 ? $"The {kind} {name} has 0 replicas: scale it up."
-                : $"The {kind} {name} requests agents, but has no pod with one yet. If this persists, run: {Describe(kind, name)}";
+                : $"The {kind} {name} requests agents, but none of its pods has an agent yet. If this persists, run: {Describe(kind, name)}";
         }
 
         return Array.Exists(pods, pod => pod.Serves(endpoint))
-            ? "The selected pods that have an agent are terminating or have finished: start another."
+            ? "The selected pods that have an agent are terminating or have finished: start a new pod."
             : "No pod matches spec.selector, or none of them requests an agent: check spec.selector, "
                 + $"and create the pods with the label or annotation {PicoNames.Inject}: \"true\".";
 

@@ -56,7 +56,7 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
         {
             var canHandOver = stranger is { IsRemote: true } && stranger.Key == key;
             var advice = canHandOver ? $"transfer it with the label {PicoNames.Customer}={customer.Key.Name}" : "delete it";
-            return new(false, Programming.NameTaken, $"The PicoEndpoint {stranger.Key.Name} exists but is not this customer's: {advice}, or remove the port.");
+            return new(false, Programming.NameTaken, $"The PicoEndpoint {stranger.Key.Name} does not belong to this customer: {advice}, or remove the port.");
         }
 
         return await writer.WriteAsync(ResourceTypes.PicoEndpoints, existing, Build(customer, entry, key), RemoteObjects.Patch, stop);

@@ -170,7 +170,7 @@ internal sealed record CustomerFindings(
             HealthCause.Registering when !Entries.Any(found => WasMissing(found.Entry.Id)) => (Pending, "Its agent has just connected."),
             HealthCause.Registering or HealthCause.NotRegistered => (NotRegistered, "Its agent is connected, but has registered none of its endpoints."),
             HealthCause.RecordsNotRead =>
-                ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it rejects them: check its permissions."),
+                ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it rejects their agents: check its permissions."),
             HealthCause.NoCredential => ("NoCredential", "spec.credentials has no currently valid secret: add one with pico invite."),
             HealthCause.Refused => (Refused, $"A server refused the agent from {lastRefusal!.Address}: {lastRefusal.Reason}"),
             HealthCause.RecordChanged => (NotConnected, health.Reason!),

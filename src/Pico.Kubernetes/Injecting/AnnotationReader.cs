@@ -68,7 +68,7 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
     private static string Advice(string key, string value, IDictionary<string, string> annotations) => key switch
     {
         _ when PastedText.Explain(value).FirstOrDefault() is { } pasted => $" ({pasted})",
-        AgentPort.ShortAnnotation => $" (it is the agent's own port: for the service's, use {AnnotationAdvice.RightLine(annotations)})",
+        AgentPort.ShortAnnotation => $" (it is the agent's own port: for the service's port, use {AnnotationAdvice.RightLine(annotations)})",
         AnnotationAdvice.Endpoint => $" (use {AnnotationAdvice.RightLine(annotations)})",
         PicoNames.Endpoints when !value.Contains('/', StringComparison.Ordinal) => $" (use {AnnotationAdvice.RightLine(annotations)})",
         _ => "",

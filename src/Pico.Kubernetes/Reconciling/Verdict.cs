@@ -24,7 +24,7 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
             return new Verdict(true, "Accepted", "The spec is valid and the endpoint ID has no conflicts.");
         // Another namespace's names are nobody's business here.
         return owner.Key.Namespace == endpoint.Key.Namespace
-            ? new Verdict(false, "Conflict", $"The PicoEndpoint {owner.Key.Name} already has the endpoint ID \"{endpoint.Spec.EndpointId}\": use a different spec.endpointId, or delete that one.")
+            ? new Verdict(false, "Conflict", $"The PicoEndpoint {owner.Key.Name} already has the endpoint ID \"{endpoint.Spec.EndpointId}\": use a different spec.endpointId, or delete that PicoEndpoint.")
             : new Verdict(false, "Conflict", $"A PicoEndpoint in another namespace claimed the endpoint ID \"{endpoint.Spec.EndpointId}\" first: use a different spec.endpointId.");
     }
 }

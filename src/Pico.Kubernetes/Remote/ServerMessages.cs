@@ -86,5 +86,5 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
     }
 
     private PortChanges Apply(PortChanges message) =>
-        _kind == Kind.Status ? message : _answer?.With(message) ?? throw new InvalidDataException("the stream begins with a change");
+        _kind == Kind.Status ? message : _answer?.With(message) ?? throw new InvalidDataException("the stream sent a change before the initial status");
 }

@@ -53,7 +53,7 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
         var peers = wish.From is null ? "the chart's networkPolicy.remoteFrom" : "spec.service.from";
         var who = isRestricted ? $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} allows only {peers}" : "Every pod in the cluster can connect";
         var rule = endpoint.Spec.Setting("access") is null ? "without a token" : "subject to spec.access";
-        var caveat = !isRestricted ? "" : " The proxy port reaches the endpoint too: restrict it with networkPolicy.proxyFrom or auth.clients.";
+        var caveat = !isRestricted ? "" : " The endpoint is also reachable through the proxy port: restrict it with networkPolicy.proxyFrom or auth.clients.";
         return (new(true, "ServiceCreated", $"The Service {name} routes to port {port} on the servers. {who}, {rule}.{caveat}"), port);
     }
 

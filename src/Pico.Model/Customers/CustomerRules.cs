@@ -81,7 +81,7 @@ public static class CustomerRules
                 continue;
             var hash = fields.Find("sha256")?.ToString().ToLowerInvariant() ?? "";
             if (!CustomerSecret.IsHash(hash))
-                fields.Refuse<string>("sha256", $"the SHA-256 of the secret as {CustomerSecret.Digits} hexadecimal digits, which pico invite prints");
+                fields.Refuse<string>("sha256", $"the SHA-256 of the secret as {CustomerSecret.Digits} hexadecimal digits, as printed by 'pico invite'");
             var credential = new CustomerCredential(hash, ReadTime(fields, "expires"));
             var twin = credentials.Find(other => other.Sha256 == hash);
             if (problems.Count > before || (twin is not null && twin != credential))
@@ -149,7 +149,7 @@ public static class CustomerRules
             fields.Refuse<string>("protocol", $"one of {string.Join(", ", Protocols)}");
         var hasFrom = fields.Find("from") is not null;
         if (hasFrom && fields.Find("port") is null)
-            problems.Add($"{fields.Path}.from applies to a Service, but this entry has none: set port, or remove from");
+            problems.Add($"{fields.Path}.from applies to a Service, but this entry has none: set 'port', or remove 'from'");
 
         return new(name, id)
         {
@@ -165,7 +165,7 @@ public static class CustomerRules
     {
         var policy = PolicyFields.Read(fields.Raw, fields.Path, isTcp, problems);
         if (policy.Host == EndpointPolicy.Local || policy.Origin == EndpointPolicy.Local)
-            problems.Add($"{fields.Path}: only the agent can resolve local: set explicit hostHeader and origin values, or set them in the agent's file");
+            problems.Add($"{fields.Path}: only the agent can resolve 'local': set explicit hostHeader and origin values, or set them in the agent's file");
         if (policy.Check(isHttp: true) is { } problem)
             problems.Add($"{fields.Path}: {problem}");
         return policy;

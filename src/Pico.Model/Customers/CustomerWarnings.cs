@@ -6,7 +6,7 @@ namespace Pico.Model.Customers;
 public static class CustomerWarnings
 {
     /// <summary>The warning for a customers file without records.</summary>
-    public const string NoRecord = "The customers file has no PicoCustomer, so all customers are rejected. Append one with pico invite.";
+    public const string NoRecord = "The customers file has no PicoCustomer, so all customers are rejected. Add one with 'pico invite'.";
 
     /// <summary>The warning for a record whose secrets have all expired at <paramref name="now"/>; null for any other, and for a suspended one.</summary>
     public static string? OfExpiry(CustomerRecord record, DateTimeOffset now)

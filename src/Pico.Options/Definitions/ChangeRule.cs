@@ -66,20 +66,20 @@ public sealed class ChangeRule
     /// Creates a rule for a limit. A change narrows access if <paramref name="isStricter"/> returns true for the old and new values, and otherwise widens it.
     /// </summary>
     public static ChangeRule Limit<T>(Func<T, T, bool> isStricter) =>
-        By<T>("a stricter limit takes something away", (before, after) => isStricter(before, after) ? Effect.Narrows : Effect.Widens);
+        By<T>("a stricter limit reduces access", (before, after) => isStricter(before, after) ? Effect.Narrows : Effect.Widens);
 
     /// <summary>
     /// Creates a rule for an option that grants access.
     /// A change narrows access if <paramref name="isOff"/> returns true for the new value, and otherwise widens it.
     /// </summary>
     public static ChangeRule Opens<T>(Func<T, bool> isOff) =>
-        By<T>("turning it off takes something away", (_, after) => isOff(after) ? Effect.Narrows : Effect.Widens);
+        By<T>("turning it off reduces access", (_, after) => isOff(after) ? Effect.Narrows : Effect.Widens);
 
     /// <summary>
     /// Creates a rule for the path of a file that is sent out or used on the vendor's behalf.
     /// Changing the path counts as harmless, because <c>install</c> checks the file separately (<c>KnownFiles</c>).
     /// </summary>
-    public static ChangeRule OfFile(FileUse use) => Harmless("the file that it names is judged by itself").Naming(use);
+    public static ChangeRule OfFile(FileUse use) => Harmless("the referenced file is evaluated separately").Naming(use);
 
     /// <summary>Returns a copy of this rule that marks the value as a file path.</summary>
     public ChangeRule Naming(FileUse use) => new(Reason, _judge, use);

@@ -53,7 +53,7 @@ public static class PemCertificates
     {
         ArgumentNullException.ThrowIfNull(chain);
         if (chain[0].GetKeyAlgorithm() is Ed25519 or Ed448)
-            throw new FormatException("the certificate is for an Ed25519 or Ed448 key, which is not supported; get one for RSA or EC");
+            throw new FormatException("the certificate is for an Ed25519 or Ed448 key, which is not supported; use an RSA or EC certificate");
         var keys = PemBlock.PrivateKeys(keyFile);
         if (Join(chain[0], keys) is { } own)
             return own;
@@ -61,7 +61,7 @@ public static class PemCertificates
         {
             using var other = Join(chain[i], keys);
             if (other is not null)
-                throw new FormatException($"the key matches certificate {i + 1} in the chain; put that one first, followed by its CAs");
+                throw new FormatException($"the key matches certificate {i + 1} in the chain; put that certificate first, followed by its CAs");
         }
 
         throw new FormatException($"the key at line {keys[0].Line} does not match the certificate ({chain[0].Subject})");

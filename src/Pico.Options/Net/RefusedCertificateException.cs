@@ -32,7 +32,7 @@ public enum CertificateFault
 public sealed class RefusedCertificateException(CertificateFault fault, string message) : AuthenticationException(message)
 {
     /// <summary>The message for <see cref="CertificateFault.Expired"/>.</summary>
-    public const string Expired = "its certificate has expired, or is not valid yet: renew it, or set the clock";
+    public const string Expired = "its certificate has expired, or is not valid yet: renew it, or correct the clock";
 
     /// <summary>The error code for a client whose certificate is refused or missing.</summary>
     public const string ClientCode = "client_certificate_refused";

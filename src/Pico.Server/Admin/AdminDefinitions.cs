@@ -16,7 +16,7 @@ internal static class AdminDefinitions
             "admin.controller-account",
             OptionTypes.Matching("account", "NAMESPACE/NAME such as pico/pico-controller, or '' for none", text => text.Split('/') is [""] or [{ Length: > 0 }, { Length: > 0 }]),
             o => o.ControllerAccount, (o, v) => o.ControllerAccount = v,
-            "This ServiceAccount may GET /status/ports with a token for the audience pico-admin, instead of an operator's token or certificate.")
+            "ServiceAccount whose token (audience pico-admin) can read /status/ports without an operator's token or certificate.")
         .Include(TlsDefinitions.Of("admin.tls", " /health and /ready need no certificate."), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("admin.auth", "operators"), o => o.Auth);
 }

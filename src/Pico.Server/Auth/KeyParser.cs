@@ -120,7 +120,7 @@ internal static class KeyParser
         if (!string.IsNullOrEmpty(key.Alg) && !TokenAlgorithm.All.Contains(key.Alg))
             throw new FormatException($"its algorithm {TokenVerifier.Cut(key.Alg)} is not supported; expected one of {string.Join(", ", TokenAlgorithm.All)}");
         if (key.Kty == "RSA" && (string.IsNullOrEmpty(key.N) || string.IsNullOrEmpty(key.E)))
-            throw new FormatException("it lacks n and e; to use only a certificate (x5c), add it to public-key-files as PEM");
+            throw new FormatException("it lacks the 'n' and 'e' fields; to use only a certificate (x5c), add it to public-key-files as PEM");
         // The library would take the key from a certificate beside it, as another kind. The members of the key itself are there in any case (RFC 7518 section 6.3.1).
         key.X5c.Clear();
         if (!JsonWebKeyConverter.TryConvertToSecurityKey(key, out var converted) || converted is not (RsaSecurityKey or ECDsaSecurityKey or SymmetricSecurityKey))

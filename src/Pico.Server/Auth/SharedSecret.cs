@@ -65,7 +65,7 @@ internal static class SharedSecret
         // Base64 has = at its end only.
         _ when trimmed.TrimEnd('=').Split('=', 2) is [{ Length: > 0 } name, _] && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or ' ') =>
             "the secret looks like a variable assignment, and NAME= is treated as part of it",
-        _ when own != trimmed => "the secret has leading whitespace; it is accepted with or without it",
+        _ when own != trimmed => "the secret has leading whitespace; both the trimmed and untrimmed forms are accepted",
         _ => null,
     };
 }

@@ -17,17 +17,17 @@ public static class TokenAuthDefinitions
     internal static OptionSet<TokenAuthOptions> Of(string prefix, string who) => new OptionSet<TokenAuthOptions>()
         .Add(
             $"{prefix}.secret", OptionTypes.AnyText, o => o.Secret, (o, v) => o.Secret = v,
-            $"Shared secret (HS256, HS384, HS512; at least 32 bytes, or 64 for HS512) for tokens of {who}. Setting any key makes tokens mandatory.",
+            $"Shared secret for {who}' tokens: at least 32 bytes (HS256, HS384) or 64 (HS512). Setting any key makes tokens mandatory.",
             secret: true)
         .Add(
             $"{prefix}.secret-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.SecretFiles, (o, v) => o.SecretFiles = v,
-            "Files with one shared secret each, of at least 32 bytes, or 64 for HS512; several allow rotation. Reloaded on change.")
+            "Files with one shared secret each (at least 32 bytes; 64 for HS512). List several for rotation. Reloaded on change.")
         .Add(
             $"{prefix}.public-key", OptionTypes.AnyText, o => o.PublicKey, (o, v) => o.PublicKey = v,
             "Public keys (RSA, EC) or certificates as PEM text.")
         .Add(
             $"{prefix}.public-key-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.PublicKeyFiles, (o, v) => o.PublicKeyFiles = v,
-            "PEM files, each with one or more public keys (EC, or RSA of at least 2048 bits) or certificates. Reloaded on change.")
+            "PEM bundles of certificates or public keys (EC, or RSA with at least 2048 bits). Reloaded on change.")
         .Add(
             $"{prefix}.jwks-file", OptionTypes.ExistingFile, o => o.JwksFile, (o, v) => o.JwksFile = v,
             "JSON Web Key Set file. Reloaded on change.")
@@ -36,26 +36,26 @@ public static class TokenAuthDefinitions
             "JSON Web Key Set URL. Refetched for unknown keys; cached during outages.")
         .Add(
             $"{prefix}.algorithms", OptionTypes.List(Algorithm), o => o.Algorithms, (o, v) => o.Algorithms = v,
-            "Accepted signature algorithms.", defaultText: "all supported by the keys")
+            "Accepted signature algorithms.", defaultText: "any matching the keys")
         .Add(
             $"{prefix}.issuer", OptionTypes.AnyText, o => o.Issuer, (o, v) => o.Issuer = v,
             "Required issuer (iss), if set.")
         .Add(
             $"{prefix}.audience", OptionTypes.AnyText, o => o.Audience, (o, v) => o.Audience = v,
-            "If set, the audience (aud) must contain this.")
+            "Required audience (aud), if set.")
         .Add(
             $"{prefix}.clock-skew", ClockSkew, o => o.ClockSkew, (o, v) => o.ClockSkew = v,
             "Clock skew tolerated when validating tokens.")
         .Add(
             $"{prefix}.require-endpoints", OptionTypes.Switch, o => o.RequireEndpoints, (o, v) => o.RequireEndpoints = v,
-            "A token without the claim pico.endpoints permits nothing instead of everything.")
+            "Tokens without a pico.endpoints claim permit nothing, instead of everything.")
         .Add(
             $"{prefix}.revoked-file", OptionTypes.ExistingFile, o => o.RevokedFile, (o, v) => o.RevokedFile = v,
-            "Revoked tokens: one subject, jti or fingerprint per line. Reloaded on change, which closes their open connections.");
+            "Revoked tokens: one subject, jti or fingerprint per line. Reloaded on change. Revocation closes open connections.");
 
     /// <summary>The options that only the upstream port has.</summary>
     internal static OptionSet<TokenAuthOptions> OfCustomers { get; } = new OptionSet<TokenAuthOptions>()
         .Add(
             "upstream.auth.customers-file", OptionTypes.ExistingFile, o => o.CustomersFile, (o, v) => o.CustomersFile = v,
-            "PicoCustomer documents, as printed by 'pico invite'. Setting it makes credentials mandatory. Reloaded on change.");
+            "File of PicoCustomers from 'pico invite'. Makes credentials mandatory. Reloaded on change.");
 }

@@ -13,18 +13,18 @@ internal static class ClusterDefinitions
     public static OptionSet<ClusterOptions> All { get; } = new OptionSet<ClusterOptions>()
         .Add(
             "cluster.join", OptionTypes.List(OptionTypes.MatchingInForce("host[:port]", "a hostname or IP address, with an optional port", t => DialAddress.TryParse(t, out _))), o => o.Join, (o, v) => o.Join = v,
-            "Addresses or DNS names of servers to join; may include this server. All addresses are tried repeatedly. The port defaults to that of "
-            + "cluster.bind-addr. Set it on every server.")
+            "Addresses or DNS names of servers to join; may include this server. All addresses are tried repeatedly. The default port comes from "
+            + "cluster.bind-addr. Set on every server.")
         .Add(
             "cluster.join-timeout", OptionTypes.Duration(TimeSpan.Zero), o => o.JoinTimeout, (o, v) => o.JoinTimeout = v,
-            "After this time without peers, the server becomes ready and keeps looking. It stays unready while it finds a server that it cannot join, as "
-                + "with a wrong key.")
+            "How long to wait for peers before becoming ready; discovery continues afterward. A failing join (such as a key mismatch) "
+                + "keeps the server unready.")
         .Add(
             "cluster.bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Gossip address (UDP and TCP), for servers only. If the port is taken, a server without cluster.join and cluster.kubernetes runs alone.")
+            "Gossip address (UDP and TCP), for servers only. If the port is taken, a server without cluster.join or cluster.kubernetes runs alone.")
         .Add(
             "cluster.advertise-addr", OptionTypes.MatchingInForce("address[:port]", "an IP address that other servers can reach, with an optional port (IPv6 in brackets if a port follows)", AdvertiseOption.IsValid), o => o.AdvertiseAddress, (o, v) => o.AdvertiseAddress = v,
-            "Address at which other servers reach this server.", defaultText: "the bound address, or else the local address on the route to the first peer")
+            "Address advertised to other servers.", defaultText: "the bound address, or else the local address on the route to the first peer")
         .Add(
             "cluster.key", OptionTypes.AnyText, o => o.Key, (o, v) => o.Key = v,
             "Shared key that encrypts and authenticates gossip: 32 bytes in base64 (openssl rand -base64 32). Without a key, anyone who can reach the port "

@@ -32,7 +32,7 @@ public static class ServerOptionsValidator
         {
             errors.Add(new(
                 "proxy.tls-passthrough-bind-addr", proxy.TlsPassthroughBindAddress,
-                "no value if proxy.auth is set: its clients cannot send a token; proxy.allow-unauthenticated-tls-passthrough allows them without one"));
+                "no value if proxy.auth is set: passthrough clients cannot send a token; to allow them, set proxy.allow-unauthenticated-tls-passthrough"));
         }
 
         TokenAuthRules.Check(upstream.Auth, "upstream.auth", errors);

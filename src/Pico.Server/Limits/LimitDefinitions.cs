@@ -18,7 +18,7 @@ internal static class LimitDefinitions
             "Maximum concurrent requests, WebSockets and TCP streams per endpoint. Excess requests get 503. 0: no limit.")
         .Add(
             "proxy.max-requests-per-client", OptionTypes.Number(0, int.MaxValue), o => o.RequestsPerClient, (o, v) => o.RequestsPerClient = v,
-            "Maximum concurrent requests, WebSockets and TCP streams per client IP. The rest get 429. An untrusted proxy counts as one client. 0: no limit.")
+            "Maximum concurrent requests, WebSockets and TCP streams per client IP (or untrusted proxy). Excess requests get 429. 0: no limit.")
         .Add(
             "proxy.max-rate-per-endpoint", OptionTypes.Number(0, MaxRate), o => o.RatePerEndpoint, (o, v) => o.RatePerEndpoint = v,
             "Maximum requests per second (and burst) per endpoint. Excess requests get 429. 0: no limit.")
@@ -32,10 +32,10 @@ internal static class LimitDefinitions
     public static OptionSet<UpstreamLimits> OfUpstream { get; } = new OptionSet<UpstreamLimits>()
         .Add(
             "upstream.max-tunnels-per-token", OptionTypes.Number(0, int.MaxValue), o => o.TunnelsPerToken, (o, v) => o.TunnelsPerToken = v,
-            "Maximum tunnels per token, identified by jti, or else by iss and sub. 0: no limit.")
+            "Maximum tunnels per token (identified by jti, otherwise iss and sub). 0: no limit.")
         .Add(
             "upstream.max-endpoints-per-tunnel", OptionTypes.Number(0, int.MaxValue), o => o.EndpointsPerTunnel, (o, v) => o.EndpointsPerTunnel = v,
-            "Maximum endpoints per tunnel. Only the excess registrations are refused. 0: no limit.")
+            "Maximum endpoints per tunnel. Only excess registrations are refused. 0: no limit.")
         .Add(
             "upstream.max-streams-per-tunnel", OptionTypes.Number(0, int.MaxValue), o => o.StreamsPerTunnel, (o, v) => o.StreamsPerTunnel = v,
             "Maximum streams per tunnel. Excess streams use another tunnel or get 503. 0: no limit.")

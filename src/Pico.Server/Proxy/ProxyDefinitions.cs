@@ -19,14 +19,14 @@ internal static class ProxyDefinitions
     public static OptionSet<ProxyOptions> All { get; } = new OptionSet<ProxyOptions>()
         .Add(
             "proxy.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where clients connect: HTTP/1.1, HTTP/2, WebSocket, gRPC, and pico forward. proxy.auth adds SOCKS5 and CONNECT; "
+            "Address for HTTP/1.1, HTTP/2, WebSocket, gRPC and 'pico forward' clients. proxy.auth enables SOCKS5 and CONNECT; "
             + "ServiceAccounts need only proxy.client-audience for CONNECT.")
         .Add(
             "proxy.ports", OptionTypes.Map<PortOptions>("endpoint=address,…", PortSpecs.Rule, PortSpecs.Parse, PortSpecs.Format), o => o.Ports, (o, v) => o.Ports = v,
             "Dedicated ports, each for one TCP or HTTP endpoint. Settings: tls, alpn, proxy-protocol, tokens, open, protocol.")
         .Add(
             "proxy.ports-file", OptionTypes.ExistingFile, o => o.PortsFile, (o, v) => o.PortsFile = v,
-            "YAML file with a mapping like proxy.ports. Changes apply within 2 s.")
+            "YAML file in the proxy.ports format. Changes apply within 2 s.")
         .Add(
             "proxy.service-ports", OptionTypes.Matching("range", "a range of ports such as 20000-29999, or '' for none", text => text.Length == 0 || PortRange.TryParse(text, out _)),
             o => o.ServicePorts, (o, v) => o.ServicePorts = v,
@@ -40,28 +40,28 @@ internal static class ProxyDefinitions
             "Allow TLS passthrough even if proxy.auth is set. Anyone who can reach that port can reach TCP endpoints without a token.")
         .Add(
             "proxy.base-domain", OptionTypes.MatchingInForce("domain", "a domain name such as example.com", IsDomain), o => o.BaseDomain, (o, v) => o.BaseDomain = v,
-            "The label before this domain in Host names the endpoint. If unset, the first label does. The x-pico-endpoint header takes precedence.")
+            "Route the host ID.DOMAIN to endpoint ID. If unset, the host's first label is used. The x-pico-endpoint header takes precedence.")
         .Add(
             "proxy.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
             "Networks whose X-Forwarded-* and Forwarded headers are trusted and passed on. Other senders' headers are replaced.")
         .Add(
             "proxy.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,
-            "Require a PROXY protocol header, v1 or v2 (only from trusted proxies, if any are set).")
+            "Require a PROXY protocol header (v1 or v2). Applies only to proxy.trusted-proxies, if set.")
         .Add(
             "proxy.proxy-protocol-from-http-proxy", OptionTypes.Switch, o => o.ProxyProtocolFromHttpProxy, (o, v) => o.ProxyProtocolFromHttpProxy = v,
             "Also trust X-Forwarded-* and Forwarded from trusted proxies that send the PROXY protocol. Only for HTTP proxies.")
         .Add(
             "proxy.connect-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.ConnectTimeout, (o, v) => o.ConnectTimeout = v,
-            "Total timeout for opening a stream to the service. If an upstream is silent for a third of it, the server also tries another.")
+            "Total timeout for opening a stream to the service. After a third of this time, another upstream is also tried.")
         .Add(
             "proxy.restart-wait", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromMinutes(5), zero: "no wait"), o => o.RestartWait, (o, v) => o.RestartWait = v,
-            "How long a request waits for an endpoint that has just lost its last agent, or whose service refuses connections. After twice this time, requests fail immediately.")
+            "How long a request waits for an endpoint that has just lost its last agent, or whose service refuses connections. Once an outage lasts twice this long, requests fail immediately.")
         .Add(
             "proxy.request-head-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.RequestHeadTimeout, (o, v) => o.RequestHeadTimeout = v,
             "Timeout for receiving request headers.")
         .Add(
             "proxy.response-head-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.ResponseHeadTimeout, (o, v) => o.ResponseHeadTimeout = v,
-            "Timeout for the service's response headers. It runs only while no request body is flowing.")
+            "Timeout for the service's response headers. Paused while the request body is flowing.")
         .Add(
             "proxy.idle-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.IdleTimeout, (o, v) => o.IdleTimeout = v,
             "Abort a request if no body data flows either way for this long. Excludes upgraded connections.")
@@ -79,13 +79,13 @@ internal static class ProxyDefinitions
             "Maximum size of the response headers.")
         .Add(
             "proxy.max-connections", OptionTypes.Number(0, int.MaxValue), o => o.MaxConnections, (o, v) => o.MaxConnections = v,
-            "Maximum client connections. Excess connections get 503 overloaded. The file descriptor limit (ulimit -n) also applies. 0: no other limit.")
+            "Maximum client connections. Excess connections get 503 (overloaded). The file descriptor limit (ulimit -n) also applies. 0: no other limit.")
         .Include(TlsDefinitions.Of("proxy.tls"), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("proxy.auth", "clients"), o => o.Auth)
         .Add(
             "proxy.client-audience", OptionTypes.AnyText, o => o.ClientAudience, (o, v) => o.ClientAudience = v,
-            "The HTTP proxy (CONNECT) and forward accept this cluster's ServiceAccount tokens with this audience, for the customers whose PicoCustomer "
-            + "lists the account in clients. It needs no proxy.auth. Disabled if unset.")
+            "Token audience for this cluster's ServiceAccounts, when using CONNECT or 'pico forward'. The PicoCustomer "
+            + "must list the account in spec.clients. Works without proxy.auth. Disabled if unset.")
         .Add(
             "proxy.open-endpoints",
             OptionTypes.List(OptionTypes.MatchingInForce("endpoint", "an endpoint ID, or a prefix such as status-*", text => EndpointPatterns.TryParse([text], out _, out _))),
@@ -93,10 +93,10 @@ internal static class ProxyDefinitions
             "Endpoints exempt from proxy.auth, unless they set access=token.")
         .Add(
             "proxy.allow-preflights", OptionTypes.Switch, o => o.AllowPreflights, (o, v) => o.AllowPreflights = v,
-            "Let an endpoint with access=preflight exempt CORS preflights from proxy.auth, even on ports that require tokens.")
+            "Exempt CORS preflights to access=preflight endpoints from proxy.auth, even on ports that require tokens.")
         .Add(
             "proxy.send-subject", OptionTypes.Switch, o => o.SendSubject, (o, v) => o.SendSubject = v,
-            "Tell agents the subject of a TCP client's token, for their connection log. Subjects can be personal data.")
+            "Send TCP clients' token subjects to agents for connection logging. Subjects can be personal data.")
         .Include(AccessLogDefinitions.All, o => o.AccessLog)
         .Include(LimitDefinitions.OfProxy, o => o.Limits);
 

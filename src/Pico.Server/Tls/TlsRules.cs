@@ -17,7 +17,8 @@ internal static class TlsRules
         if (options.ClientCaFile.Length > 0 && !options.IsEnabled)
             errors.Add(new($"{prefix}.client-ca-file", options.ClientCaFile, $"a file only if {prefix}.certificate-file is set: client certificates require TLS"));
         if (options.ClientAuth is TlsClientAuth.Request or TlsClientAuth.Require && options.ClientCaFile.Length == 0)
-            errors.Add(new($"{prefix}.client-auth", options.ClientAuth.ToString().ToLowerInvariant(), $"request or require only with {prefix}.client-ca-file"));
+            errors.Add(new($"{prefix}.client-auth", options.ClientAuth.ToString().ToLowerInvariant(),
+                $"'request' or 'require' only with {prefix}.client-ca-file"));
         if (errors.Count > before || !options.IsEnabled)
             return;
 

@@ -79,7 +79,7 @@ internal readonly struct ConnectResult
     public static ConnectResult Rented(Upstream upstream, TunnelStream stream, bool isInHandshake = false) => new(upstream, stream, true, ProxyError.None, "", isInHandshake);
 
     public static ConnectResult HandshakeLost() =>
-        new(null, null, false, ProxyError.UpstreamUnreachable, "The service closed the connection that it was about to authenticate.", true);
+        new(null, null, false, ProxyError.UpstreamUnreachable, "The service closed the connection during authentication.", true);
 
     public static ConnectResult Failed(ProxyError error, string detail) => new(null, null, false, error, detail);
 }

@@ -16,24 +16,24 @@ internal static class UpstreamDefinitions
             "Where agents connect. Expose it only to agents.")
         .Add(
             "upstream.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
-            "Networks whose X-Forwarded-For or Forwarded header names an agent's address, for status and logs.")
+            "Networks trusted to report agent addresses (X-Forwarded-For or Forwarded) for status and logs.")
         .Add(
             "upstream.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,
-            "Connections from upstream.trusted-proxies, or all if there are none, begin with a PROXY protocol header (version 1 or 2).")
+            "Require a PROXY protocol header (v1 or v2). Applies only to upstream.trusted-proxies, if set.")
         .Add(
             "upstream.max-tunnels", OptionTypes.Number(0, int.MaxValue), o => o.MaxTunnels, (o, v) => o.MaxTunnels = v,
             "Maximum tunnels. Further agents must try another server. 0: no limit.")
         .Add(
             "upstream.resume-timeout", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromHours(1)), o => o.ResumeTimeout, (o, v) => o.ResumeTimeout = v,
-            "How long a tunnel keeps its streams while the agent reconnects, after a timeout or a mass disconnect. 0: a tunnel closes with its connection.")
+            "How long a tunnel keeps its streams while the agent reconnects, after a timeout or a mass disconnect. 0 disables resuming.")
         .Add(
             "upstream.min-resume-timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             o => o.MinResumeTimeout, (o, v) => o.MinResumeTimeout = v,
-            "Minimum resume timeout, which applies when a single connection closes. A crashed agent's clients wait this long. resume-timeout limits it.")
+            "Resume timeout after an isolated disconnect, capped at resume-timeout. A crashed agent's clients wait this long.")
         .Add(
             "upstream.congestion-control", OptionTypes.Matching("name", CongestionControl.Allowed, CongestionControl.IsValid),
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,
-            "TCP congestion control towards agents, where the kernel permits it. system: the kernel's default.")
+            "TCP congestion control for tunnels, if the kernel permits. 'system' uses the kernel's default.")
         .Include(LimitDefinitions.OfUpstream, o => o.Limits)
         .Include(TlsDefinitions.Of("upstream.tls"), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("upstream.auth", "agents"), o => o.Auth)

@@ -31,7 +31,7 @@ internal sealed class Registrations(int maxFromPeer)
     public string? AddFromPeer(uint id)
     {
         if (id == 0)
-            throw new ProtocolViolationException("a registration has the ID 0");
+            throw new ProtocolViolationException("a registration has ID 0");
         if (_fromPeer.Count >= maxFromPeer)
             return $"a tunnel may have at most {maxFromPeer} registrations";
         if (!_fromPeer.Add(id))

@@ -215,7 +215,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await StopWithARunningRequestAsync();
 
         await RunAsync("./pico-agent install acme.yaml --if-wider refuse", exitCode: 1, "WIDENS   acme-web: until 2099");
-        await RunAsync("echo n | script -qec './pico-agent install acme.yaml' /dev/null", exitCode: 1, "is stopped, and will be started again");
+        await RunAsync("echo n | script -qec './pico-agent install acme.yaml' /dev/null", exitCode: 1, "is stopped, and will be started");
         await RunAsync($"./pico-agent install {Installed}; ./pico-agent status", part: "until 2099");
         await RequestAsync();
 
@@ -290,7 +290,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         WriteFile("");
         var before = await RunAsync(AllFiles);
 
-        var text = await RunAsync("./pico-agent install acme.yaml", exitCode: 2, "this machine has systemd 219, but install needs 239 or later");
+        var text = await RunAsync("./pico-agent install acme.yaml", exitCode: 2, "this machine has systemd 219, but the installer needs 239 or later");
 
         Assert.DoesNotContain("WebSocket", text, StringComparison.Ordinal);
         Assert.Equal(before, await RunAsync(AllFiles));

@@ -17,6 +17,6 @@ public sealed class NumberedCustomerTests
 
         var hasRecord = (await File.ReadAllTextAsync(folder.File("customers.yaml"))).Contains("port: 80", StringComparison.Ordinal);
         Assert.Equal((isWritten ? 0 : 2, isWritten, isWritten), (result.ExitCode, hasRecord, File.Exists(folder.File("12345.yaml"))));
-        Assert.Contains("Service 12345-web must begin with a letter", result.Error, StringComparison.Ordinal);
+        Assert.Contains("Service name 12345-web must begin with a letter", result.Error, StringComparison.Ordinal);
     }
 }

@@ -68,7 +68,7 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         Assert.Superset(new HashSet<string> { "acme-echo closed", "acme-net closed", "acme-net forbidden" }, results.ToHashSet());
         Assert.Contains(results, result => result.StartsWith("acme-web", StringComparison.Ordinal));
 
-        await InstallAsync(@"C:\ProgramData\pico-agent-acme\acme.yaml", part: "is stopped, and will be started again");
+        await InstallAsync(@"C:\ProgramData\pico-agent-acme\acme.yaml", part: "is stopped, and will be started");
         await RequestAsync();
 
         // The vendor's file still has the first secret.

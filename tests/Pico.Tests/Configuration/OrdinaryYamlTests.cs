@@ -90,7 +90,7 @@ public sealed class OrdinaryYamlTests : IDisposable
     [Theory]
     [InlineData("color: *blue", "does not match an earlier anchor")]
     [InlineData("group: &self {inner: *self}", "does not match an earlier anchor")]
-    [InlineData("color: &c blue\ngroup: {<<: *c}", "<< takes a mapping")]
+    [InlineData("color: &c blue\ngroup: {<<: *c}", "<< accepts a mapping")]
     [InlineData("x-a: &a {sise: 1}\ngroup: *a", "did you mean group.size?")]
     [InlineData("x-a: {size: 1}", "no such option")]
     public void Alias_ThatIsWrong_IsRefused(string yaml, string reason) =>

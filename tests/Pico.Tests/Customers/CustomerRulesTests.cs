@@ -87,7 +87,7 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
     [InlineData("{name: db, protocol: TCP, hostHeader: x}", "omit it with protocol TCP")]
     [InlineData("{name: db, hostHeader: local}", "only the agent can resolve")]
     [InlineData("{name: db, sessionPersistence: cookie}", "expected an object")]
-    [InlineData("{name: db, from: [{podSelector: {}}]}", "set port, or remove from")]
+    [InlineData("{name: db, from: [{podSelector: {}}]}", "set 'port', or remove 'from'")]
     [InlineData("db", "expected an object")]
     public void Entry_WithAMistake_IsNamedAndLeftOut(string entry, string problem)
     {

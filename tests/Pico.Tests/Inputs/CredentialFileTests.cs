@@ -33,7 +33,7 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
     [InlineData("public-key-files", "rsa.key", "openssl pkey -pubout")]
     [InlineData("jwks-file", "discovery.json", "an issuer's discovery document; pass its jwks_uri value")]
     [InlineData("jwks-file", "ps256.json", "'k1' was skipped: its algorithm PS256 is not supported")]
-    [InlineData("jwks-file", "x5c.json", "'k1' was skipped: it lacks n and e")]
+    [InlineData("jwks-file", "x5c.json", "'k1' was skipped: it lacks the 'n' and 'e' fields")]
     [InlineData("jwks-file", "comma.json", "invalid JSON at line 3, column 1")]
     [InlineData("jwks-file", "sec1.pub", "pass it to admin.auth.public-key-files")]
     public async Task Server_WithAWrongFileOfKeys_DoesNotStart(string option, string file, string cause) =>

@@ -129,7 +129,7 @@ public sealed class AgentDefaultsTests
     [InlineData("config", """{"token":"hunter2"}""", "token: cannot be set here")]
     [InlineData("config", """{"server-tls":{"ca-file":"ca.pem"}}""", "--set-file")]
     [InlineData("config", """{"server-tls":{"ca":"ca.pem"}}""", "PEM certificates")]
-    [InlineData("config", """{"server-tls":{"insecure":true}}""", "no server begins with wss://")]
+    [InlineData("config", """{"server-tls":{"insecure":true}}""", "no server URL begins with wss://")]
     [InlineData("config", """{"reconnect":{"min-delay":"1h"}}""", "less than reconnect.min-delay")]
     [InlineData("config", """{"log":{"level":"warn"},"log.level":"info"}""", "unique keys")]
     [InlineData("config", "[]", "a JSON object")]

@@ -21,7 +21,7 @@ public sealed class TcpWarningsTests
     {
         var refusals = new UnknownEndpointRefusals("jobs/sync", [new("typo", 1)], 1, Now).With(new("jobs/sync", [new("late", 5000)], 5000, Now));
 
-        Assert.StartsWith("1 connection was refused: it requested typo,", refusals.Without(id => id == "late").Explain(), StringComparison.Ordinal);
+        Assert.StartsWith("1 connection was refused: the client requested typo,", refusals.Without(id => id == "late").Explain(), StringComparison.Ordinal);
     }
 
     [Fact]

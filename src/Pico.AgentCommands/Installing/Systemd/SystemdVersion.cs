@@ -16,7 +16,7 @@ internal sealed record SystemdVersion(int Number, bool HasLogLimitPerService)
     /// <summary>Why no service can be installed; null if one can.</summary>
     public string? Problem => Number >= Oldest
         ? null
-        : $"this machine has systemd {Number}, but install needs {Oldest} or later; write your own unit that runs: pico-agent agent --config FILE";
+        : $"this machine has systemd {Number}, but the installer needs {Oldest} or later; write your own unit that runs: pico-agent agent --config FILE";
 
     /// <summary>Queries <c>systemctl</c> for the version and features.</summary>
     public static async Task<SystemdVersion> FindAsync()

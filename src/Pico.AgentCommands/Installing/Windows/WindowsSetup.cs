@@ -49,7 +49,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
             .. NamedFile.ListClientFiles(settings).Select(file => (file.Place, file.Path)),
         ];
         foreach (var (option, path) in files.Where(file => file.Path.Length > 0 && !IsProtected(file.Path)))
-            problems.Add($"{option}: {path} is not in the folder that install secures; copy it into {agent.Folder}, and specify its full path");
+            problems.Add($"{option}: {path} is not in the agent's protected folder; copy it into {agent.Folder}, and specify its full path");
         return problems;
     }
 

@@ -13,11 +13,11 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
     private const int PageSize = 1000;
     private const string MendRefusal = "Check the agent's log, and fix the cause of the rejection. Replace the token if it has expired.";
     private const string MendOtherRefusal =
-        "If that is its agent, fix the cause of the rejection. Otherwise check that the agent is running, and that --endpoints has this ID.";
+        "If that agent serves this endpoint, fix the cause of the rejection. Otherwise check that the agent is running, and that --endpoints has this ID.";
     private const string FindAgent =
         "Its agent disconnected or withdrew it, possibly after a failed health check. Make sure that the agent is running, and check its log.";
     private const string StartAgent = "Check that its agent is running and can reach the servers: 'pico-agent check' on its machine shows which step fails.";
-    private const string CheckName = "Check the spelling ('pico status endpoints' lists all endpoints), that its agent is running, "
+    private const string CheckName = "Check the spelling ('pico status endpoints' lists all endpoints). Make sure that its agent is running, "
         + "and that the agent's --endpoints and --server match this endpoint and cluster.";
 
     public async Task<Finding> ExplainAsync(string step, CancellationToken cancellationToken)
@@ -53,7 +53,7 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
             return Finding.Broken(step, $"{id} {since} since {ConsoleText.Time(outage.Since)}. {offline.Reason}", advice);
         }
 
-        var never = $"{state}, and the server has no record of one";
+        var never = $"{state}, and the server has no record of an earlier agent";
         if (await FindNearNameAsync(events, cancellationToken) is { } near) // 4.
             return Finding.Broken(step, never, $"Check the spelling: did you mean {near}? 'pico status endpoints' lists all endpoints.");
         return other is null ? Finding.Broken(step, never, CheckName) : Finding.Broken(step, $"{state}. {Describe(other)}", MendOtherRefusal); // 5.

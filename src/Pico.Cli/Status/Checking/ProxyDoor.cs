@@ -64,7 +64,7 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
         {
-            return (Finding.Broken(step, $"nothing is listening at {_proxy.Host} on port {_proxy.Port}: {e.Message}", "Start the server, or set --proxy to the port in its proxy.bind-addr, or to that of its Service or load balancer."), null);
+            return (Finding.Broken(step, $"nothing is listening at {_proxy.Host} on port {_proxy.Port}: {e.Message}", "Start the server, or set --proxy to the port in its proxy.bind-addr, or to its Service or load balancer port."), null);
         }
         catch (SocketException e)
         {

@@ -82,7 +82,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
         (true, null) => Finding.Doubtful(Service, $"no destination was tried; only the agent {accepted}", "Specify one with --destination HOST:PORT."),
         _ => Finding.Doubtful(
             Service, $"an agent {accepted}, but the server cannot tell whether this is a proxy:// endpoint",
-            "If it is not, its service works. Otherwise upgrade its agents and the servers, and check with --destination HOST:PORT."),
+            "If it is a regular endpoint, its service works. Otherwise upgrade its agents and the servers, and check with --destination HOST:PORT."),
     };
 
     private Finding Explain(StreamException refusal) => refusal.Error switch
@@ -101,7 +101,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
                 Service, $"no TCP connection: {refusal.Message}", "Check that the service is running. The agent's log shows its address and the cause."),
         _ when HasCode(refusal, "address_not_permitted") => ServiceStep.AddressNotPermitted,
         _ when HasCode(refusal, "endpoint_not_permitted") => Finding.Broken(
-            "permission", $"no TCP connection: {refusal.Message}", "If the clients use a different token or account, check with that one."),
+            "permission", $"no TCP connection: {refusal.Message}", "If the clients use a different token or account, run the check with their credentials."),
         _ => Finding.Broken("proxy port", $"no TCP connection: {refusal.Message}", GiveToken),
     };
 }

@@ -116,7 +116,7 @@ internal sealed class RealRequest(StatusCheckSettings settings, string token, Ti
             "no_available_upstreams" => Finding.Broken("tunnel", what, said),
             "upstream_unreachable" or "upstream_timeout" or "loop_detected" => Finding.Broken(Service, what, said),
             "overloaded" or "rate_limited" => Finding.Broken("limits", what, said),
-            "not_found" or "invalid_query" => Finding.Broken("proxy port", what, "--proxy points to the wrong server port: use the one in proxy.bind-addr. With TLS, use https://."),
+            "not_found" or "invalid_query" => Finding.Broken("proxy port", what, "--proxy points to the wrong server port: use the port set in proxy.bind-addr. With TLS, use https://."),
             _ => Finding.Broken("proxy port", what, said),
         };
     }

@@ -85,10 +85,10 @@ internal sealed class ServerView(AdminClient admin, string id)
         var open = endpoint.Upstreams.Where(u => u.State == "open" && !down.Contains(u.NodeId)).Sum(u => u.Count);
         if (open == 0)
             return Finding.Doubtful(
-                step, $"all its tunnels recently failed requests ({endpoint.Reason ?? "ejected"}) and are temporarily skipped", "The next step shows why.");
+                step, $"all its tunnels recently had failed requests ({endpoint.Reason ?? "ejected"}) and are temporarily skipped", "The next step shows why.");
         return open == endpoint.UpstreamCount
             ? Finding.Good(step, $"all open, on {Names(endpoint)}")
-            : Finding.Doubtful(step, $"{open} of {endpoint.UpstreamCount} can be used", $"'pico status endpoint {endpoint.Id}' shows the unusable ones.");
+            : Finding.Doubtful(step, $"{open} of {endpoint.UpstreamCount} can be used", $"'pico status endpoint {endpoint.Id}' shows the unusable tunnels.");
     }
 
     private static string Names(EndpointStatus endpoint) => string.Join(", ", endpoint.Upstreams.Select(u => u.NodeId).Distinct());

@@ -78,7 +78,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
         var trouble = (server.InCluster ?? _endpoint) switch
         {
             { ServiceError: { } error, FailingSince: var since } => $". It failed at {ConsoleText.Time(since)}, and may have recovered. {error}",
-            { Reason: { } reason } => $". Its clients' last error: {reason}",
+            { Reason: { } reason } => $". Last error seen by clients: {reason}",
             _ => "",
         };
         return untried with { Text = untried.Text + trouble };

@@ -27,17 +27,17 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Protocol { get; } = new("protocol", "Only endpoints with this protocol.") { Choices = ["http", "h2c", "tcp"] };
 
-    public static AdminParameter State { get; } = new("state", "Only endpoints in this state. unhealthy matches every state except healthy.")
+    public static AdminParameter State { get; } = new("state", "Only endpoints in this state. 'unhealthy' matches every state except 'healthy'.")
     {
         Choices = ["healthy", "degraded", "failing", "unavailable", "offline", Unhealthy],
     };
 
-    public static AdminParameter CustomerState { get; } = new("state", "Only customers in this state. unhealthy matches degraded and offline.")
+    public static AdminParameter CustomerState { get; } = new("state", "Only customers in this state. 'unhealthy' matches 'degraded' and 'offline'.")
     {
         Choices = ["connected", "degraded", "offline", "suspended", Unhealthy],
     };
 
-    public static AdminParameter Cause { get; } = new("cause", "Only customers with this cause, whether on the customer, on an endpoint, or as a warning.")
+    public static AdminParameter Cause { get; } = new("cause", "Only customers whose status, endpoints or warnings report this cause.")
     {
         Choices = [.. HealthCauses.OfCustomers.Select(MetricLabel.Of)],
     };
@@ -62,7 +62,7 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Holder { get; } = new("holder", "Only endpoints that have an upstream on this server.");
 
-    public static AdminParameter Sort { get; } = new("sort", "Sort order: id (default) is alphabetical, and the others are descending. Their values change, so pages may repeat or skip items.")
+    public static AdminParameter Sort { get; } = new("sort", "Sort order: 'id' (default) is alphabetical. Other orders are descending and use live values, so pages may repeat or skip items.")
     {
         Choices = ["id", "state", "rate", "errors", "latency"],
     };
@@ -73,5 +73,5 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Subject { get; } = new("subject", "Only connections whose token has exactly this subject or jti.");
 
-    public static AdminParameter After { get; } = new("after", "Only events after the one with this ID. If omitted, returns the most recent events.");
+    public static AdminParameter After { get; } = new("after", "Only events after this event ID. If omitted, returns the most recent events.");
 }

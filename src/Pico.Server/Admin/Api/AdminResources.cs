@@ -17,7 +17,7 @@ internal sealed class AdminResources(
     public IReadOnlyList<AdminResource> All { get; } =
     [
         .. fleet.All,
-        new("/status/nodes", "The cluster's servers, starting with the one that responds.", typeof(StatusPage<NodeStatus>), [AdminParameter.Search, AdminParameter.Zone],
+        new("/status/nodes", "The cluster's servers, with the responding server first.", typeof(StatusPage<NodeStatus>), [AdminParameter.Search, AdminParameter.Zone],
             (_, query) => AdminAnswer.Of(Nodes(nodes, query))),
         new("/status/tunnels", "The agent tunnels on this server, oldest first.", typeof(StatusPage<TunnelStatus>), TunnelList.Parameters,
             (_, query) => AdminAnswer.Of(tunnels.List(query))),

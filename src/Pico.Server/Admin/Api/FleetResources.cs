@@ -9,7 +9,7 @@ internal sealed class FleetResources(
 {
     public IReadOnlyList<AdminResource> All { get; } =
     [
-        new("/status", "Totals, servers, gossip, and the first endpoints and tunnels. scope=cluster adds problems.", typeof(ServerStatus),
+        new("/status", "Totals, servers, gossip, and the first page of endpoints and tunnels. scope=cluster adds problems.", typeof(ServerStatus),
             EndpointList.Parameters, views.IfAsked((query, cluster) => AdminAnswer.Of(status.Report(query, cluster)))),
         new("/status/endpoints", "Endpoints with an upstream on any server. scope=cluster adds offline ones.", typeof(StatusPage<EndpointStatus>),
             EndpointList.Parameters, views.IfAsked((query, cluster) => AdminAnswer.Of(endpoints.List(query, cluster)))),

@@ -213,7 +213,7 @@ internal sealed class AgentHistory(
         if (upstream is not LocalUpstream { Record: { } tunnel })
             return;
         var reason = tunnel.IsInUse
-            ? "The agent no longer registers it: a health check failed, or its configuration or permissions changed."
+            ? "The agent no longer registers the endpoint: a health check failed, or its configuration or permissions changed."
             : "The agent is disconnecting.";
         _withdrawals.Set(upstream.EndpointId, new Withdrawal(DepartureOf(tunnel, reason), IsLeaving: !tunnel.IsInUse, _ends.GetOrCreateValue(tunnel)));
     }

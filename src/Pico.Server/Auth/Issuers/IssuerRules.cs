@@ -25,7 +25,7 @@ internal static class IssuerRules
             if (!issuer.Tokens.IsEnabled && !issuer.HasPlatformKeys)
                 errors.Add(new(key, issuer.Name, "keys for each issuer: jwks-file, jwks-url, public-key-files, or kubernetes-keys: true"));
             if (issuer.IsLocal && issuer.Namespaces.Count > 0)
-                errors.Add(new(key, issuer.Name, "either local or kubernetes-keys (this cluster, where PicoEndpoints decide ownership), or namespaces (another cluster)"));
+                errors.Add(new(key, issuer.Name, "'local' or 'kubernetes-keys' for this cluster (PicoEndpoints decide ownership), or 'namespaces' for another, but not both"));
             foreach (var (name, endpoints) in issuer.Namespaces)
             {
                 if (!EndpointPatterns.TryParse([.. endpoints], out _, out var wrong))

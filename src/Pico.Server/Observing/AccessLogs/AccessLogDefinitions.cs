@@ -11,10 +11,10 @@ internal static class AccessLogDefinitions
         .Warning("proxy.access-log.output", o => LogFileName.FindDoubt(o.Output, toSwitchOff: "set proxy.access-log.enabled to false"))
         .Add(
             "proxy.access-log.enabled", OptionTypes.Switch, o => o.IsEnabled, (o, v) => o.IsEnabled = v,
-            "Log each finished request and TCP connection. pico access-log toggles this at runtime.")
+            "Log each finished request and TCP connection. 'pico access-log' toggles this at runtime.")
         .Add(
             "proxy.access-log.output", OptionTypes.Matching("output", "stdout or a file path", v => v.Length > 0), o => o.Output, (o, v) => o.Output = v,
-            "stdout, or a file that is appended to and reopened after rotation. The server's own log goes to standard error.")
+            "Destination: stdout, or a file to append to (reopened after rotation). The server log uses stderr.")
         .Add(
             "proxy.access-log.format", OptionTypes.Choice<AccessLogFormat>(("json", AccessLogFormat.Json), ("text", AccessLogFormat.Text)), o => o.Format, (o, v) => o.Format = v,
             "Access log format.")
@@ -23,11 +23,11 @@ internal static class AccessLogDefinitions
             "Fraction of requests to log. Slow and failed requests (Pico errors, status 500 and above) are always logged.")
         .Add(
             "proxy.access-log.slow", OptionTypes.Duration(TimeSpan.Zero, zero: "no request counts as slow"), o => o.Slow, (o, v) => o.Slow = v,
-            "Requests that take at least this long are logged regardless of sampling.")
+            "Log requests at least this slow, regardless of sampling.")
         .Add(
             "proxy.access-log.query",
             OptionTypes.Choice<AccessLogQuery>(("names", AccessLogQuery.Names), ("none", AccessLogQuery.None), ("full", AccessLogQuery.Full)), o => o.Query, (o, v) => o.Query = v,
-            "How to log the query: with values masked as ***, not at all, or in full, including secrets.")
+            "Query string logging: 'names' masks values as ***, 'none' logs nothing, 'full' includes secrets.")
         .Add(
             "proxy.access-log.request-headers", OptionTypes.List(HeaderName), o => o.RequestHeaders, (o, v) => o.RequestHeaders = v,
             "Request headers to log. Credentials, such as Authorization and Cookie, appear as ***.")

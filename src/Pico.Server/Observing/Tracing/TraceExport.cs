@@ -31,7 +31,7 @@ internal sealed partial class TraceExport : IDisposable
     {
         _logger = logger;
         ServerMeter.Of(meters).CreateObservableCounter(
-            "pico.spans.lost", () => _exporter?.Lost ?? 0, "{span}", "Spans lost because the receiver was unreachable, slow or refused them.");
+            "pico.spans.lost", () => _exporter?.Lost ?? 0, "{span}", "Spans lost because the receiver was unreachable or slow, or refused them.");
         foreach (var (name, value, instead, allowed) in options.Misunderstood())
             LogMisunderstood(name, value, instead, allowed);
         if (!options.IsEnabled)

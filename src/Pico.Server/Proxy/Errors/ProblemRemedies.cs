@@ -23,8 +23,8 @@ internal static class ProblemRemedies
             + "This also happens if a load balancer sends the PROXY protocol while `proxy.proxy-protocol` is disabled.",
             "Run `pico log-level debug` to log the reason, and then fix the sender."),
         ProxyError.Unauthorized => (
-            "The port or the endpoint's [`access`](endpoints.md#access-control) requires a token, which is missing, revoked, signed with an unknown key, "
-            + "or has the wrong issuer or audience. "
+            "The port or the endpoint's [`access`](endpoints.md#access-control) requires a token. The token is missing or revoked, "
+            + "or has the wrong signing key, issuer or audience. "
             + "ServiceAccount tokens work only with forwarders and the SOCKS5 and HTTP proxy, and need the audience in `proxy.client-audience`.",
             "Read `detail` in the response, or run [`pico token inspect`](security.md#jwt-authentication). "
             + "To allow anonymous requests, such as webhooks, add the endpoint to [`proxy.open-endpoints`](public-url.md#3-publish-the-proxy-port)."),
@@ -56,11 +56,11 @@ internal static class ProblemRemedies
             "The ID is misspelled, the health check fails, or the agent cannot [connect](#an-agent-is-not-connected) or "
             + "[register](#an-agent-cannot-register-an-endpoint). "
             + "A [private endpoint](records.md#private-endpoints) also returns this error on the proxy port. "
-            + "A ServiceAccount receives it if no agent has authenticated with the customer's secret.",
+            + "ServiceAccounts get this error if no agent has authenticated with the customer's secret.",
             "Run `pico status endpoint ID` to see when and why the endpoint went offline. "
             + "Add `--node` to query each server, and see [PicoClusterSplit](#picoclustersplit) if they disagree. "
             + "To reach a private endpoint, use its Service, a ServiceAccount in [`clients`](records.md#grant-access-to-pods), or a token that lists "
-            + "its exact ID. Setting `public: true` opens it to every client of the port."),
+            + "its exact ID. Setting `public: true` exposes the endpoint to all proxy port clients."),
         ProxyError.UpstreamUnreachable => (
             "The agent cannot connect to the service, often because of a [wrong port](#requests-to-a-pod-return-502). "
             + "Alternatively, the service, agent or server dropped the connection before the response.",

@@ -12,7 +12,8 @@ internal static class ProblemTexts
         ProblemCase.Unanswered => (
             "The service closed the connection without responding",
             "The agent reached the service, but the connection closed before a response. The service may have rejected Host or Origin (set "
-            + "?host=local on the endpoint), may require TLS (use an https:// address), or it or its agent stopped. Retry if the request is safe to repeat."),
+            + "?host=local on the endpoint), may require TLS (use an https:// address), or may have stopped or lost its agent. "
+            + "Retry if the request is safe to repeat."),
         ProblemCase.WithoutTls => ("The port requires TLS", "A plain HTTP request was sent to a TLS port. Use https:// or wss://."),
         ProblemCase.MissesDoor => (
             "The proxy request is not supported",
@@ -109,7 +110,7 @@ internal static class ProblemTexts
             "The service repeatedly sent the request back to its own endpoint. Check the address that the agent forwards to: it must point to the service, "
             + "not to Pico's proxy port or anything that routes there.",
         ProxyError.RateLimited =>
-            "The client, its token or all of the endpoint's clients combined exceeded a rate limit or a limit on concurrent requests. "
+            "A rate or concurrency limit was exceeded for the client, its token or the endpoint. "
             + "Wait for the time in Retry-After, "
             + "then retry.",
         ProxyError.Overloaded =>

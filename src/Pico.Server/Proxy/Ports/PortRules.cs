@@ -31,14 +31,14 @@ internal static class PortRules
     private static string? OfSettings(PortOptions port, ProxyOptions proxy) => port switch
     {
         _ when !EndpointId.IsValid(port.EndpointId) => $"an endpoint ID: {EndpointId.Rule}",
-        { Tls: true } when !proxy.Tls.IsEnabled => "tls only with proxy.tls.certificate-file, whose certificate the port uses",
-        { Alpn: not "", Tls: false } => "alpn only with tls",
-        { Alpn: not "", Protocol: PortProtocol.Http } => "alpn only for TCP, since an HTTP port selects h2 or http/1.1 itself",
-        _ when !Array.TrueForAll(port.AlpnProtocols, IsAlpnName) => "alpn with protocol names joined by +, such as postgresql",
-        { Tokens: true, Open: true } => "either tokens or open",
-        { Tokens: true, Protocol: PortProtocol.Tcp } => "tokens only for HTTP, since a TCP client cannot send one",
-        { Tokens: true } when !proxy.Auth.IsEnabled => "tokens only with proxy.auth, whose keys verify them",
-        { Tokens: false, Open: false } when proxy.Auth.IsEnabled => "a port with the setting tokens (HTTP only) or open (clients need no token), since proxy.auth is set",
+        { Tls: true } when !proxy.Tls.IsEnabled => "'tls' only with proxy.tls.certificate-file, whose certificate the port uses",
+        { Alpn: not "", Tls: false } => "'alpn' only with 'tls'",
+        { Alpn: not "", Protocol: PortProtocol.Http } => "'alpn' only for TCP, since an HTTP port selects h2 or http/1.1 itself",
+        _ when !Array.TrueForAll(port.AlpnProtocols, IsAlpnName) => "'alpn' with protocol names joined by +, such as postgresql",
+        { Tokens: true, Open: true } => "either 'tokens' or 'open', but not both",
+        { Tokens: true, Protocol: PortProtocol.Tcp } => "'tokens' only for HTTP, since a TCP client cannot send a token",
+        { Tokens: true } when !proxy.Auth.IsEnabled => "'tokens' only with proxy.auth, which provides the verification keys",
+        { Tokens: false, Open: false } when proxy.Auth.IsEnabled => "a port with either 'tokens' (HTTP only) or 'open' (clients need no token), since proxy.auth is set",
         _ => null,
     };
 

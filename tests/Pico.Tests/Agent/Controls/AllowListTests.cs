@@ -110,7 +110,7 @@ public sealed class AllowListTests
         Assert.Equal(isAllowed, Parse(rules).Allows(Destination.Parse("agent.corp", 8004)!, IPAddress.Parse("10.2.0.9"), isOwnPort: true));
 
     [Theory]
-    [InlineData("", "allow is empty")]
+    [InlineData("", "the allow list is empty")]
     [InlineData("db.corp", "no valid port")]
     [InlineData("db.corp:*", "no valid port")]
     [InlineData("db.corp:0", "no valid port")]

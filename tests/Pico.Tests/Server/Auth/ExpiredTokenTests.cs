@@ -19,7 +19,7 @@ public sealed class ExpiredTokenTests
     [InlineData("acme-web", "it has the subject tests and permits acme-web, acme-db-*")]
     [InlineData("acme-db-1", "Replace the token if it has expired")]
     [InlineData("acme-wbe", "did you mean acme-web?")]
-    [InlineData("printers", "and the server has no record of one")]
+    [InlineData("printers", "and the server has no record of an earlier agent")]
     public async Task Check_AfterAnExpiredTokenWasRefused_QuotesThatForItsEndpointsOnly(string endpoint, string expected)
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret);

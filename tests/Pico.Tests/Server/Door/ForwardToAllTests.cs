@@ -165,7 +165,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
     [InlineData("POST", "/ports/0123456789abcdeF/acme-db", "404 page not found")]
     [InlineData("POST", "/ports/0123456789abcde/acme-db", "404 page not found")]
     [InlineData("DELETE", "/ports/acme-db", "404 page not found")]
-    [InlineData("POST", $"/ports/{Key}", "400 the target is malformed: after the key and a slash, specify ENDPOINT or ENDPOINT/HOST:PORT")]
+    [InlineData("POST", $"/ports/{Key}", "400 the target is malformed: after /ports/KEY/, specify ENDPOINT or ENDPOINT/HOST:PORT")]
     [InlineData("POST", $"/ports/{Key}/", "400 the target is malformed")]
     [InlineData("POST", $"/ports/{Key}/acme-db:5432", "400 the target is malformed")]
     [InlineData("POST", $"/ports/{Key}/acme?-db", "400 the target is malformed")]

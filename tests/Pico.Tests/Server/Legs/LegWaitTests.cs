@@ -149,7 +149,7 @@ public sealed class LegWaitTests
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
 
         scene.WriteSecret("two words");
-        await scene.Log.WaitForAsync("The agent keeps using the previous one", Patience);
+        await scene.Log.WaitForAsync("The agent keeps using the previous token", Patience);
         await scene.LoseAsync(0);
 
         await client.EchoAsync();

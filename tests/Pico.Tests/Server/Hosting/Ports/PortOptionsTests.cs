@@ -34,7 +34,7 @@ public sealed class PortOptionsTests
     [InlineData("db=nowhere", false, "[host]:port")]
     [InlineData("d b=:15432", false, "an endpoint ID")]
     [InlineData("db=:15432?tls=maybe", false, "does not accept tls=maybe")]
-    [InlineData("db=:15432?alpn=postgresql", false, "alpn only with tls")]
+    [InlineData("db=:15432?alpn=postgresql", false, "'alpn' only with 'tls'")]
     [InlineData("db=:15432?alpn=", false, "does not accept alpn=")]
     [InlineData("db=:15432?open&open=false", false, "open twice")]
     [InlineData("db=:15432,web=:15432", false, "db already uses this one")]
@@ -43,7 +43,7 @@ public sealed class PortOptionsTests
     [InlineData("db=:15432?tls", false, "proxy.tls.certificate-file")]
     [InlineData("db=:15432?tokens", false, "only with proxy.auth")]
     [InlineData("db=:15432", true, "since proxy.auth is set")]
-    [InlineData("db=:15432?tokens&open", true, "either tokens or open")]
+    [InlineData("db=:15432?tokens&open", true, "either 'tokens' or 'open'")]
     [InlineData("db=:15432?tokens&protocol=tcp", true, "only for HTTP")]
     public void Port_ThatIsWrong_IsRefusedWithTheReason(string ports, bool hasAuth, string reason)
     {
