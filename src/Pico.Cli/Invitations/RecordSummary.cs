@@ -65,7 +65,7 @@ internal static class RecordSummary
     {
         { IsPublic: true } =>
             " It is public, so clients can also reach it through the proxy and passthrough ports, if those ports and its access rule allow them.",
-        { Port: null } when !hasClients => " On the proxy port, a client needs a token that names it.",
+        { Port: null } when !hasClients => " On the proxy port, a client needs a token that lists the endpoint's exact ID.",
         _ => "",
     };
 }

@@ -51,7 +51,9 @@ internal sealed class StatusSettings
             "output", OptionTypes.Choice<StatusOutput>(("table", StatusOutput.Table), ("wide", StatusOutput.Wide), ("json", StatusOutput.Json), ("yaml", StatusOutput.Yaml)),
             s => s.Output, (s, v) => s.Output = v,
             "table fits the terminal; wide has all columns; json and yaml have all fields.")
-        .Add("watch", OptionTypes.Switch, s => s.Watch, (s, v) => s.Watch = v, "Refresh on every change until Ctrl-C. Each update is one JSON line or YAML document.")
+        .Add(
+            "watch", OptionTypes.Switch, s => s.Watch, (s, v) => s.Watch = v,
+            "Refresh on every change until Ctrl-C. With JSON or YAML output, each update is one line or document.")
         .Add(
             "search", OptionTypes.AnyText, s => s.Search, (s, v) => s.Search = v,
             "Only rows whose name contains this text. For agents and tunnels, it also searches CLUSTER/NAMESPACE. "

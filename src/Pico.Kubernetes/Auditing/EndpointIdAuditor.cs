@@ -72,7 +72,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
         var remedy = areClaimsEnforced
             ? "auth.serviceAccounts.policy: prefix prevents this."
             : "To prevent this, narrow the namespaces rules for this cluster in the servers' auth.issuers.";
-        return new(ProblemKind.EndpointShared, $"The namespaces {NamespacesOf(serving)} share the requests for the endpoint {id}. {remedy}");
+        return new(ProblemKind.EndpointShared, $"Requests for endpoint {id} are split across namespaces {NamespacesOf(serving)}. {remedy}");
     }
 
     private AgentPod[] AgentsOf(PicoEndpoint endpoint, string server) => !view.IsOurs(endpoint) ? [] : Array.FindAll(

@@ -118,7 +118,7 @@ internal sealed partial class GatewayReconciler(
         if (existing is not null && existing.OwnerUid != uid)
         {
             return leftovers.RulesFor(key.Namespace).IsLeftover(existing)
-                ? new(false, Programming.Pending, $"The controller is replacing the Deployment {key.Name} of an earlier resource. If this persists, delete it.")
+                ? new(false, Programming.Pending, $"Replacing Deployment {key.Name}, left by an earlier resource. If this persists, delete the Deployment.")
                 : taken;
         }
 

@@ -17,7 +17,7 @@ internal static class ClusterDefinitions
             + "cluster.bind-addr. Set on every server.")
         .Add(
             "cluster.join-timeout", OptionTypes.Duration(TimeSpan.Zero), o => o.JoinTimeout, (o, v) => o.JoinTimeout = v,
-            "How long to wait for peers before becoming ready; discovery continues afterward. A failing join (such as a key mismatch) "
+            "How long to wait for peers before becoming ready; discovery continues afterward. Finding a peer it cannot join (wrong key, for example) "
                 + "keeps the server unready.")
         .Add(
             "cluster.bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,

@@ -46,13 +46,13 @@ internal static class ProxyDefinitions
             "Networks whose X-Forwarded-* and Forwarded headers are trusted and passed on. Other senders' headers are replaced.")
         .Add(
             "proxy.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,
-            "Require a PROXY protocol header (v1 or v2). Applies only to proxy.trusted-proxies, if set.")
+            "Require a PROXY protocol header (v1 or v2). Applies to proxy.trusted-proxies if set, otherwise to all connections.")
         .Add(
             "proxy.proxy-protocol-from-http-proxy", OptionTypes.Switch, o => o.ProxyProtocolFromHttpProxy, (o, v) => o.ProxyProtocolFromHttpProxy = v,
             "Also trust X-Forwarded-* and Forwarded from trusted proxies that send the PROXY protocol. Only for HTTP proxies.")
         .Add(
             "proxy.connect-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.ConnectTimeout, (o, v) => o.ConnectTimeout = v,
-            "Total timeout for opening a stream to the service. After a third of this time, another upstream is also tried.")
+            "Total timeout for opening a stream to the service. If an upstream is silent for a third of this time, another is tried in parallel.")
         .Add(
             "proxy.restart-wait", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromMinutes(5), zero: "no wait"), o => o.RestartWait, (o, v) => o.RestartWait = v,
             "How long a request waits for an endpoint that has just lost its last agent, or whose service refuses connections. Once an outage lasts twice this long, requests fail immediately.")

@@ -130,7 +130,7 @@ internal sealed partial class TcpAdmission(
         }
 
         var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit, ClientAccess.LimitOf(caller.Token));
-        var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}' from this client, with its token, or in total.";
+        var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}' (per-client, per-token or total limit).";
         return new(default, permit, error, detail, endpoint, Client: facts.Admitted);
     }
 

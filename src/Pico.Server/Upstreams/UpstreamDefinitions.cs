@@ -19,7 +19,7 @@ internal static class UpstreamDefinitions
             "Networks trusted to report agent addresses (X-Forwarded-For or Forwarded) for status and logs.")
         .Add(
             "upstream.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,
-            "Require a PROXY protocol header (v1 or v2). Applies only to upstream.trusted-proxies, if set.")
+            "Require a PROXY protocol header (v1 or v2). Applies to upstream.trusted-proxies if set, otherwise to all connections.")
         .Add(
             "upstream.max-tunnels", OptionTypes.Number(0, int.MaxValue), o => o.MaxTunnels, (o, v) => o.MaxTunnels = v,
             "Maximum tunnels. Further agents must try another server. 0: no limit.")
@@ -29,7 +29,7 @@ internal static class UpstreamDefinitions
         .Add(
             "upstream.min-resume-timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             o => o.MinResumeTimeout, (o, v) => o.MinResumeTimeout = v,
-            "Resume timeout after an isolated disconnect, capped at resume-timeout. A crashed agent's clients wait this long.")
+            "Minimum resume timeout, used when a single connection closes; capped at resume-timeout. A crashed agent's clients wait this long.")
         .Add(
             "upstream.congestion-control", OptionTypes.Matching("name", CongestionControl.Allowed, CongestionControl.IsValid),
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,

@@ -97,7 +97,7 @@ public sealed class AuditTests
 
         Assert.Equal(await leader.EventAsync("orders", "EndpointShared"), await leader.EventAsync("b", "EndpointShared"));
         await Eventually.TrueAsync(() => leader.Metrics.Problems.Count > 0);
-        Assert.Matches("billing, shop .*auth.issuers", Assert.Single(leader.Metrics.Problems).Text);
+        Assert.Matches(@"billing, shop\. .*auth.issuers", Assert.Single(leader.Metrics.Problems).Text);
         Assert.DoesNotContain(api.Objects("/events/"), e => (string?)e["reason"] == "RegistrationRefused");
         await leader.ReadyAsync("True", "AgentsReady");
     }

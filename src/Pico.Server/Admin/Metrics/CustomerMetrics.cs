@@ -44,7 +44,7 @@ internal sealed class CustomerMetrics
             SeriesLimits.CustomerAgents, MeasureAgents, "{agent}", "A customer's agents connected to this server (top 2,000 customers).");
         meter.CreateObservableGauge(
             "pico.endpoints.offline", () => routes.Offline.All.Count(), "{endpoint}",
-            "Offline endpoints that are expected, or lost their agents in the last day.");
+            "Offline endpoints that are expected to be online or lost their agents in the last day.");
     }
 
     // A node that has not joined the cluster knows no routes, and would report every customer as offline.

@@ -41,7 +41,7 @@ internal sealed class ServerMetrics
         _resumes = meter.CreateCounter<long>("pico.session.resumes", "{attempt}", "Attempts by forwarders to resume a connection on this server.");
         meter.CreateObservableCounter(
             "pico.upstream.ejections", () => _endpoints.All().SelectMany(e => e.MeasureEjections()), "{upstream}",
-            "Upstreams temporarily ejected after connection failures.");
+            "Upstreams temporarily ejected after failing to open streams.");
         meter.CreateObservableCounter(
             "pico.upstream.recoveries", () => _endpoints.All().SelectMany(e => e.MeasureRecoveries()), "{upstream}", "Ejected upstreams that recovered.");
     }
