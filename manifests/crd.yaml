@@ -30,7 +30,7 @@ spec:
       additionalPrinterColumns:
         - name: Endpoint
           type: string
-          description: The name that traffic is sent to.
+          description: The endpoint ID that clients send traffic to.
           jsonPath: .spec.endpointId
         - name: Protocol
           type: string
@@ -88,7 +88,7 @@ spec:
         openAPIV3Schema:
           description: >-
             Exposes a service in this namespace under an endpoint ID: either a port of pods that have the agent sidecar (selector and port), or a Service
-            (serviceRef), for which the controller runs an agent. With remote, it exposes a service in another network as a Service in this cluster.
+            (serviceRef), for which the controller runs an agent. If `remote` is set, it exposes a service in another network as a Service in this cluster.
           type: object
           required: [spec]
           properties:
@@ -172,7 +172,7 @@ spec:
                               type: string
                               maxLength: 63
                 port:
-                  description: "With selector: the port that the pods listen on."
+                  description: "The port that the pods listen on. Requires `selector`."
                   type: integer
                   format: int32
                   minimum: 1
@@ -195,10 +195,11 @@ spec:
                         - rule: "type(self) == int ? self >= 1 && self <= 65535 : self != ''"
                           message: must be a port number (1 to 65535) or port name of the Service
                 remote:
-                  description: "Set remote: {} if agents outside the cluster serve the endpoint. Their token must list its exact ID. Only in Pico's namespace."
+                  description: "Set remote: {} if agents outside the cluster serve the endpoint. Their token must list its exact ID.
+                    Allowed only in Pico's namespace."
                   type: object
                 service:
-                  description: "With remote: the controller creates a Service with this resource's name that routes to the endpoint."
+                  description: "Requires `remote`. The controller creates a Service, named after this resource, that routes to the endpoint."
                   type: object
                   required: [port]
                   properties:
@@ -343,25 +344,25 @@ spec:
                 hostHeader:
                   description: >-
                     Overrides the Host header sent to the service, such as localhost:5173.
-                    The value "local" uses the address that the agent connects to, and also sets origin.
+                    The value "local" uses the address that the agent connects to, and also sets `origin`.
                     That address is localhost:PORT for pods, and SERVICE.NAMESPACE.svc:PORT for a Service.
                   type: string
                   maxLength: 260
                   pattern: '^[-A-Za-z0-9._:\[\]]+$'
                 origin:
-                  description: Overrides the Origin header of requests from the endpoint's own pages. Use a value such as http://localhost:5173, or local.
+                  description: Overrides the Origin header of requests from the endpoint's own pages. Use "local" or a URL such as http://localhost:5173.
                   type: string
                   maxLength: 270
                   pattern: '^(local|https?://[-A-Za-z0-9._:\[\]]+/?)$'
                 forwarded:
                   description: >-
                     If set to "address", the service gets X-Forwarded-For, but no forwarded host, port or protocol.
-                    Use it for an application that compares those with a replaced Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
+                    Use it if the application compares those values with an overridden Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
                   type: string
                   enum: [address]
                 sessionPersistence:
                   description: >-
-                    Session affinity (sticky sessions) routes a client's requests to the same agent. Use it with selector. With serviceRef, the Service still
+                    Session affinity (sticky sessions) routes a client's requests to the same agent. Use it with `selector`. With serviceRef, the Service still
                     chooses the pod.
                   type: object
                   properties:
@@ -403,7 +404,7 @@ spec:
                   maximum: 1000000
                 access:
                   description: >-
-                    Access control, in addition to what the servers' port requires. Any key other than token, basic, preflight and networks is invalid, and
+                    Access control, in addition to the server port's authentication. Any key other than token, basic, preflight and networks is invalid, and
                     denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
                   type: object
                   minProperties: 1
@@ -414,7 +415,7 @@ spec:
                       message: specify token, basic, preflight or networks
                   properties:
                     token:
-                      description: Require a token, even if the port does not.
+                      description: Require a token, even if the server port does not require one.
                       type: boolean
                     basic:
                       description: Require a token, and also accept it as the password of HTTP Basic authentication.
@@ -443,7 +444,8 @@ spec:
                   minimum: 1
                   maximum: 16
                 server:
-                  description: "With serviceRef: the upstream port of another Pico, such as wss://pico.example.com. The agents verify it with the system's CAs."
+                  description: "With serviceRef: the upstream port of another Pico installation, such as wss://pico.example.com.
+                    The agents verify it with the system's CAs."
                   type: string
                   maxLength: 500
                   pattern: ^(ws|wss|http|https)://[^/?#@]+(/[^?#]*)?$
@@ -468,7 +470,7 @@ spec:
                   type: integer
                   format: int64
                 claim:
-                  description: When the resource claimed its endpoint ID. Of several resources with the same ID, the earliest owns it.
+                  description: When the resource claimed its endpoint ID. If several resources have the same ID, the earliest claim wins.
                   type: object
                   required: [endpointId, since]
                   properties:
@@ -496,7 +498,7 @@ spec:
                   description: The name and port of a remote endpoint's Service.
                   type: string
                 targetPort:
-                  description: The port that the servers open for that Service.
+                  description: The port that the servers open for a remote endpoint's Service.
                   type: integer
                   format: int32
                 tokenExpires:
@@ -570,7 +572,7 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
-    - description: Reported by the customer's first agent.
+    - description: The version of the customer's first listed agent.
       jsonPath: .status.agents[0].version
       name: Version
       type: string
@@ -593,8 +595,9 @@ spec:
     schema:
       openAPIV3Schema:
         description: A customer whose agents may connect, and the endpoints that they
-          may register. Deleting or suspending it disconnects them. Generated by `pico
-          invite`. It holds no secret, and takes effect only in Pico's own namespace.
+          may register. Deleting or suspending a PicoCustomer disconnects its agents.
+          Generated by `pico invite`. It holds no secret, and takes effect only in
+          Pico's own namespace.
         properties:
           apiVersion:
             type: string
@@ -605,12 +608,13 @@ spec:
           spec:
             properties:
               clients:
-                description: The ServiceAccounts whose pods may reach its endpoints,
-                  each as NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Such a pod connects
-                  using the annotation pico.dev/forward, and reaches only agents that
-                  have authenticated with this customer's secret. Removing an item
-                  closes its connections. An invalid item allows no one. Servers before
-                  0.4.0 suspend any PicoCustomer that has this field.
+                description: The ServiceAccounts whose pods may reach this customer's
+                  endpoints, each as NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Such
+                  a pod connects using the annotation pico.dev/forward, and reaches
+                  only agents that have authenticated with this customer's secret.
+                  Removing an item closes its connections. An invalid item admits
+                  no pod. Servers before 0.4.0 suspend any PicoCustomer that has this
+                  field.
                 items:
                   maxLength: 317
                   type: string
@@ -628,7 +632,7 @@ spec:
                       format: date-time
                       type: string
                     sha256:
-                      description: The hash of the secret, as pico invite prints it.
+                      description: The hash of the secret, as printed by `pico invite`.
                       maxLength: 128
                       type: string
                   required:
@@ -646,8 +650,8 @@ spec:
                 items:
                   properties:
                     access:
-                      description: Access control, in addition to what the servers'
-                        port requires. Any key other than token, basic, preflight
+                      description: Access control, in addition to the server port's
+                        authentication. Any key other than token, basic, preflight
                         and networks is invalid, and denies all access. To verify
                         tokens, the servers need the keys in the chart's auth.clients.
                       minProperties: 1
@@ -676,7 +680,8 @@ spec:
                           description: Allow CORS preflight requests without a token.
                           type: boolean
                         token:
-                          description: Require a token, even if the port does not.
+                          description: Require a token, even if the server port does
+                            not require one.
                           type: boolean
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -686,8 +691,8 @@ spec:
                           || has(self.networks)
                     forwarded:
                       description: If set to "address", the service gets X-Forwarded-For,
-                        but no forwarded host, port or protocol. Use it for an application
-                        that compares those with a replaced Host or Origin. Sidecars
+                        but no forwarded host, port or protocol. Use it if the application
+                        compares those values with an overridden Host or Origin. Sidecars
                         before 0.7.0 do not serve such an endpoint.
                       enum:
                       - address
@@ -832,9 +837,9 @@ spec:
                       type: string
                     port:
                       description: The port of the Service CUSTOMER-NAME, which the
-                        controller creates together with a remote PicoEndpoint. Without
-                        it, there is no Service. Clients then use pico.dev/forward
-                        or the SOCKS5 and HTTP proxy, or you create that PicoEndpoint
+                        controller creates together with a remote PicoEndpoint. If
+                        omitted, neither is created. Clients then use pico.dev/forward
+                        or the SOCKS5 and HTTP proxy, unless you create the PicoEndpoint
                         yourself.
                       format: int32
                       maximum: 65535
@@ -842,7 +847,7 @@ spec:
                       type: integer
                     protocol:
                       description: The service's protocol, as in a PicoEndpoint. Defaults
-                        to HTTP if port is set, and otherwise to any protocol.
+                        to HTTP if `port` is set; otherwise, any protocol is allowed.
                       enum:
                       - HTTP
                       - H2C
@@ -852,7 +857,7 @@ spec:
                       type: string
                     public:
                       description: Allows any client to connect through the proxy
-                        port, `pico forward` or TLS passthrough port. By default,
+                        port, `pico forward` or the TLS passthrough port. By default,
                         the endpoint is reachable only through its Service or dedicated
                         port, by the listed clients, and with tokens that list its
                         exact ID.
@@ -896,8 +901,8 @@ spec:
                   - message: name must be lowercase letters and digits, without hyphens;
                       the customer's name is added as a prefix
                     rule: self.name.matches('^[a-z0-9]+$')
-                  - message: from applies only to a Service; set port too, or remove
-                      the from field
+                  - message: the 'from' field applies only to a Service; set port
+                      too, or remove 'from'
                     rule: has(self.port) || !has(self.from)
                   - message: hostHeader, origin, forwarded, responseTimeout and Cookie
                       or Header session persistence apply only to HTTP, not TCP
@@ -905,7 +910,7 @@ spec:
                       || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                       || has(self.sessionPersistence) && self.sessionPersistence.type
                       != ''Address'')'
-                  - message: only the agent can resolve local; use explicit values
+                  - message: only the agent can resolve 'local'; use explicit values
                       for hostHeader and origin, or set them in the agent's config
                       file
                     rule: '!(has(self.hostHeader) && self.hostHeader == ''local''
@@ -1005,8 +1010,7 @@ spec:
                   type: string
                 type: array
               lastRefusal:
-                description: The last tunnel or registration of this customer that
-                  a server refused.
+                description: This customer's most recently refused tunnel or registration.
                 properties:
                   address:
                     type: string
@@ -1017,8 +1021,8 @@ spec:
                     type: string
                 type: object
               lastSeen:
-                description: While no agent is connected, when and why the last one
-                  disconnected.
+                description: When and why the last agent disconnected. Set while no
+                  agent is connected.
                 properties:
                   address:
                     type: string

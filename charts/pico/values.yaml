@@ -1,4 +1,4 @@
-# Every value of the chart, with its default. `helm show values charts/pico` prints this file.
+# All chart values and their defaults. `helm show values charts/pico` prints this file.
 
 # -- For `condition: pico.enabled` in an umbrella chart. It has no effect by itself.
 enabled: true
@@ -10,15 +10,15 @@ fullnameOverride: ""
 commonLabels: {}
 # -- Annotations for every object.
 commonAnnotations: {}
-# -- When the cleanup Job and the test pods are rendered. auto: only when Helm talks to a cluster, so that the output of helm template can be applied as is.
-# always: for tools that only render but understand Helm's hooks. For Argo CD, see docs/chart.md#gitops-with-argo-cd-or-flux.
+# -- When the cleanup Job and the test pods are rendered. auto: only when Helm talks to a cluster, so `helm template` output can be applied as is.
+# always: for render-only tools that support Helm hooks. For Argo CD, see docs/chart.md#gitops-with-argo-cd-or-flux.
 hooks: auto
-# -- PreferDualStack or RequireDualStack gives the Services, including your customers', an IPv4 and an IPv6 address. SingleStack removes the second one.
+# -- PreferDualStack or RequireDualStack gives the Services, including your customers', an IPv4 and an IPv6 address. SingleStack removes the secondary address.
 # Empty: Kubernetes gives a new Service one address, and existing Services keep their policy.
 # If the cluster rejects the policy, each resource reports AdmissionRefused, and its Service is left unchanged.
 ipFamilyPolicy: ""
 
-# -- false leaves runAsUser, runAsGroup and fsGroup to the platform, as OpenShift requires.
+# -- If false, the platform assigns runAsUser, runAsGroup and fsGroup, as OpenShift requires.
 fixedIds: true
 # -- The security context of Pico's pods, on top of the restricted Pod Security Standard.
 podSecurityContext: {runAsUser: 1654, runAsGroup: 1654, fsGroup: 1654}
@@ -32,7 +32,7 @@ images:
   pullSecrets: []
   # -- Names of image pull Secrets for agents, in each agent's namespace. They are appended to the pod's imagePullSecrets.
   agentPullSecrets: []
-  # -- Copy those Secrets from the release's namespace to every namespace with an agent. Anyone who can create a pod there can then read them.
+  # -- Copy the agentPullSecrets from the release's namespace to every namespace with an agent. Anyone who can create a pod there can then read them.
   copyAgentPullSecrets: false
   server:
     repository: pico-server
@@ -45,7 +45,7 @@ images:
     repository: pico-agent
     # -- Default: the chart's appVersion.
     tag: ""
-    # -- Takes precedence over the tag. If this image has a different version than the controller, also set tag, so the controller knows its version.
+    # -- Takes precedence over the tag. If the agent and controller versions differ, also set `tag`, so the controller knows the agent's version.
     digest: ""
     pullPolicy: IfNotPresent
 
@@ -80,12 +80,12 @@ server:
     proxy: 8000
     # -- The port for agents.
     upstream: 8001
-    # -- The port for other servers (UDP and TCP).
+    # -- The port for server-to-server traffic (UDP and TCP).
     gossip: 8002
     # -- The port for health checks, metrics and the status page.
     admin: 8003
-  # -- Server port range; each remote PicoEndpoint's Service uses one port. "" disables remote endpoints and PicoCustomers.
-  # A Service whose port is outside a new range is down until all servers have that range, so never narrow it.
+  # -- Range of server ports, one per remote PicoEndpoint's Service. "" disables remote endpoints and PicoCustomers.
+  # Never narrow the range: a Service whose port falls outside it is down until all servers are updated.
   servicePorts: 20000-29999
   # TLS termination: names of Secrets of type kubernetes.io/tls. Renewed certificates are reloaded without a restart.
   tls:
@@ -142,7 +142,7 @@ server:
     enabled: false
     minReplicas: 3
     maxReplicas: 10
-    # -- When Helm only renders (helm template, Argo CD), replicas is set to minReplicas, because removing the field scales to 1. Set to true to omit it.
+    # -- When Helm only renders (helm template, Argo CD), replicas is set to minReplicas, because removing it scales to 1. If true, replicas is omitted.
     omitReplicas: false
     targetCPUUtilizationPercentage: 70
     # -- Additional metrics, in autoscaling/v2 format.
@@ -159,15 +159,15 @@ server:
     minAvailable: null
     # -- IfHealthyBudget or AlwaysAllow; rendered for Kubernetes 1.27 and later.
     unhealthyPodEvictionPolicy: null
-  # -- Spreads servers across Kubernetes nodes and zones where possible. Set [] to disable this, or provide your own constraints. The chart adds a missing
-  # labelSelector and, from Kubernetes 1.27, matchLabelKeys, which keeps the spread after a rolling update. On nodes without a zone label, the first constraint
-  # would disable the second, so it becomes a preferred podAntiAffinity unless you give it a labelSelector.
+  # -- Spreads servers across Kubernetes nodes and zones where possible. Set [] to disable this, or provide your own constraints. The chart adds labelSelector
+  # if missing, and matchLabelKeys (Kubernetes 1.27+) to preserve the spread across rolling updates. The default zone constraint would disable the second
+  # constraint on nodes without a zone label, so the chart makes it a preferred podAntiAffinity unless you add a labelSelector.
   topologySpreadConstraints:
     - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}
     - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway}
   affinity: {}
   nodeSelector: {}
-  # -- Servers are stateless, so a pod on a failed Kubernetes node is replaced after 30 seconds instead of five minutes. This also moves a replacement that was
+  # -- Servers are stateless, so a pod on a failed Kubernetes node is replaced after 30 seconds instead of five minutes. This also applies to replacement pods
   # scheduled on the failed node.
   tolerations:
     - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
@@ -195,14 +195,14 @@ cluster:
   domain: cluster.local
   gossipKey:
     # -- An existing Secret with the gossip keys. By default, the chart creates RELEASE-gossip on install, keeps it across upgrades, and deletes it on
-    # uninstall. If Helm only renders (helm template, most GitOps tools), the controller creates it. A rendered release without a controller requires an
+    # uninstall. If Helm only renders (helm template, most GitOps tools), the controller creates it. A render-only installation without a controller requires an
     # existing Secret.
     existingSecret: ""
     # -- The Secret's data keys to read. Each holds gossip keys (32 bytes in base64), one per line. The first key encrypts, and all keys decrypt.
     entries: [keys]
 
 # Authentication. Each keysSecret names a Secret with token verification keys; the values below it select its data keys. Without a Secret, no token
-# is required. Agents still need one unless serviceAccounts is disabled and issuers is empty.
+# is required, except from agents when `serviceAccounts` is enabled or `issuers` is set.
 auth:
   # Agents authenticate with their pods' ServiceAccount tokens (audience: injector.agent.tokenAudience), and need no Secret. So do the clients that a
   # PicoCustomer lists (audience: pico-clients.NAMESPACE.RELEASE).
@@ -234,9 +234,9 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- If true, a token without the pico.endpoints claim permits no endpoints; otherwise, all endpoints.
+    # -- If true, a token without the pico.endpoints claim permits no endpoints; if false, every endpoint.
     requireEndpoints: false
-    # -- Revoked tokens, by subject, jti or fingerprint (sha256:…). Adding one closes its open connections without restarting the servers.
+    # -- Revoked tokens, by subject, jti or fingerprint (sha256:…). Revoking a token closes its connections without restarting the servers.
     revoked: []
   clients:
     # -- The Secret with token verification keys for the proxy port. Also set secretEntries, publicKeyEntries or jwksEntry.
@@ -251,9 +251,9 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- If true, a token without the pico.endpoints claim permits no endpoints; otherwise, all endpoints.
+    # -- If true, a token without the pico.endpoints claim permits no endpoints; if false, every endpoint.
     requireEndpoints: false
-    # -- Revoked tokens, as for agents. Also accepts a client's ServiceAccount as NAMESPACE/NAME, which does not require keysSecret.
+    # -- Revoked tokens (see auth.agents.revoked). Also accepts a client's ServiceAccount as NAMESPACE/NAME, which does not require keysSecret.
     revoked: []
   operators:
     # -- The Secret with token verification keys for the admin port. Also set secretEntries, publicKeyEntries or jwksEntry.
@@ -268,7 +268,7 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- Revoked tokens, as for agents.
+    # -- Revoked tokens (see auth.agents.revoked).
     revoked: []
 
 # The controller reconciles PicoEndpoints and PicoCustomers, and injects agents into annotated pods.
@@ -350,7 +350,7 @@ injector:
   annotations: {}
   # -- auto: native sidecars if the API server and all kubelets are 1.29 or later. native: checks only the API server. container: plain containers.
   sidecarMode: auto
-  # -- Agent sidecars, and the agents of a serviceRef. A pod's annotations override server, serverCa, config and resources (docs/sidecars.md).
+  # -- Settings for agent sidecars and serviceRef agents. A pod's annotations override server, serverCa, config and resources (docs/sidecars.md).
   agent:
     # -- Where agents connect, such as wss://agents.example.com. Default: the upstream Service of this release.
     server: ""
@@ -362,12 +362,12 @@ injector:
     tokenAudience: pico
     # -- Default options of `pico agent` (docs/configuration.md), as a map: {http-proxy: "http://proxy.example.com:3128", log: {level: debug}}. Accepts the
     # options that annotations accept, except `server` and `endpoints`. For a private CA, use --set-file injector.agent.config.server-tls.ca=ca.pem.
-    # server-tls applies only to agents of injector.agent.server, and http-proxy is not used for this release's own Services. Forward sidecars use only `log`.
+    # server-tls applies only to agents using injector.agent.server; http-proxy is not used for this release's own Services. Forward sidecars use only `log`.
     # Anyone who can read a pod can read these values.
     config: {}
-    # -- Node selector for the agents of a serviceRef.
+    # -- Node selector for the agents of PicoEndpoints with serviceRef.
     nodeSelector: {}
-    # -- Tolerations for the agents of a serviceRef.
+    # -- Tolerations for the agents of PicoEndpoints with serviceRef.
     tolerations: []
     resources:
       requests: {cpu: 10m, memory: 24Mi}
@@ -398,7 +398,7 @@ rbac:
 signUp:
   # -- ServiceAccounts of your application, each as {name, namespace}, which may then create and watch PicoCustomers. See docs/sign-up.md.
   serviceAccounts: []
-  # -- Also let them update and delete every PicoCustomer. They can then add themselves to any customer's clients.
+  # -- Also let these ServiceAccounts update and delete any PicoCustomer. They can then add themselves to any customer's clients.
   mayChange: false
 
 ingress:
@@ -437,7 +437,7 @@ gateway:
 gke:
   # -- Point load balancer health checks at /ready on the admin port, with a BackendConfig per Ingress, or a HealthCheckPolicy and a GCPBackendPolicy per route.
   enabled: false
-  # -- How long a response or a WebSocket may last. Google's default is 30.
+  # -- How long a response or a WebSocket may last. Google's default is 30 seconds.
   timeoutSeconds: 86400
 
 networkPolicy:
@@ -462,7 +462,7 @@ monitoring:
     # -- A PodMonitor for the agents in all watched namespaces. Defaults to podMonitor.enabled. Can also be used with serviceMonitor.
     agents: null
     interval: 30s
-    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, naming its own Helm release.
+    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME} (its Helm release name).
     labels: {}
     # -- Credentials for scraping the admin port if auth.operators requires a token, such as {credentials: {name: my-token, key: pico-token}}.
     authorization: {}
@@ -470,7 +470,7 @@ monitoring:
   serviceMonitor:
     enabled: false
     interval: 30s
-    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, naming its own Helm release.
+    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME} (its Helm release name).
     labels: {}
     # -- Credentials for scraping the admin port if auth.operators requires a token, such as {credentials: {name: my-token, key: pico-token}}.
     authorization: {}
@@ -478,7 +478,7 @@ monitoring:
   # -- Alerts (files/alerts.yaml), as a PrometheusRule.
   prometheusRule:
     enabled: false
-    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME}, naming its own Helm release.
+    # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME} (its Helm release name).
     labels: {}
     # -- Base URL of your copy of docs/, for the alerts' runbook_url, such as https://docs.example.com/pico/.
     runbookBase: ""
@@ -495,9 +495,9 @@ tests:
   enabled: true
   # -- A Secret in the release's namespace with an agent token under the key pico-token. By default, the test uses its ServiceAccount token.
   agentTokenSecret: ""
-  # -- A Secret with a client token under pico-token. Needed if auth.clients requires tokens.
+  # -- A Secret with a client token under the key pico-token. Needed if auth.clients requires tokens.
   clientTokenSecret: ""
-  # -- A Secret with an operator token under pico-token. Needed if auth.operators requires tokens.
+  # -- A Secret with an operator token under the key pico-token. Needed if auth.operators requires tokens.
   operatorTokenSecret: ""
   # -- The CA bundle that the test trusts for TLS. Defaults to injector.agent.serverCa (same format).
   ca: ""

@@ -127,7 +127,7 @@ public sealed class AgentOptions
         if (!Tunnel.Lines.CongestionControl.IsValid(CongestionControl))
             errors.Add($"\"{CongestionControl}\" is not a valid congestion control algorithm; use {Tunnel.Lines.CongestionControl.Allowed}.");
         if (MaxBandwidth is not (0 or (>= Bandwidth.Least and <= Bandwidth.Greatest)))
-            errors.Add($"The bandwidth is {MaxBandwidth} bits per second; specify {Bandwidth.Least} to {Bandwidth.Greatest}, or 0 for no limit.");
+            errors.Add($"The bandwidth limit is {MaxBandwidth} bits per second; specify {Bandwidth.Least} to {Bandwidth.Greatest}, or 0 for no limit.");
         RequireRange(Connections, 1, 16, "The number of connections", errors);
         RequireRange(MaxConcurrentConnects, 1, ushort.MaxValue, "The number of concurrent connection attempts", errors);
         RequirePositive(ReconnectMinDelay, "The minimum reconnect delay", errors);

@@ -15,7 +15,7 @@ public sealed class AgentSettings
 
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(10);
     private static readonly ChangeRule OpensIfSet = ChangeRule.Opens<string>(value => value.Length == 0);
-    private static readonly ChangeRule OnlyTiming = ChangeRule.Harmless("it only says when the agent tries again, or gives up");
+    private static readonly ChangeRule OnlyTiming = ChangeRule.Harmless("it only affects when the agent retries or gives up");
 
     /// <summary>The options of the verb.</summary>
     public static OptionSet<AgentSettings> Definitions { get; } = new OptionSet<AgentSettings>()
@@ -26,16 +26,16 @@ public sealed class AgentSettings
                 EndpointSpecParser.Parse, spec => spec.ToString(), (values, errors) => EndpointMapping.Read(values, (_, error) => errors.Add(error))?.ToString()),
             s => s.Agent.Endpoints, (s, v) => s.Agent.Endpoints = v,
             "Endpoints to serve, as ID/ADDRESS; also accepted as arguments. ADDRESS is a port on localhost (127.0.0.1 or ::1) or host:port, "
-            + "optionally prefixed with http://, https://, h2c://, h2:// or tcp://. Settings follow as a query: ?health=/ready&health-interval=5s, "
+            + "optionally prefixed with http://, https://, h2c://, h2:// or tcp://. Append settings as a query string: ?health=/ready&health-interval=5s, "
             + "?ca=ca.pem, ?until=2027-01-31T18:00Z. With proxy://?allow=db.corp:5432+10.2.0.0/24:443, clients pick a destination via SOCKS5 or HTTP CONNECT.",
-            effect: ChangeRule.Harmless("each endpoint is judged by its address and its settings"))
+            effect: ChangeRule.Harmless("each endpoint's address and settings are evaluated separately"))
         .Add(
             "endpoints-file", SharedOptions.File, s => s.EndpointsFile, (s, v) => s.EndpointsFile = v,
             "YAML file with more endpoints. Reloaded on change. It need not exist at startup.", effect: ChangeRule.OfFile(FileUse.Obeyed))
         .Add(
             "pod-labels-file", SharedOptions.File, s => s.PodLabelsFile, (s, v) => s.PodLabelsFile = v,
             "Pod labels file (downward API), for a shared endpoints file. An endpoint with a selector is served only on matching pods. "
-            + "Reloaded on change. If its directory has a pico-ready file, the agent registers only while that contains 'true'.",
+            + "Reloaded on change. If its directory has a pico-ready file, the agent registers only while that file contains 'true'.",
             effect: ChangeRule.Widens.Naming(FileUse.Read))
         .Rule("pod-labels-file", s => s.PodLabelsFile.Length > 0 && s.EndpointsFile.Length == 0 ? "has no effect alone; specify --endpoints-file too" : null)
         .Rule("endpoints", s => s.Agent.Endpoints.Count == 0 && s.EndpointsFile.Length == 0 ? "nothing to serve; use --endpoints or --endpoints-file" : null)
@@ -85,7 +85,7 @@ public sealed class AgentSettings
             "server", OptionTypes.List(SharedOptions.Server), o => o.Servers, (o, v) => o.Servers = v,
             "URLs of the servers' upstream port. Tunnels are assigned to them round-robin.",
             effect: ChangeRule.By<IReadOnlyList<Uri>>(
-                "fewer servers, or another order, let nobody new in", (before, after) => after.Except(before).Any() ? Effect.Widens : Effect.Changes))
+                "removing or reordering servers grants no new access", (before, after) => after.Except(before).Any() ? Effect.Widens : Effect.Changes))
         .Rule("server", o => o.Servers.Count == 0 ? "is empty; specify a server's upstream port, such as ws://localhost:8001" : null)
         // In a pod it may come after the agent.
         .AddServerTls(o => o.ServerTls, (o, v) => o.ServerTls = v, o => o.Servers, caFile: SharedOptions.File)
@@ -121,7 +121,7 @@ public sealed class AgentSettings
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,
             "TCP congestion control for tunnels, if the kernel permits. 'system' uses the kernel's default.",
             effect: ChangeRule.By<string>(
-                "the system's own choice takes the usual share of the line",
+                "the system default uses a normal share of the bandwidth",
                 (_, after) => after == Tunnel.Lines.CongestionControl.OfSystem ? Effect.Changes : Effect.Widens))
         .Add(
             "max-bandwidth", new BandwidthType(), o => o.MaxBandwidth, (o, v) => o.MaxBandwidth = v,
@@ -147,9 +147,9 @@ public sealed class AgentSettings
         .Add(
             "connection-log", OptionTypes.Matching("output", "stdout, or a file path", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal)),
             o => o.ConnectionLog, (o, v) => o.ConnectionLog = v,
-            "Where to log service connections: stdout or a file (reopened after rotation). Each produces one JSON line, or two if long-lived. "
+            "Where to log service connections: stdout or a file (reopened after rotation). Each connection produces one JSON line, or two if long-lived. "
             + "Disabled if unset.",
-            effect: ChangeRule.By<string>("a first log records more", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens)
+            effect: ChangeRule.By<string>("enabling the log does not widen access", (before, _) => before.Length == 0 ? Effect.Changes : Effect.Widens)
                 .Naming(FileUse.Written))
         .Warning("connection-log", o => LogFileName.FindDoubt(o.ConnectionLog, toSwitchOff: "omit the option"))
         .Add(
@@ -158,6 +158,6 @@ public sealed class AgentSettings
             "Lets other hosts call GET /drain/KEY on the agent's port. A local POST /drain needs no key.", secret: true, effect: OpensIfSet)
         .Add(
             "strict-readiness", OptionTypes.Switch, o => o.StrictReadiness, (o, v) => o.StrictReadiness = v,
-            "Fail /ready whenever no endpoint is registered. By default, /ready succeeds after the first registration or 30 s, "
-            + "until the agent drains.", effect: ChangeRule.Harmless("it only changes an answer of the agent's own port"));
+            "Fail /ready whenever no endpoint is registered. By default, /ready succeeds after the first registration or after 30 s, "
+            + "until the agent drains.", effect: ChangeRule.Harmless("it only affects the agent's /ready response"));
 }

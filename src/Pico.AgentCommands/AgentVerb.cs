@@ -25,7 +25,7 @@ public static class AgentVerb
             Summary = "Run an agent: expose local services through a Pico server.",
             Details =
                 "Opens outbound tunnels to a Pico server, registers endpoints and forwards their traffic to your services: HTTP, WebSocket, "
-                + "gRPC (h2c://, h2://) or TCP (tcp://). The agent always reconnects. SIGTERM or Ctrl-C drains it: other agents take over while "
+                + "gRPC (h2c://, h2://) or TCP (tcp://). The agent always reconnects. SIGTERM or Ctrl-C drains the agent: other agents take over while "
                 + "requests in flight finish. If there is no other agent, it keeps serving until they finish.",
             Examples =
             [

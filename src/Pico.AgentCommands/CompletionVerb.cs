@@ -18,7 +18,7 @@ public static class CompletionVerb
             Summary = "Print the completion script for bash, zsh or fish.",
             Details =
                 "Prints a shell script that completes commands, options, values, files and server-side names. Each completion runs this binary, which "
-                + "waits at most a second for the server. See --help for how to load it.",
+                + "waits at most a second for the server. See --help for how to load the script.",
             Examples =
             [
                 ("For bash; add it to ~/.bashrc to make it permanent", $"source <({program} completion bash)"),

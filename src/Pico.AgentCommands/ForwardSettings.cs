@@ -35,7 +35,7 @@ public sealed class ForwardSettings
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, OptionTypes.ExistingFile,
-            "Checked for each new connection. Changes from another host apply within 5 s.")
+            "Checked for changes on each new connection. Edits from another host (network storage) apply within 5 s.")
         .Add(
             "server-connect-timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), o => o.ServerConnectTimeout, (o, v) => o.ServerConnectTimeout = v,
             "Timeout for connecting to each server address.")
@@ -52,7 +52,7 @@ public sealed class ForwardSettings
             secret: true)
         .Add(
             "ports-file", SharedOptions.File, o => o.PortsFile, (o, v) => o.PortsFile = v,
-            "For PORT=*: file that preserves addresses across restarts, in a writable directory. If unset, workers must request them again.");
+            "For PORT=*: file that preserves addresses across restarts. Its directory must be writable. If unset, workers must request addresses again.");
 
     // A sidecar starts without the file, which the kubelet brings when its ConfigMap is made.
     private static bool LacksCaFile(PortForwarderOptions options) =>

@@ -62,7 +62,7 @@ public static class SharedOptions
         .Add(
             "token", OptionTypes.Matching("token", "printable ASCII without spaces, at most 16 KiB; without the word Bearer", TokenSource.IsToken), get, set,
             "Token (JWT or customer's secret) for the server. Other local users can see arguments, so prefer token-file or the environment variable.",
-            secret: true, effect: ChangeRule.Harmless("the vendor's own server judges it, and it permits nothing on this machine"))
+            secret: true, effect: ChangeRule.Harmless("the token is checked by the vendor's server and grants no access to this machine"))
         .Add("token-file", file, getFile, setFile, $"File with the token for the server. {fileIs}", effect: ChangeRule.OfFile(FileUse.Sent))
         .Rule("token", o => get(o).Length > 0 && getFile(o).Length > 0 ? "cannot be combined with token-file; specify only one" : null);
 }

@@ -33,7 +33,7 @@ internal sealed class ControllerMetrics
         meter.CreateObservableGauge("pico.controller.pods.missed", () => MissedPods(), "{pod}", "Pods that request an agent but were created without one.");
         meter.CreateObservableGauge(
             "pico.controller.problems", () => Enum.GetValues<ProblemKind>().Select(kind => new Measurement<int>(Problems.Count(p => p.Kind == kind), Label("kind", kind))),
-            "{problem}", "Problems that the leading controller finds in the cluster. The Events of its Deployment describe them.");
+            "{problem}", "Cluster problems found by the leader. For details, see the Events of the controller's Deployment.");
         meter.CreateObservableGauge(
             "pico.controller.certificate.remaining", () => CertificateRemaining() is { } left ? [new Measurement<double>(left.TotalSeconds)] : Array.Empty<Measurement<double>>(),
             "s", "Time until the webhook's certificate expires.");

@@ -85,7 +85,7 @@ public static class ClusterHealth
     private static ClusterFinding? JudgeIngress(DateTimeOffset end, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
-        var reason = $"The ingress certificate that agents last saw is valid until {time}. They detect a renewal only when they connect.";
+        var reason = $"The ingress certificate that agents last saw is valid until {time}. Agents detect a renewal only when they connect.";
         return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, Ingress, reason) : null;
     }
 

@@ -42,7 +42,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     }
 
     private static (HealthCause, string?) WhyRefused(Refusal refusal) => refusal.IsOutdated
-        ? (HealthCause.RecordChanged, "Its agent was refused before the PicoCustomer last changed. A running agent retries within a minute.")
+        ? (HealthCause.RecordChanged, "The PicoCustomer has changed since its agent was refused. A running agent retries within a minute.")
         : (HealthCause.Refused, refusal.Reason);
 
     private EndpointHealth Assess(EndpointFacts endpoint, DateTimeOffset now)
@@ -74,7 +74,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
         var refusal = Presence.LastRefusal?.At < (loss?.Since ?? departure?.At) ? null : Presence.LastRefusal;
         var answer = refusal is { IsOutdated: false } && !Suspension.IsNamedIn(refusal.Reason) ? refusal.Reason : null;
         if (HasAgent)
-            return (WhyUnregistered(now), answer ?? "Its agent is connected, but has registered none of its endpoints.");
+            return (WhyUnregistered(now), answer ?? "Its agent is connected, but has registered none of the customer's endpoints.");
         if (NodeWithoutRecords is { } node)
             return (HealthCause.RecordsNotRead, $"Server {node} has not loaded the PicoCustomers, so it rejects all customers.");
         if (Record.Credentials.All(credential => credential.Expires <= now))

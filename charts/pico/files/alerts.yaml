@@ -125,7 +125,7 @@ groups:
           summary: 'A certificate ({{ $labels.port }}) has expired'
           description: >-
             New connections fail. Open tunnels continue, but an agent that loses its connection cannot reconnect.
-            In the status, that looks like a failure of the customer's network.
+            In Pico's status, this resembles a failure of the customer's network.
           cause: 'The certificate was not renewed, or the new files are unusable.'
           remedy: >-
             Replace the certificate, and agents reconnect automatically.
@@ -193,7 +193,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'TCP connections to {{ $labels.endpoint }} are failing ({{ $labels.cause }})'
-          description: 'For several minutes, more than 5% of them have failed, or a client with a token was refused. The client sees only a reset.'
+          description: 'For several minutes, more than 5% of connections have failed, or a client with a token was refused. The client sees only a reset.'
           cause: >-
             `not_admitted`: the PicoCustomer's `clients` omits the pod's ServiceAccount, or the endpoint rejects the token.
             `unknown_endpoint`: the ID is mistyped or deleted. `address`: the endpoint's `access` denies the address of a client without a token.
@@ -238,7 +238,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Responses from {{ $labels.endpoint }} are slow'
-          description: 'More than 1% of them take over 2.5 s to begin.'
+          description: 'More than 1% of responses take over 2.5 s to start.'
           cause: 'The service, the network or the server is slow.'
           remedy: >-
             If `pico_agent_tunnel_round_trip_seconds` is high, check the network. If other endpoints are also slow, check the server.
@@ -299,7 +299,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'An agent has no tunnel'
-          description: 'Clients cannot reach its services through it.'
+          description: 'Clients cannot reach services through this agent.'
           cause: 'The agent cannot reach a server, or its token is rejected.'
           remedy: 'See [An agent is not connected](runbook.md#an-agent-is-not-connected).'
           runbook_url: 'runbook.md#picoagentnotconnected'
@@ -376,7 +376,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Annotated pods are running without their sidecar'
-          description: 'Clients cannot reach their services through Pico, and their forwarded ports are closed.'
+          description: 'These pods are unreachable through Pico, and their forwarded ports are closed.'
           cause: 'When the pods were created, the webhook was unreachable or not yet configured, for example during a restore.'
           remedy: >-
             Check the controller and the firewall. Then recreate the pods that this command lists:

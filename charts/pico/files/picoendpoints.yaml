@@ -28,7 +28,7 @@ spec:
       additionalPrinterColumns:
         - name: Endpoint
           type: string
-          description: The name that traffic is sent to.
+          description: The endpoint ID that clients send traffic to.
           jsonPath: .spec.endpointId
         - name: Protocol
           type: string
@@ -86,7 +86,7 @@ spec:
         openAPIV3Schema:
           description: >-
             Exposes a service in this namespace under an endpoint ID: either a port of pods that have the agent sidecar (selector and port), or a Service
-            (serviceRef), for which the controller runs an agent. With remote, it exposes a service in another network as a Service in this cluster.
+            (serviceRef), for which the controller runs an agent. If `remote` is set, it exposes a service in another network as a Service in this cluster.
           type: object
           required: [spec]
           properties:
@@ -170,7 +170,7 @@ spec:
                               type: string
                               maxLength: 63
                 port:
-                  description: "With selector: the port that the pods listen on."
+                  description: "The port that the pods listen on. Requires `selector`."
                   type: integer
                   format: int32
                   minimum: 1
@@ -193,10 +193,11 @@ spec:
                         - rule: "type(self) == int ? self >= 1 && self <= 65535 : self != ''"
                           message: must be a port number (1 to 65535) or port name of the Service
                 remote:
-                  description: "Set remote: {} if agents outside the cluster serve the endpoint. Their token must list its exact ID. Only in Pico's namespace."
+                  description: "Set remote: {} if agents outside the cluster serve the endpoint. Their token must list its exact ID.
+                    Allowed only in Pico's namespace."
                   type: object
                 service:
-                  description: "With remote: the controller creates a Service with this resource's name that routes to the endpoint."
+                  description: "Requires `remote`. The controller creates a Service, named after this resource, that routes to the endpoint."
                   type: object
                   required: [port]
                   properties:
@@ -341,25 +342,25 @@ spec:
                 hostHeader:
                   description: >-
                     Overrides the Host header sent to the service, such as localhost:5173.
-                    The value "local" uses the address that the agent connects to, and also sets origin.
+                    The value "local" uses the address that the agent connects to, and also sets `origin`.
                     That address is localhost:PORT for pods, and SERVICE.NAMESPACE.svc:PORT for a Service.
                   type: string
                   maxLength: 260
                   pattern: '^[-A-Za-z0-9._:\[\]]+$'
                 origin:
-                  description: Overrides the Origin header of requests from the endpoint's own pages. Use a value such as http://localhost:5173, or local.
+                  description: Overrides the Origin header of requests from the endpoint's own pages. Use "local" or a URL such as http://localhost:5173.
                   type: string
                   maxLength: 270
                   pattern: '^(local|https?://[-A-Za-z0-9._:\[\]]+/?)$'
                 forwarded:
                   description: >-
                     If set to "address", the service gets X-Forwarded-For, but no forwarded host, port or protocol.
-                    Use it for an application that compares those with a replaced Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
+                    Use it if the application compares those values with an overridden Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
                   type: string
                   enum: [address]
                 sessionPersistence:
                   description: >-
-                    Session affinity (sticky sessions) routes a client's requests to the same agent. Use it with selector. With serviceRef, the Service still
+                    Session affinity (sticky sessions) routes a client's requests to the same agent. Use it with `selector`. With serviceRef, the Service still
                     chooses the pod.
                   type: object
                   properties:
@@ -401,7 +402,7 @@ spec:
                   maximum: 1000000
                 access:
                   description: >-
-                    Access control, in addition to what the servers' port requires. Any key other than token, basic, preflight and networks is invalid, and
+                    Access control, in addition to the server port's authentication. Any key other than token, basic, preflight and networks is invalid, and
                     denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
                   type: object
                   minProperties: 1
@@ -412,7 +413,7 @@ spec:
                       message: specify token, basic, preflight or networks
                   properties:
                     token:
-                      description: Require a token, even if the port does not.
+                      description: Require a token, even if the server port does not require one.
                       type: boolean
                     basic:
                       description: Require a token, and also accept it as the password of HTTP Basic authentication.
@@ -441,7 +442,8 @@ spec:
                   minimum: 1
                   maximum: 16
                 server:
-                  description: "With serviceRef: the upstream port of another Pico, such as wss://pico.example.com. The agents verify it with the system's CAs."
+                  description: "With serviceRef: the upstream port of another Pico installation, such as wss://pico.example.com.
+                    The agents verify it with the system's CAs."
                   type: string
                   maxLength: 500
                   pattern: ^(ws|wss|http|https)://[^/?#@]+(/[^?#]*)?$
@@ -466,7 +468,7 @@ spec:
                   type: integer
                   format: int64
                 claim:
-                  description: When the resource claimed its endpoint ID. Of several resources with the same ID, the earliest owns it.
+                  description: When the resource claimed its endpoint ID. If several resources have the same ID, the earliest claim wins.
                   type: object
                   required: [endpointId, since]
                   properties:
@@ -494,7 +496,7 @@ spec:
                   description: The name and port of a remote endpoint's Service.
                   type: string
                 targetPort:
-                  description: The port that the servers open for that Service.
+                  description: The port that the servers open for a remote endpoint's Service.
                   type: integer
                   format: int32
                 tokenExpires:

@@ -41,7 +41,7 @@
 {{- $server := .Values.server -}}
 {{- $grace := include "pico.milliseconds" $server.gracePeriod | int64 -}}
 {{- if gt $grace (mul $server.terminationGracePeriodSeconds 1000) -}}
-{{- fail (printf "server.gracePeriod (%s) is longer than server.terminationGracePeriodSeconds (%v), so the kubelet would kill a draining server: increase the latter" $server.gracePeriod $server.terminationGracePeriodSeconds) -}}
+{{- fail (printf "server.gracePeriod (%s) is longer than server.terminationGracePeriodSeconds (%v), so the kubelet would kill a draining server: increase terminationGracePeriodSeconds" $server.gracePeriod $server.terminationGracePeriodSeconds) -}}
 {{- end -}}
 {{- if gt (include "pico.milliseconds" $server.drainDelay | int64) $grace -}}
 {{- fail (printf "server.drainDelay (%s) is longer than server.gracePeriod (%s), which includes it: reduce the former" $server.drainDelay $server.gracePeriod) -}}
@@ -84,7 +84,7 @@
 {{- fail "server.replicas is 0 and server.autoscaling.enabled is false, so no server would run: set at least 1 replica" -}}
 {{- end -}}
 {{- if and .enabled (gt (int .minReplicas) (int .maxReplicas)) -}}
-{{- fail (printf "server.autoscaling.minReplicas (%v) is greater than server.autoscaling.maxReplicas (%v): reduce the former" .minReplicas .maxReplicas) -}}
+{{- fail (printf "server.autoscaling.minReplicas (%v) is greater than server.autoscaling.maxReplicas (%v): reduce minReplicas" .minReplicas .maxReplicas) -}}
 {{- end -}}
 {{- end -}}
 {{- with include "pico.servicePorts" . -}}

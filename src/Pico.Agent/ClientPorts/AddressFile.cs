@@ -63,7 +63,7 @@ internal sealed class AddressFile(string path, int port)
         if (!stream.CanSeek)
             throw new IOException("it is not a regular file");
         if (stream.Length > MaxBytes)
-            throw new IOException($"it is larger than {MaxBytes >> 20} MiB, so it must belong to another program");
+            throw new IOException($"it is larger than {MaxBytes >> 20} MiB, so it probably belongs to another program");
         // A device has no length, and may have no end.
         using TextReader text = stream.Length == 0 ? new StringReader("") : new StreamReader(stream);
         return _lines.Read(text);

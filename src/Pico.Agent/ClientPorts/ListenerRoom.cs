@@ -42,7 +42,7 @@ internal sealed class ListenerRoom(MemoryPlan plan, StreamRoom streams, SocketBu
 
     private PortRefusalException Refuse(bool isByAddresses, string limit, string setting)
     {
-        var (cause, remedy) = isByAddresses ? ($"{_count} addresses", "DELETE the targets") : ("its open connections", "Close those");
+        var (cause, remedy) = isByAddresses ? ($"{_count} addresses", "DELETE the targets") : ("its open connections", "Close the connections");
         return new($"with {cause}, this process is near its limit of {limit}. {remedy} that you no longer need, or raise the limit ({setting})", isLimit: true);
     }
 }

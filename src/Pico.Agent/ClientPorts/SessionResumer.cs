@@ -175,7 +175,9 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
         var decision = EndTable.JudgeLastResume(refusal, dial, hasOtherSubject: sessions.Tunnel.Credential?.Subject != _subject);
         if (_legs.Error == StreamError.None) // the client may have reset the session first
             session.GivenUpFor = decision;
-        _legs.GiveUp(decision == EndReason.OtherSubject ? "the forwarder's token has a different subject or issuer from the one that opened it" : cause);
+        _legs.GiveUp(decision == EndReason.OtherSubject
+            ? "the forwarder's token has a different subject or issuer from the token that opened the connection"
+            : cause);
     }
 
     /// <summary>Makes one attempt to open a leg. Returns the failure, or null if it succeeded or no leg is needed.</summary>

@@ -38,7 +38,7 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
             var proxy = _proxies.For(server);
             return proxy is { IsSocks: true }
                 ? throw new FormatException(
-                    $"the environment specifies the SOCKS proxy {proxy}, but tunnels need an HTTP proxy: specify {Advice.Proxy} URL, or none")
+                    $"the environment specifies the SOCKS proxy {proxy}, but tunnels need an HTTP proxy: specify {Advice.Proxy} with a URL or 'none'")
                 : proxy;
         }
         catch (FormatException e)

@@ -70,7 +70,7 @@ internal sealed class EndpointBuilder
             case "ca":
                 _tls = _tls with { CaFile = value };
                 _firstTlsKey ??= key;
-                error = value.Length == 0 ? "ca is empty: specify the path to a PEM file" : null;
+                error = value.Length == 0 ? "the ca setting is empty: specify the path to a PEM file" : null;
                 break;
             case "client-certificate" or "client-key":
                 _tls = key == "client-key" ? _tls with { KeyFile = value } : _tls with { CertificateFile = value };

@@ -69,7 +69,7 @@ internal sealed record ServiceAddress(string? Scheme, string Host, int Port)
         if (rest.EndsWith('/'))
             rest = rest[..^1];
         if (rest.Contains('/', StringComparison.Ordinal))
-            return $"\"{rest}\" has a path: specify host and port only; each request has its own path";
+            return $"\"{rest}\" has a path: specify host and port only; the path comes from each request";
         if (!SplitPort(rest, scheme is null, out var host, out var port))
             return $"\"{rest}\" has no valid port: specify 1 to 65535, such as localhost:4000";
         if (Uri.CheckHostName(host) == UriHostNameType.Unknown)

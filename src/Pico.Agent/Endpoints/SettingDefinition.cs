@@ -24,11 +24,11 @@ internal sealed record SettingDefinition(string Name, ChangeRule Rule, Func<Endp
         new("client-key", ChangeRule.OfFile(FileUse.Login), spec => spec.Tls?.KeyFile),
         // Setting a health path widens access, because it causes requests that the connection log omits.
         // So does removing the check, because the endpoint is then served even while its service is unhealthy.
-        new("health", ChangeRule.By<string?>("a first check that only connects sends no request", JudgeHealth), spec => spec.Health?.Path),
+        new("health", ChangeRule.By<string?>("adding a TCP check sends no requests to the service", JudgeHealth), spec => spec.Health?.Path),
         // Any change widens access. A shorter interval sends more unlogged requests, and a longer one can amount to no check.
         new("health-interval", ChangeRule.Widens, spec => spec.Health?.Interval),
         new("health-timeout", OfPatience<TimeSpan>(), spec => (spec.Health ?? new()).Timeout),
-        new("healthy-threshold", ChangeRule.Harmless("the service has said yes by then"), spec => spec.Health?.HealthyThreshold),
+        new("healthy-threshold", ChangeRule.Harmless("the service must still pass a health check"), spec => spec.Health?.HealthyThreshold),
         new("unhealthy-threshold", OfPatience<int>(), spec => (spec.Health ?? new()).UnhealthyThreshold),
         .. PolicyChanges.Rules.Select(setting => new SettingDefinition(setting.Name, setting.Rule, spec => spec.Policy)),
         new("allow", ChangeRule.Limit<EndpointSpec>(HasNoOtherDestination), spec => spec),
@@ -38,7 +38,7 @@ internal sealed record SettingDefinition(string Name, ChangeRule Rule, Func<Endp
     // A higher time-out or threshold widens access, because an unhealthy service stays exposed for longer.
     private static ChangeRule OfPatience<T>()
         where T : IComparable<T> =>
-        ChangeRule.By<T>("with less, a service only counts as down sooner", (before, after) => after.CompareTo(before) > 0 ? Effect.Widens : Effect.Changes);
+        ChangeRule.By<T>("a lower value only detects failures sooner", (before, after) => after.CompareTo(before) > 0 ? Effect.Widens : Effect.Changes);
 
     private static Effect JudgeHealth(string? before, string? after) => before is null && after is "" ? Effect.Changes : Effect.Widens;
 

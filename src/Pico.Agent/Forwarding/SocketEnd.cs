@@ -151,7 +151,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
             if (Inbound is not null)
                 await Inbound.WaitAsync(length);
             if (Delivered?.TryBegin(length) == false)
-                throw new IOException("The service has ended its connection.");
+                throw new IOException("The service closed the connection.");
             await connection.SendAsync(data);
             statistics.CountToService(length);
         }

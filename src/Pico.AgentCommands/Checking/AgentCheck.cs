@@ -38,7 +38,7 @@ internal static class AgentCheck
         foreach (var spec in table.Expired)
             report.Note(CheckStep.Service, $"{spec.Id} is not served with this file: access expired at {spec.UntilText}");
         if (options.CongestionControl == CongestionControl.Default && await LacksBbrAsync(cancellationToken))
-            report.Note(CheckStep.Kernel, "BBR is not available, so lossy links are slower. To load it, run 'pico-agent install' or: modprobe tcp_bbr");
+            report.Note(CheckStep.Kernel, "BBR is not available, so lossy links are slower. To enable BBR, run 'pico-agent install' or: modprobe tcp_bbr");
         return report;
     }
 

@@ -21,7 +21,7 @@ internal static class CheckAgentVerb
                 + "or if a running agent's configuration has changed since it started.",
             Examples =
             [
-                ("Before you install a file", $"{program} check --config acme.yaml"),
+                ("Check a file before installing it", $"{program} check --config acme.yaml"),
                 ("Check an installed agent's file, as root", $"{program} check --config /etc/pico-agent/acme.yaml"),
             ],
             CommonOptions = ["endpoints", "server", "server-tls.ca-file", "http-proxy", "token-file"],

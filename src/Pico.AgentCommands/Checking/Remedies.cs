@@ -88,7 +88,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         DialCause.ProxyLoginScheme => $"Set http-proxy in the file to a helper proxy, or have the proxy allow {server.Host} without a login.",
         DialCause.ClientCertificate => OfClientCertificate,
         DialCause.NoAnswer when step == CheckStep.WebSocket && server.Scheme == "wss" =>
-            $"Ask the server's operator whether it requires a client certificate, or rejects yours. If not: {OfWebSocket}",
+            $"Ask the server's operator whether the server requires a client certificate or rejects yours. If neither: {OfWebSocket}",
         _ => null,
     };
 
@@ -110,7 +110,8 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     // The MTU advice also applies to the TLS and WebSocket steps, because a certificate or token can fill a packet.
     private string OfSilence(string step) => step switch
     {
-        CheckStep.Tls when isWindows => $"{WindowsUpdate}. It hangs if a firewall drops that connection, so allow or reject it. {OfTls} {OfMtu}",
+        CheckStep.Tls when isWindows => $"{WindowsUpdate}. The download hangs if a firewall silently drops that connection, "
+            + $"so allow or reject it. {OfTls} {OfMtu}",
         CheckStep.Tls => $"{OfTls} {OfMtu}",
         CheckStep.WebSocket => $"{OfWebSocket} {OfMtu}",
         _ => OfMtu,

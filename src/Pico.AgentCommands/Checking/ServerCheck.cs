@@ -125,7 +125,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
             report.Note(
                 _step,
                 $"the server's chain is incomplete: it does not send the certificate of {unsent}, which this machine has downloaded or stored. "
-                    + "Tell the server's operator, since the agent may not be able to obtain it");
+                    + "Tell the server's operator, since the agent may not be able to obtain that certificate");
         }
     }
 

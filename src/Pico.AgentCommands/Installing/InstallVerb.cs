@@ -34,8 +34,9 @@ internal static class InstallVerb
             Summary = "Check a configuration, and run it as a systemd or Windows service.",
             Details =
                 "Checks NAME.yaml, copies it and this binary, starts the hardened service pico-agent@NAME without root, and waits until its endpoints "
-                + "are registered. If the file has no secret, it generates one and prints its hash. Rerun it to update the file or binary: HTTP requests "
-                + "wait for the restart, and TCP connections close. It shows what changes, asks if access widens, and keeps the previous file. If anything "
+                + "are registered. If the file has no secret, the installer "
+                + "generates one and prints its hash. Rerun it to update the file or binary: HTTP requests "
+                + "wait for the restart, and TCP connections close. It shows what changes, prompts if access widens, and keeps the previous file. If anything "
                 + "fails, the previous agent is kept. A file with only a secret replaces the installed token, and keeps all other settings. It needs root. "
                 + "Under systemd, a connected agent is not restarted if nothing has changed. "
                 + "On Windows it needs an administrator, and the service is pico-agent-NAME.",
@@ -50,7 +51,8 @@ internal static class InstallVerb
         () => InstallSettings.Definitions,
         (settings, context) => RunAsync(settings, createSetup, context))
         .Argument(
-            "file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "Configuration or new secret file. Determines the service name.");
+            "file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "File with a configuration or new secret. "
+            + "Its name determines the service name.");
 
     private static async Task<int> RunAsync(InstallSettings install, Func<InstalledAgent, IServiceSetup> createSetup, VerbContext context)
     {

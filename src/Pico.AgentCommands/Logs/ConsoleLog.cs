@@ -44,7 +44,7 @@ internal sealed class ConsoleLog : ILoggerFactory
 
     public ILogger CreateLogger(string categoryName) => _loggers.GetOrAdd(categoryName, static (category, log) => new CategoryLogger(log, category), this);
 
-    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The log has one output.");
+    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The log supports only one output.");
 
     public void Dispose()
     {

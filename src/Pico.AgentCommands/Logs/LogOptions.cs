@@ -24,7 +24,7 @@ public sealed class LogOptions
             OptionTypes.Choice<LogLevel>(
                 ("trace", LogLevel.Trace), ("debug", LogLevel.Debug), ("info", LogLevel.Information), ("warn", LogLevel.Warning),
                 ("error", LogLevel.Error), ("none", LogLevel.None)),
-            o => o.Level, (o, v) => o.Level = v, "Minimum log level. Client errors are logged at debug.",
+            o => o.Level, (o, v) => o.Level = v, "Minimum log level. Client errors are logged at debug level.",
             effect: ChangeRule.By<LogLevel>("a lower level logs more", (before, after) => after < before ? Effect.Changes : Effect.Widens))
         .Add(
             "log.format", OptionTypes.Choice<LogFormat>(("text", LogFormat.Text), ("json", LogFormat.Json)),

@@ -17,7 +17,7 @@ internal static class AgentStatusVerb
             Name = "status",
             Summary = "Show the tunnels, endpoints and traffic of the agents on this host.",
             Details =
-                "Queries each installed agent (requires root), or any other agent through its own port. It exits with 0 if each is connected, its "
+                "Queries each installed agent (requires root), or any other agent through its own port. It exits with 0 if each agent is connected, its "
                 + "endpoints are registered, their services respond, its files are in effect, and its connection log is being written.",
             Examples =
             [

@@ -112,7 +112,7 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         var agent = ToAgentOptions();
         if (agent.Servers.Count == 0)
         {
-            yield return "No server is configured: set Pico:Server, or Server in this endpoint's ListenOnPico, to a URL such as wss://tunnel.example.com.";
+            yield return "No server is configured: set Pico:Server (or Server in this endpoint's ListenOnPico call) to a URL such as wss://tunnel.example.com.";
             agent.Servers = new AgentOptions().Servers; // keeps Validate from reporting the same problem
         }
         else if (HasUnusedTls && !Options.HasServerOverride)

@@ -22,7 +22,7 @@ internal static class BenchText
         Line("requests", $"{ConsoleText.Number(result.Requests)} in {ConsoleText.Figure(seconds)} s: {ConsoleText.Figure(result.Requests / seconds)}/s");
         Line("failed", result.Failed == 0 ? "0" : $"{ConsoleText.Number(result.Failed)}: {(100.0 * result.Failed / result.Requests).ToString("0.###", CultureInfo.InvariantCulture)} %");
         if (result.Missed > 0)
-            Line("not sent", $"{ConsoleText.Number(result.Missed)}: no connection was free for them; use more --connections or a lower --rate");
+            Line("not sent", $"{ConsoleText.Number(result.Missed)}: no connection was free for these requests; use more --connections or a lower --rate");
         if (result.Latency.Count > 0)
             Line("latency", string.Join("  ", Percentiles.Select(p => $"{p.Name} {Milliseconds(result.Latency.Percentile(p.Percent))}").Append($"max {Milliseconds(result.Latency.Max)}")));
         Line("received", $"{ConsoleText.Size(result.Bytes)}: {ConsoleText.Size((long)(result.Bytes / seconds))}/s");

@@ -41,8 +41,8 @@ internal static class NewSecretSteps
         ],
         _ =>
         [
-            $"The customer runs: sudo {Invitation.InstalledAgent} install {customer}.token. Alternatively, it can edit the token in its own file.",
-            "With Docker Compose or Kubernetes, the customer follows the 'Rotate:' line in its file instead. --for prints those steps.",
+            $"The customer runs: sudo {Invitation.InstalledAgent} install {customer}.token. Alternatively, the customer can edit the token in its own file.",
+            "With Docker Compose or Kubernetes, the customer follows the 'Rotate:' line in its file instead. Use --for to print those steps.",
         ],
     };
 }

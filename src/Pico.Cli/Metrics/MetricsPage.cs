@@ -27,7 +27,7 @@ internal static class MetricsPage
         * Counters and histograms forget an endpoint after it has had no upstream and no request for 10 minutes.
         * `pico_tcp_failures_total` and `pico_tcp_cuts_total` begin at 0: eight series for each of 2,000 TCP endpoints, and for `other`.
           All unknown IDs share one series, with the cause `unknown_endpoint`. The status names the last 100 clients of each server, with three IDs each.
-        * A stopping server asks a peer to count its interrupted connections (*cuts*). They are lost if that peer stops before a scrape.
+        * A stopping server asks a peer to count its interrupted connections (*cuts*). These counts are lost if that peer stops before a scrape.
           A crash hides the cuts that no other server sees, and a broken link counts at both of its ends.
           `forward` reports its lost sessions itself, so anyone allowed to use an endpoint can raise that endpoint's count.
         * `pico_endpoints_offline` also counts the removed endpoints that the status no longer lists.

@@ -18,7 +18,7 @@ internal sealed class BenchSettings
         .AddToken(s => s.Token, (s, v) => s.Token = v, s => s.TokenFile, (s, v) => s.TokenFile = v, OptionTypes.ExistingFile, "Read once at startup.")
         .Add("connections", OptionTypes.Number(1, MaxConnections), s => s.Connections, (s, v) => s.Connections = v, "Number of connections; each sends requests sequentially.")
         .Add("duration", OptionTypes.Duration(TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24)), s => s.Duration, (s, v) => s.Duration = v, "How long to send requests. Requests in flight then finish.")
-        .Add("requests", OptionTypes.Number(0, int.MaxValue), s => s.Requests, (s, v) => s.Requests = v, "Total requests. Overrides --duration unless 0.")
+        .Add("requests", OptionTypes.Number(0, int.MaxValue), s => s.Requests, (s, v) => s.Requests = v, "Total requests. If nonzero, overrides --duration.")
         .Add(
             "rate", OptionTypes.Number(0, MaxRate), s => s.Rate, (s, v) => s.Rate = v,
             "Total requests per second. Latency is measured from the scheduled send time, so it includes stalls. Requests still waiting for "

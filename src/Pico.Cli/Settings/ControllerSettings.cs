@@ -50,7 +50,8 @@ internal sealed class ControllerSettings
             "Namespaces to watch. If set, namespaced Roles are sufficient.", defaultText: "all")
         .Add(
             "release", Name, o => o.Release, (o, v) => o.Release = v,
-            "Installation name, unique in the cluster. The controller sets it as its objects' pico.dev/release label and ignores other releases' objects.",
+            "Installation name, unique in the cluster. The controller labels its objects with this name (pico.dev/release) "
+            + "and ignores other releases' objects.",
             defaultText: "derived from the namespace and the Lease's name")
         .Add(
             "gossip-key.secret-name", Name, o => o.GossipKeySecret, (o, v) => o.GossipKeySecret = v,
@@ -76,7 +77,7 @@ internal sealed class ControllerSettings
             "Address for /health, /ready and /metrics.")
         .Add(
             "controller-deployment", Name, o => o.Deployment, (o, v) => o.Deployment = v,
-            "The controller's Deployment, where conditions and Events report installation problems.")
+            "The controller's Deployment. Its conditions and Events report installation problems.")
         .Add(
             "local-servers", OptionTypes.Switch, o => o.HasLocalServers, (o, v) => o.HasLocalServers = v,
             "Whether this installation has its own servers. Without them, pico.dev/forward, PicoCustomers and remote endpoints are unavailable.")
@@ -103,7 +104,7 @@ internal sealed class ControllerSettings
     private static OptionSet<AgentTemplate> OfAgent() => new OptionSet<AgentTemplate>()
         .Add(
             "agent.probe-command", OptionTypes.Switch, o => o.HasProbeCommand, (o, v) => o.HasProbeCommand = v,
-            "Probe sidecars in a service mesh with 'pico-agent probe'. Disable for older images. "
+            "Probe sidecars in a service mesh with 'pico-agent probe'. Disable for images without that command. "
             + "If disabled, mesh sidecars have no probes, sidecars close connections before the application stops, "
             + "and serviceRef rollouts do not wait for a server.")
         .Add(
@@ -156,7 +157,7 @@ internal sealed class ControllerSettings
             "Name that sidecars expect in the agent.proxy-url certificate.", defaultText: "the host of that URL")
         .Add(
             "agent.token-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(10), TimeSpan.FromDays(1)), o => o.TokenLifetime, (o, v) => o.TokenLifetime = v,
-            "Lifetime of the agents' tokens, which renew automatically. For sidecars, it is extended to cover the pod's grace period.")
+            "Lifetime of the agents' tokens, which renew automatically. For sidecars, the lifetime is extended to cover the pod's grace period.")
         .Add(
             "agent.port", OptionTypes.Number(1024, ushort.MaxValue), o => o.Port, (o, v) => o.Port = v,
             "The agents' listening port. If another container declares it, the next port is used.")
@@ -172,7 +173,8 @@ internal sealed class ControllerSettings
         .Add(
             "remote.server-labels", OptionTypes.List(OptionTypes.Matching("label", "a label such as app=pico", t => t.Split('=') is [{ Length: > 0 }, _] && !t.Contains('!', StringComparison.Ordinal))),
             o => o.ServerLabels, (o, v) => o.ServerLabels = v,
-            "Labels of the servers' pods, which also need pico.dev/service-ports=true. Services of remote endpoints select them. If unset, remote endpoints are off.")
+            "Labels that remote endpoints' Services use to select server pods. The pods also need pico.dev/service-ports=true. "
+            + "If unset, remote endpoints are disabled.")
         .Add(
             "remote.token-file", SharedOptions.File, o => o.TokenFile, (o, v) => o.TokenFile = v,
             "Token for the servers' admin port: the controller's ServiceAccount token with the audience pico-admin.")

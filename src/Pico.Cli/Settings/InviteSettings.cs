@@ -41,7 +41,7 @@ internal sealed class InviteSettings
             s => s.Image, (s, v) => s.Image = v, "The agent's image, for compose and kubernetes.", defaultText: "pico-agent at this version")
         .Add(
             "own-secret", OptionTypes.Switch, s => s.HasOwnSecret, (s, v) => s.HasOwnSecret = v,
-            "Do not generate a secret. The customer generates one and sends its hash, which --sha256 then adds.")
+            "Do not generate a secret. The customer generates one and sends its hash, which you add with --sha256.")
         .Add(
             "sha256", OptionTypes.AnyText, s => s.Hash, (s, v) => s.Hash = v,
             "Hash of a customer-generated secret to add to the PicoCustomer. Writes no file.")
@@ -79,7 +79,7 @@ internal sealed class InviteSettings
         .Add(
             "output", OptionTypes.Matching("format", "yaml or json", _ => true), s => s.Output, (s, v) => s.Output = v,
             "yaml prints the PicoCustomer. json prints the PicoCustomer, secret and invitation, and writes a file only with --out. "
-            + "Must be a flag, so environment variables meant for other commands cannot expose a secret.")
+            + "Accepted only as a flag, so environment variables meant for other commands cannot expose a secret.")
         .Add(
             "expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v,
             "The secret's lifetime. By default, it never expires.")
@@ -179,7 +179,7 @@ internal sealed class InviteSettings
         if (Hash.Length > 0 && (HasOwnSecret || Out.Length > 0))
             yield return ("sha256", "only changes the PicoCustomer; omit --own-secret and --out");
         if (HasOwnSecret && Lifetime > TimeSpan.Zero)
-            yield return ("expires", "applies to a secret; specify it later, together with --sha256");
+            yield return ("expires", "applies to a secret; specify this option later, together with --sha256");
         if (KeepsSecret && Record.Length == 0)
             yield return ("keep-secret", "changes an existing PicoCustomer; add --record");
         if (KeepsSecret && (ReplacesSecret || HasOwnSecret || Hash.Length > 0 || Lifetime > TimeSpan.Zero))
@@ -189,7 +189,7 @@ internal sealed class InviteSettings
         if (ReplacesSecret && Record.Length == 0)
             yield return ("new-secret", "replaces the secrets of an existing PicoCustomer; add --record");
         if (ReplacesSecret && HasOwnSecret)
-            yield return ("new-secret", "needs the replacement secret; specify it later, together with --sha256");
+            yield return ("new-secret", "needs the replacement secret; specify this option later, together with --sha256");
         if (!ReplacesSecret && Overlap != DefaultOverlap)
             yield return ("overlap", "requires --new-secret");
         if (CaFile.Length > 0 && !KeepsSecret && !(WritesInvitation && Servers.Any(server => server.Scheme == "wss")))

@@ -13,7 +13,7 @@ internal sealed class KubernetesSettings
             + "watch pods. Either this or cluster.join is enough to form a cluster.")
         .Add(
             "cluster.kubernetes.service", OptionTypes.AnyText, s => s.Service, (s, v) => s.Service = v,
-            "Like cluster.kubernetes.selector, using this Service's selector. Also needs permission to get services.")
+            "Like cluster.kubernetes.selector, but uses this Service's selector. Also needs permission to get services.")
         .Add(
             "cluster.kubernetes.namespace", OptionTypes.AnyText, s => s.Namespace, (s, v) => s.Namespace = v,
             "The namespace of the server pods, remote PicoEndpoints and PicoCustomers.",

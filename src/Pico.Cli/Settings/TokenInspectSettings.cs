@@ -19,7 +19,7 @@ internal sealed class TokenInspectSettings
         .Add("clock-skew", TokenAuthDefinitions.ClockSkew, s => s.Rules.ClockSkew, (s, v) => s.Rules.ClockSkew = v, "Clock skew that the server tolerates.")
         .Add(
             "require-endpoints", OptionTypes.Switch, s => s.Rules.RequireEndpoints, (s, v) => s.Rules.RequireEndpoints = v,
-            "Tokens without the pico.endpoints claim grant no access.")
+            "Treat tokens without the pico.endpoints claim as granting no access.")
         .Add("output", OptionTypes.Choice<bool>(("text", false), ("json", true)), s => s.Json, (s, v) => s.Json = v, "Output format.");
 
     public string Token { get; set; } = "";

@@ -10,7 +10,7 @@ internal sealed class TokenKeySettings
     public static OptionSet<TokenKeySettings> Definitions { get; } = new OptionSet<TokenKeySettings>()
         .Add(
             "algorithm", TokenAuthDefinitions.Algorithm, s => s.Algorithm, (s, v) => s.Algorithm = v,
-            "Signing algorithm. HS creates a shared secret, RS an RSA pair, ES an EC pair.")
+            "Signing algorithm. HS algorithms create a shared secret; RS and ES create RSA and EC key pairs.")
         .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Output directory, created if missing.")
         .Add(
             "name", OptionTypes.Matching("name", "a file name without a directory", t => t.Length > 0 && t == Path.GetFileName(t) && t[0] != '.'), s => s.Name, (s, v) => s.Name = v,

@@ -105,7 +105,7 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             ("old agents", cluster is { CustomersWithOldAgents: > 0 and var old } ? $"used by {old} of them: pico status customers --cause old_agent" : ""),
             ("endpoints", $"{totals.Endpoints}, of which {totals.EndpointsFailing} failing, {totals.EndpointsDegraded} degraded{offline}"),
             ("ports", totals.PortsFailed > 0 ? $"{totals.PortsFailed} cannot be opened: pico status ports" : ""),
-            ("cluster", $"{totals.Nodes} {(totals.Nodes == 1 ? "server" : "servers")}; tunnels on this one: {totals.Tunnels}"));
+            ("cluster", $"{totals.Nodes} {(totals.Nodes == 1 ? "server" : "servers")}; tunnels on this server: {totals.Tunnels}"));
         screen.Out.WriteLine();
         Nodes(status.Nodes);
         screen.Out.WriteLine();
@@ -169,7 +169,7 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             ("joined", gossip.IsJoined ? "yes" : "no"),
             ("packets", $"{gossip.PacketsReceived} received ({ConsoleText.Size(gossip.BytesReceived)}), {gossip.PacketsSent} sent ({ConsoleText.Size(gossip.BytesSent)})"),
             ("exchanges", $"{gossip.Syncs} completed, {gossip.SyncsFailed} failed"),
-            ("suspicions", $"{gossip.Suspicions} raised about others, {gossip.Refutations} refuted about this server"));
+            ("suspicions", $"{gossip.Suspicions} raised about other servers, {gossip.Refutations} refuted by this server"));
         screen.Out.WriteLine();
         List(StatusColumns.Members(Now), gossip.Members);
     }

@@ -45,12 +45,12 @@ internal static class CheckCustomersVerb
             context.Out.WriteLine(ConsoleText.Printable(line));
         var name = path == "-" ? "the input" : path;
         if (!file.NamesAll)
-            return context.Fail($"a server would not start with {name}, and a running one would not delete any PicoCustomer", ExitCode.Usage);
+            return context.Fail($"a server would not start with {name}, and a running server would not delete any PicoCustomer", ExitCode.Usage);
         var warnings = Warnings(file.List, TimeProvider.System.GetUtcNow());
         foreach (var warning in warnings)
             context.Warn(ConsoleText.Printable(warning));
         if (file.Mistakes.Count > 0)
-            return context.Fail($"{name} has errors; a server would apply the rest");
+            return context.Fail($"{name} has errors; a server would apply the rest of the file");
 
         var customers = file.List.All;
         var (suspended, endpoints) = (customers.Count(record => record.IsSuspended), customers.Sum(record => record.Endpoints.Count));

@@ -170,7 +170,7 @@ internal static class CheckVerb
 
     private static string AdviceOnToken(CheckSettings settings) =>
         $"Specify --client-token-file with a valid token that permits the endpoint {settings.Endpoint}. "
-        + "For helm test, put that token into a Secret under the key pico-token, and name the Secret in the value tests.clientTokenSecret.";
+        + "For helm test, put that token into a Secret under the key pico-token, and name the Secret in the chart value tests.clientTokenSecret.";
 
     private sealed class LastAnswer
     {

@@ -17,7 +17,7 @@ internal static class ControllerVerb
             Summary = "Run the Kubernetes controller: reconcile PicoEndpoints and inject agents into annotated pods.",
             Details =
                 "Watches PicoEndpoints and PicoCustomers, configures sidecar agents, runs agents for Services and manages customers' Services. Its webhook "
-                + "injects sidecars into pods that request one. One replica leads; all serve the webhook.",
+                + "injects sidecars into pods that request one. One replica is the leader; all replicas serve the webhook.",
             Examples =
             [
                 ("In a pod, for all namespaces; agents connect to the servers' Service", "pico controller --agent.server ws://pico-upstream.pico.svc:8001"),

@@ -33,9 +33,9 @@ internal static class InviteVerb
                 ("Without Kubernetes", $"{Acme} --server wss://agents.example.com >> customers.yaml"),
                 ("Only the pods of one namespace may connect", $"{Acme} --server wss://agents.example.com --from shop"),
                 ("For an application: JSON output, no Service or file", $"{Acme} --server wss://agents.example.com --no-services --output json"),
-                ("One more service, with the same secret", "pico invite acme web/localhost:4000 --record acme-record.yaml --keep-secret"),
-                ("One more ServiceAccount", "pico invite acme --record acme-record.yaml --keep-secret --client reports/nightly"),
-                ("A new secret, in acme.token", "kubectl -n pico get pcu acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
+                ("Add a service, keeping the same secret", "pico invite acme web/localhost:4000 --record acme-record.yaml --keep-secret"),
+                ("Allow another ServiceAccount", "pico invite acme --record acme-record.yaml --keep-secret --client reports/nightly"),
+                ("Write a new secret to acme.token", "kubectl -n pico get pcu acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
                 ("The server has a private certificate", $"{Acme} --server wss://agents.example.com --ca-file ca.pem"),
                 ("The customer generates the secret, and runs Docker Compose", $"{Acme} --server wss://agents.example.com --own-secret --for compose"),
                 ("Add the hash that the customer sent", "pico invite acme --record acme-record.yaml --sha256 \"$HASH\""),
@@ -149,7 +149,8 @@ internal static class InviteVerb
 
         var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
         if (settings.WritesInvitation && lacking.Length > 0)
-            context.Warn($"the new file lacks {string.Join(", ", lacking)}, which the PicoCustomer defines; list all endpoints to replace the customer's file");
+            context.Warn($"the new file lacks {string.Join(", ", lacking)}, which the PicoCustomer defines; "
+                + "list all endpoints if this file is to replace the customer's current one");
     }
 
     // The text to add is printed last, so that it is easy to copy.
@@ -192,7 +193,7 @@ internal static class InviteVerb
     {
         await SigningKeyFile.WriteAsync(file.Path, file.Content, isSecret: true, settings.Force, context.Warn, context.Stopping);
         context.Error.WriteLine(secret is null
-            ? $"Send {file.Path} to {settings.Customer}. Add the hash from the reply with --record and --sha256."
+            ? $"Send {file.Path} to {settings.Customer}. Add the hash from the customer's reply using --record and --sha256."
             : $"Send {file.Path} to {settings.Customer} privately: it contains a secret with the fingerprint {FingerprintOf(secret)}.");
         foreach (var step in file.Steps)
             context.Error.WriteLine(step);

@@ -18,7 +18,7 @@ internal static class LogLevelVerb
                 + "server stops. Changes need an operator's token or, without admin.auth, must come from the server's host.",
             Examples =
             [
-                ("What does the server log?", "pico log-level"),
+                ("Show the current log levels", "pico log-level"),
                 ("Debug request handling for ten minutes", "pico log-level debug Pico.Server.Proxy --for 10m"),
                 ("Undo that", "pico log-level default Pico.Server.Proxy"),
             ],

@@ -14,7 +14,7 @@ internal static class ReferenceDataVerb
             Name = "reference-data",
             Summary = "Print all public names, in JSON.",
             Details = "Prints docs/reference.json from the definitions in the programs, the chart and the manifests.",
-            Examples = [("Write the file, from the repository's directory", "pico reference-data > docs/reference.json")],
+            Examples = [("Write the file, from the repository root", "pico reference-data > docs/reference.json")],
             Docs = "docs/reference.json",
         },
         () => new OptionSet<Settings>().Add(

@@ -25,11 +25,11 @@ internal static class ServerVerb
             Details =
                 "Runs one Pico server. Agents open tunnels to the upstream port and register endpoints. Clients send requests to the proxy "
                 + "port and name the endpoint in the x-pico-endpoint header or the first label of Host. The admin port serves health, metrics "
-                + "and status. SIGTERM, Ctrl-C or POST /drain (admin port) stops new work and lets running work finish.",
+                + "and status. SIGTERM, Ctrl-C or POST /drain (admin port) stops accepting work and lets in-flight work finish.",
             Examples =
             [
                 ("All ports on their defaults: proxy 8000, upstream 8001, gossip 8002, admin 8003", "pico server"),
-                ("Endpoints as subdomains: orders.example.com is the endpoint orders", "pico server --proxy.base-domain example.com"),
+                ("Endpoints as subdomains: orders.example.com reaches the endpoint 'orders'", "pico server --proxy.base-domain example.com"),
                 ("A dedicated port for one endpoint: psql -p 15432", "pico server --proxy.ports acme-db=:15432"),
                 ("Behind a load balancer that forwards the client's address", "pico server --proxy.trusted-proxies 10.0.0.0/8"),
                 ("A second server, on another host, joins the first", "pico server --cluster.join first.example.com"),

@@ -17,7 +17,7 @@ internal static class StatusVerb
             Name = "status",
             Summary = "Show a cluster's problems, customers, agents, endpoints and servers.",
             Details =
-                "Queries a server's admin port and prints an overview, problems first, or one full list. Covers the whole cluster unless you set --node. "
+                "Queries a server's admin port and prints an overview (problems first) or one complete list. Covers the whole cluster unless you set --node. "
                 + "Exit code: 0 if the server responded (even with problems), 1 otherwise, 2 for invalid usage.",
             Examples =
             [
@@ -29,7 +29,7 @@ internal static class StatusVerb
                 ("What went wrong recently, on any server?", "pico status events --level warning"),
                 ("What is broken, and why?", "pico status endpoints --state unhealthy --sort errors"),
                 ("One endpoint with all of its upstreams", "pico status endpoint my-endpoint --server http://pico.example.com:8003"),
-                ("Why is it not responding? Step by step", "pico status check my-endpoint"),
+                ("Diagnose an unresponsive endpoint", "pico status check my-endpoint"),
                 ("Watch the agents connected to another server", "pico status tunnels --node pico-1 --watch"),
                 ("Over TLS, with a certificate and a token", "pico status --server https://pico.example.com:8003 --server-tls.ca-file ca.pem --server-tls.certificate-file me.pem --server-tls.key-file me.key --token-file token"),
                 ("For scripts", "pico status endpoints --output json | jq '.[].id'"),
@@ -43,7 +43,8 @@ internal static class StatusVerb
             "customers, customer NAME, agents, connections, events, nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, "
             + "or all (the default overview).",
             required: false)
-        .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "The name, for 'status endpoint' or 'status customer'.", required: false)
+        .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "The endpoint ID ('status endpoint') "
+            + "or customer name ('status customer').", required: false)
         .With(StatusCheckVerb.Create())
         .Suggest("id", (s, begun, stop) => s.Section switch
         {

@@ -20,8 +20,8 @@ internal static class TokenKeyVerb
                 + "are kept.",
             Examples =
             [
-                ("An EC pair: keys/pico.key, keys/pico.pub and keys/pico.jwks", "pico token key --out keys"),
-                ("An RSA pair with a name and a key ID, for rotation", "pico token key --algorithm RS256 --out keys --name 2027-01 --kid 2027-01"),
+                ("An EC key pair: keys/pico.key, keys/pico.pub and keys/pico.jwks", "pico token key --out keys"),
+                ("An RSA key pair with a name and key ID, for rotation", "pico token key --algorithm RS256 --out keys --name 2027-01 --kid 2027-01"),
                 ("A shared secret: keys/pico.secret", "pico token key --algorithm HS256 --out keys"),
             ],
             Docs = TokenVerb.Docs,

@@ -126,7 +126,7 @@ internal sealed class YamlSource
         {
             // In {secret: a,b} the comma ends the value, and the rest of the secret is a key.
             if (key.Start.Line == _secretLine && parser.Current is Scalar rest && IsNull(rest))
-                Refuse(path, key, "a key without a value follows a secret; put quotes around a value with commas");
+                Refuse(path, key, "found a key without a value after a secret; put quotes around a value with commas");
             else if (!_others.Any(o => IsOrHolds(name, o.Name) || o.IsGroupOf(name)))
                 _problems.Add(ConfigurationProblem.UnknownKey(name, Position(key), Suggest(name)));
             parser.SkipThisAndNestedEvents();

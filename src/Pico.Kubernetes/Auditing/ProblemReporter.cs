@@ -17,7 +17,7 @@ internal sealed partial class ProblemReporter(KubeClient client, ControllerOptio
     {
         metrics.Problems = problems;
         var summary = problems.GroupBy(p => p.Kind, p => p.Text)
-            .Select(g => new Problem(g.Key, (g.Count() > 1 ? $"One of {g.Count()} cases: " : "") + g.Min(StringComparer.Ordinal))).ToList();
+            .Select(g => new Problem(g.Key, (g.Count() > 1 ? $"One of {g.Count()} occurrences: " : "") + g.Min(StringComparer.Ordinal))).ToList();
         try
         {
             if (options.Deployment.Length > 0 && _written?.SequenceEqual(summary) != true)

@@ -100,7 +100,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
 
         return Array.Exists(pods, pod => pod.Serves(endpoint))
             ? "The selected pods that have an agent are terminating or have finished: start a new pod."
-            : "No pod matches spec.selector, or none of them requests an agent: check spec.selector, "
+            : "No pod matches spec.selector, or no matching pod requests an agent: check spec.selector, "
                 + $"and create the pods with the label or annotation {PicoNames.Inject}: \"true\".";
 
         string Describe(string type, string objectName) => $"kubectl describe {type.ToLowerInvariant()} {objectName} --namespace {endpoint.Key.Namespace}";

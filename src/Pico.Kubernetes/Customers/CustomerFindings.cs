@@ -166,9 +166,9 @@ internal sealed record CustomerFindings(
             return ("True", "AgentsConnected", $"{agents} {(agents == 1 ? "agent is" : "agents are")} connected.");
         var (reason, message) = health.Cause switch
         {
-            HealthCause.Suspended => (Suspended, "The servers reject its agents while spec.suspended is true."),
-            HealthCause.Registering when !Entries.Any(found => WasMissing(found.Entry.Id)) => (Pending, "Its agent has just connected."),
-            HealthCause.Registering or HealthCause.NotRegistered => (NotRegistered, "Its agent is connected, but has registered none of its endpoints."),
+            HealthCause.Suspended => (Suspended, "The servers reject this customer's agents while spec.suspended is true."),
+            HealthCause.Registering when !Entries.Any(found => WasMissing(found.Entry.Id)) => (Pending, "The customer's agent has just connected."),
+            HealthCause.Registering or HealthCause.NotRegistered => (NotRegistered, "The customer's agent is connected, but has registered no endpoints."),
             HealthCause.RecordsNotRead =>
                 ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it rejects their agents: check its permissions."),
             HealthCause.NoCredential => ("NoCredential", "spec.credentials has no currently valid secret: add one with pico invite."),
@@ -205,9 +205,9 @@ internal sealed record CustomerFindings(
         if (whyOffline is not null)
             return Not(whyOffline, null);
         if (health.Cause == HealthCause.Registering && !WasMissing(id))
-            return Not(Pending, "Its agent has just connected.");
+            return Not(Pending, "The customer's agent has just connected.");
         if (health.State == EndpointState.Offline)
-            return Not(NotRegistered, "No agent has registered it. Check the agent's config file, the health check, and status.lastRefusal.");
+            return Not(NotRegistered, "No agent has registered this endpoint. Check the agent's config file, the health check, and status.lastRefusal.");
         if (health.Cause == HealthCause.Unresponsive)
             return Not(NotConnected, RemoteStatus.NoAnswer);
         if (found.Facts.Error.Length > 0)

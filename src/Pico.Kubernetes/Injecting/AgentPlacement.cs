@@ -39,7 +39,7 @@ public static partial class AgentPlacement
     private static V1Toleration Read(JsonElement written, ICollection<string> problems)
     {
         foreach (var unknown in written.EnumerateObject().Select(member => member.Name).Except(Fields))
-            problems.Add($"unknown field \"{unknown}\": a toleration has {string.Join(", ", Fields)}");
+            problems.Add($"unknown field \"{unknown}\": valid toleration fields are {string.Join(", ", Fields)}");
         var toleration = new V1Toleration { Key = Text("key"), OperatorProperty = Text("operator"), Value = Text("value"), Effect = Text("effect") };
         if (long.TryParse(Text(Seconds), CultureInfo.InvariantCulture, out var seconds))
             toleration.TolerationSeconds = seconds;

@@ -75,7 +75,7 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
     }
 
     private static Obstacle? OfMirror(V1Pod pod) => Value(pod.Metadata.Annotations, "kubernetes.io/config.mirror") is not null
-        ? new(SkipReason.MirrorPod, "it is the mirror of a static pod, which the kubelet creates without admission")
+        ? new(SkipReason.MirrorPod, "it is the mirror of a static pod, which the kubelet creates without calling admission webhooks")
         : null;
 
     private static bool IsForWindows(V1PodSpec pod) =>

@@ -88,7 +88,8 @@ public sealed partial class ControllerCleanup : IDisposable
         var ofRemotes = new ListQuery(_options.Namespace, LabelSelector: PicoNames.ManagedSelector);
         await RemoveAsync(ResourceTypes.Services, ofRemotes, s => RemoteObjects.OwnerOf(s) is not null && IsOurs(s), isOptional: true);
         await RemoveAsync(ResourceTypes.NetworkPolicies, ofRemotes, p => RemoteObjects.IsManagedPolicy(p) && IsOurs(p), isOptional: true);
-        return _failures.Count == 0 ? removed.Count : throw new IOException($"{removed.Count} objects removed at {_client.Address}, but: {string.Join("; ", _failures)}");
+        return _failures.Count == 0 ? removed.Count
+            : throw new IOException($"{removed.Count} objects removed at {_client.Address}, but some steps failed: {string.Join("; ", _failures)}");
 
         async Task FindOthersAsync()
         {

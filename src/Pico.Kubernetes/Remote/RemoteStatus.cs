@@ -56,7 +56,7 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
         var refused = facts.Refusal is { } last
             ? string.Create(CultureInfo.InvariantCulture, $" At {last.At.UtcDateTime:s}Z a server refused the agent from {last.Address}: {last.Reason}")
             : "";
-        return $"{absence}: start one with a token that lists this exact ID.{refused}";
+        return $"{absence}: start an agent with a token that lists this exact ID.{refused}";
     }
 
     private EndpointReadiness Readiness(RemoteFacts facts, EndpointHealth health, string reason, string message)

@@ -14,7 +14,7 @@ internal sealed class RemoteView
 {
     private static readonly Programming Disabled = new(
         false, "RemoteDisabled",
-        "This installation does not serve remote endpoints: set server.servicePorts, and cluster.kubernetesDiscovery or auth.serviceAccounts.enabled.");
+        "This installation does not serve remote endpoints: set server.servicePorts, and either cluster.kubernetesDiscovery or auth.serviceAccounts.enabled.");
 
     private readonly List<IInformer> _informers = [];
     private readonly string _home;

@@ -33,7 +33,7 @@ public static class CustomerDocuments
             else if (name is not null)
                 records[name] = (document.Line, Join(records.GetValueOrDefault(name).Record, ReadRecord(name, document.Value)));
             else if (document.IsFragment && last is not null)
-                records[last] = (document.Line, InDoubt(records[last].Record, "a --- line splits its document in two: remove that line"));
+                records[last] = (document.Line, InDoubt(records[last].Record, "a --- line splits the customer's document in two: remove that line"));
             else
                 nameless.Add(document);
             last = name;

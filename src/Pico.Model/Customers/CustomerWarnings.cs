@@ -15,7 +15,7 @@ public static class CustomerWarnings
         if (record.IsSuspended || EndOf(record) is not { } end || end > now)
             return null;
         return $"The last secret of {record.Name} expired at {Timestamp.Format(end)}, so its agents are rejected. "
-            + "Create a new one with pico invite --new-secret.";
+            + "Create a new one with 'pico invite --new-secret'.";
     }
 
     /// <summary>When the last secret of <paramref name="record"/> expires; null if one never does, or if it has none.</summary>

@@ -81,7 +81,7 @@ internal static class SettingTable
             Set = (p, v) => SessionRule.TryParse(v, out var rule) ? p with { Session = rule } : null,
             Merge = (a, b, _) => a with { Session = Either(a.Session, b.Session) },
             Override = (agents, declared) => agents with { Session = declared.Session ?? agents.Session },
-            Effect = ChangeRule.Harmless("it only chooses among the endpoint's agents"),
+            Effect = ChangeRule.Harmless("it only affects which of the endpoint's agents is chosen"),
             RefuseForTcp = p => p.Session is { IsAddress: false } ? $"{ForHttp("this kind of session")}: use session=address" : null,
             Read = PolicyFields.ReadSession,
         },

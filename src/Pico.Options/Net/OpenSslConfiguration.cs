@@ -9,7 +9,7 @@ namespace Pico.Options.Net;
 public sealed record OpenSslConfiguration(string File, string? Fault, string? Warning)
 {
     /// <summary>Tells the user how to fall back to OpenSSL's defaults.</summary>
-    public const string WayOut = "start Pico without it by setting OPENSSL_CONF=/dev/null. For a systemd service, add that with systemctl edit";
+    public const string WayOut = "start Pico without it by setting OPENSSL_CONF=/dev/null. For a systemd service, set that variable with systemctl edit";
 
     private static readonly Lazy<OpenSslConfiguration?> Loaded = new(Load);
 

@@ -149,7 +149,7 @@ internal static class ClaimReader
         {
             (null, TokenClaims.Endpoints) => (reading with { Endpoints = EndpointPatterns.None }, "is invalid, so the token permits no endpoints"),
             (null, _) => (reading, "is invalid, so it restricts nothing"),
-            (_, TokenClaims.Endpoints) => (narrowed, "is a nonstandard spelling, which can only restrict access and grants no private endpoints"),
+            (_, TokenClaims.Endpoints) => (narrowed, "is a nonstandard spelling, so it can only restrict access and cannot grant private endpoints"),
             _ => (narrowed, "is a nonstandard spelling"),
         };
         return Warn(result, $"{written} {effect}: use {Example(meant)}");

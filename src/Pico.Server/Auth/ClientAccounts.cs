@@ -58,7 +58,7 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Cus
     /// <summary>Why <paramref name="token"/> does not reach <paramref name="endpointId"/>. The text is the same whether or not that exists.</summary>
     public static string ExplainUnlisted(VerifiedToken token, string endpointId) =>
         $"no PicoCustomer with endpoint '{endpointId}' lists {token.Account}. Check the ID's spelling, and that its PicoCustomer still exists. "
-        + $"If so, add the account to its spec: clients: [{token.Account}]";
+        + $"If it does, add the account to its spec: clients: [{token.Account}]";
 
     private static bool Says(string authorization, Func<DecodedToken, bool> condition)
     {

@@ -150,7 +150,8 @@ internal sealed partial class RevokedList : IDisposable
             return $"{line} is a customer's name, which revokes only JWTs with that subject: suspend the customer, or list its secret's fingerprint";
         var isUnknownSum = RevokedLine.FindChecksum(line) is { } hash && _customers.List.HoldersOf(hash).Count == 0;
         return isUnknownSum && _customers.IsKnown == _customers.IsEnabled
-            ? "no PicoCustomer has this hash, and a file's checksum includes its trailing newline: use the fingerprint from pico token inspect --file"
+            ? "no PicoCustomer has this hash, and it may be a file's checksum, which includes the trailing newline: "
+                + "use the fingerprint from pico token inspect --file"
             : null;
     }
 

@@ -100,7 +100,7 @@ internal static partial class RevokedReader
 
     private static string? FindDoubt(string item) =>
         RevokedLine.Read(item).Doubt is { } doubt ? doubt
-        : RevokedLine.HasRemark(item) && RevokedLine.FindFingerprints(item).Distinct().Skip(1).Any() ? "only its first hash is used: specify one per line"
+        : RevokedLine.HasRemark(item) && RevokedLine.FindFingerprints(item).Distinct().Skip(1).Any() ? "only its first hash is used: specify one hash per line"
         : RevokedLine.FindFingerprints(item).Any() ? null
         : item is ['[', _, .., ']'] ? "it is a list: specify one subject, token ID or fingerprint per line"
         : item.EndsWith('*') ? "* is not a wildcard here: list each subject in full"

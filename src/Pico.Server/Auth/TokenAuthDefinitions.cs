@@ -33,7 +33,7 @@ public static class TokenAuthDefinitions
             "JSON Web Key Set file. Reloaded on change.")
         .Add(
             $"{prefix}.jwks-url", OptionTypes.Url("https", "http"), o => o.JwksUrl, (o, v) => o.JwksUrl = v,
-            "JSON Web Key Set URL. Refetched for unknown keys; cached during outages.")
+            "JSON Web Key Set URL. Refetched when a token's key is unknown. Cached keys are used during outages.")
         .Add(
             $"{prefix}.algorithms", OptionTypes.List(Algorithm), o => o.Algorithms, (o, v) => o.Algorithms = v,
             "Accepted signature algorithms.", defaultText: "any matching the keys")
@@ -48,7 +48,7 @@ public static class TokenAuthDefinitions
             "Clock skew tolerated when validating tokens.")
         .Add(
             $"{prefix}.require-endpoints", OptionTypes.Switch, o => o.RequireEndpoints, (o, v) => o.RequireEndpoints = v,
-            "Tokens without a pico.endpoints claim permit nothing, instead of everything.")
+            "Deny access to tokens without a pico.endpoints claim. Otherwise they permit every endpoint.")
         .Add(
             $"{prefix}.revoked-file", OptionTypes.ExistingFile, o => o.RevokedFile, (o, v) => o.RevokedFile = v,
             "Revoked tokens: one subject, jti or fingerprint per line. Reloaded on change. Revocation closes open connections.");

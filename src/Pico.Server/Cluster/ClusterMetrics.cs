@@ -46,7 +46,7 @@ internal sealed class ClusterMetrics
         meter.CreateObservableCounter("pico.peer_links.dialed", () => Volatile.Read(ref _linksDialed), "{link}", "Outbound peer links established.");
         meter.CreateObservableCounter("pico.peer_links.failed", () => ByReason(_linksFailed), "{try}", "Failed attempts to open a peer link.");
         meter.CreateObservableCounter("pico.peer_links.accepted", () => Volatile.Read(ref _linksAccepted), "{link}", "Inbound peer links accepted.");
-        meter.CreateObservableCounter("pico.peer_links.refused", () => ByReason(_linksRefused), "{connection}", "Gossip port connections rejected as peer links.");
+        meter.CreateObservableCounter("pico.peer_links.refused", () => ByReason(_linksRefused), "{connection}", "Peer links rejected on the gossip port.");
 
         meter.CreateObservableGauge("pico.relays", () => Volatile.Read(ref _relaying), "{stream}", "Open relayed streams, including idle ones.");
         meter.CreateObservableCounter("pico.relays.opened", () => Volatile.Read(ref _relays), "{stream}", "Streams relayed for other servers.");

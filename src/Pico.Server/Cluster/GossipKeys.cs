@@ -72,7 +72,7 @@ internal sealed partial class GossipKeys(ClusterOptions options, TimeProvider ti
 
         var keys = Collect();
         if (keys.Count == 0)
-            problem = $"{Names()}: no key is left, which would let anyone join. Add a new key, or restart without cluster.key-files";
+            problem = $"{Names()}: no key is left, and running without one would let anyone join. Add a new key, or restart without cluster.key-files";
         else if (!keys.SequenceEqual(_inForce))
             Take(keys);
 

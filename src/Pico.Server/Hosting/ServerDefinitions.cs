@@ -29,10 +29,11 @@ public static class ServerDefinitions
         .Add(
             "session-grace-period", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromDays(1), zero: "no extended drain"),
             o => o.SessionGracePeriod, (o, v) => o.SessionGracePeriod = v,
-            "Extended drain: how long a stopping server waits for active TCP connections, WebSockets and responses. It accepts no new traffic, "
+            "Extended drain: how long a stopping server waits for active TCP connections, WebSockets and responses. The server accepts no new traffic, "
             + "closes connections idle for three minutes, and exits when none remain.")
         .Add(
             "drain-delay", OptionTypes.Duration(TimeSpan.Zero), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
-            "How long a stopping server accepts connections after /ready fails, so that load balancers notice (HAProxy's default checks need 6 s). The delay can triple if clients keep arriving. Part of the grace period.")
+            "How long a stopping server accepts connections after /ready fails, so that load balancers notice (HAProxy's default checks need 6 s). "
+            + "The delay can triple if clients keep arriving, and counts toward the grace period.")
         .Rules(ServerOptionsValidator.Validate);
 }

@@ -12,13 +12,14 @@ internal static class LimitDefinitions
     public static OptionSet<ProxyLimits> OfProxy { get; } = new OptionSet<ProxyLimits>()
         .Add(
             "proxy.max-connections-per-client", OptionTypes.Number(0, int.MaxValue), o => o.ConnectionsPerClient, (o, v) => o.ConnectionsPerClient = v,
-            "Maximum connections per client address (IPv6: /64), except trusted proxies. Excess connections get 429. 0: no limit.")
+            "Maximum connections per client address (per /64 for IPv6). Trusted proxies are exempt. Excess connections get 429. 0: no limit.")
         .Add(
             "proxy.max-requests-per-endpoint", OptionTypes.Number(0, int.MaxValue), o => o.RequestsPerEndpoint, (o, v) => o.RequestsPerEndpoint = v,
             "Maximum concurrent requests, WebSockets and TCP streams per endpoint. Excess requests get 503. 0: no limit.")
         .Add(
             "proxy.max-requests-per-client", OptionTypes.Number(0, int.MaxValue), o => o.RequestsPerClient, (o, v) => o.RequestsPerClient = v,
-            "Maximum concurrent requests, WebSockets and TCP streams per client IP (or untrusted proxy). Excess requests get 429. 0: no limit.")
+            "Maximum concurrent requests, WebSockets and TCP streams per client IP. An untrusted proxy counts as one client. "
+            + "Excess requests get 429. 0: no limit.")
         .Add(
             "proxy.max-rate-per-endpoint", OptionTypes.Number(0, MaxRate), o => o.RatePerEndpoint, (o, v) => o.RatePerEndpoint = v,
             "Maximum requests per second (and burst) per endpoint. Excess requests get 429. 0: no limit.")
@@ -44,7 +45,7 @@ internal static class LimitDefinitions
             "Maximum connections to the upstream port, including handshakes. Excess connections are closed. 0: no limit.")
         .Add(
             "upstream.max-handshakes-per-client", OptionTypes.Number(0, int.MaxValue), o => o.HandshakesPerClient, (o, v) => o.HandshakesPerClient = v,
-            "Maximum unfinished tunnel handshakes per address (IPv6: /64). Excess connections are closed. 0: no limit.")
+            "Maximum unfinished tunnel handshakes per address (per /64 for IPv6). Excess connections are closed. 0: no limit.")
         .Add(
             "upstream.handshake-timeout", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromHours(1), zero: "no limit"), o => o.HandshakeTimeout, (o, v) => o.HandshakeTimeout = v,
             "Timeout for establishing a tunnel: TLS, request, token and handshake.");

@@ -19,8 +19,8 @@ internal static class ProxyDefinitions
     public static OptionSet<ProxyOptions> All { get; } = new OptionSet<ProxyOptions>()
         .Add(
             "proxy.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Address for HTTP/1.1, HTTP/2, WebSocket, gRPC and 'pico forward' clients. proxy.auth enables SOCKS5 and CONNECT; "
-            + "ServiceAccounts need only proxy.client-audience for CONNECT.")
+            "Address for HTTP/1.1, HTTP/2, WebSocket, gRPC and 'pico forward' clients. Setting proxy.auth also enables SOCKS5 and CONNECT. "
+            + "Setting only proxy.client-audience enables CONNECT for ServiceAccounts.")
         .Add(
             "proxy.ports", OptionTypes.Map<PortOptions>("endpoint=address,…", PortSpecs.Rule, PortSpecs.Parse, PortSpecs.Format), o => o.Ports, (o, v) => o.Ports = v,
             "Dedicated ports, each for one TCP or HTTP endpoint. Settings: tls, alpn, proxy-protocol, tokens, open, protocol.")
@@ -49,7 +49,7 @@ internal static class ProxyDefinitions
             "Require a PROXY protocol header (v1 or v2). Applies to proxy.trusted-proxies if set, otherwise to all connections.")
         .Add(
             "proxy.proxy-protocol-from-http-proxy", OptionTypes.Switch, o => o.ProxyProtocolFromHttpProxy, (o, v) => o.ProxyProtocolFromHttpProxy = v,
-            "Also trust X-Forwarded-* and Forwarded from trusted proxies that send the PROXY protocol. Only for HTTP proxies.")
+            "Also trust X-Forwarded-* and Forwarded from trusted proxies that send the PROXY protocol. Enable only if they are HTTP proxies.")
         .Add(
             "proxy.connect-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.ConnectTimeout, (o, v) => o.ConnectTimeout = v,
             "Total timeout for opening a stream to the service. If an upstream is silent for a third of this time, another is tried in parallel.")
@@ -67,7 +67,7 @@ internal static class ProxyDefinitions
             "Abort a request if no body data flows either way for this long. Excludes upgraded connections.")
         .Add(
             "proxy.keep-alive-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.KeepAliveTimeout, (o, v) => o.KeepAliveTimeout = v,
-            "Idle timeout between a client's requests. Set it above your load balancer's.")
+            "Idle timeout between a client's requests. Set it above your load balancer's idle timeout.")
         .Add(
             "proxy.stream-idle-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.StreamIdleTimeout, (o, v) => o.StreamIdleTimeout = v,
             "Idle timeout for upgraded (WebSocket) and TCP streams.")
@@ -79,12 +79,12 @@ internal static class ProxyDefinitions
             "Maximum size of the response headers.")
         .Add(
             "proxy.max-connections", OptionTypes.Number(0, int.MaxValue), o => o.MaxConnections, (o, v) => o.MaxConnections = v,
-            "Maximum client connections. Excess connections get 503 (overloaded). The file descriptor limit (ulimit -n) also applies. 0: no other limit.")
+            "Maximum client connections. Excess connections get 503 (overloaded). 0: no limit. The file descriptor limit (ulimit -n) always applies.")
         .Include(TlsDefinitions.Of("proxy.tls"), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("proxy.auth", "clients"), o => o.Auth)
         .Add(
             "proxy.client-audience", OptionTypes.AnyText, o => o.ClientAudience, (o, v) => o.ClientAudience = v,
-            "Token audience for this cluster's ServiceAccounts, when using CONNECT or 'pico forward'. The PicoCustomer "
+            "Token audience that this cluster's ServiceAccounts must use for CONNECT or 'pico forward'. The PicoCustomer "
             + "must list the account in spec.clients. Works without proxy.auth. Disabled if unset.")
         .Add(
             "proxy.open-endpoints",
@@ -93,10 +93,10 @@ internal static class ProxyDefinitions
             "Endpoints exempt from proxy.auth, unless they set access=token.")
         .Add(
             "proxy.allow-preflights", OptionTypes.Switch, o => o.AllowPreflights, (o, v) => o.AllowPreflights = v,
-            "Exempt CORS preflights to access=preflight endpoints from proxy.auth, even on ports that require tokens.")
+            "Let CORS preflight requests bypass proxy.auth if the endpoint sets access=preflight, even on ports that require tokens.")
         .Add(
             "proxy.send-subject", OptionTypes.Switch, o => o.SendSubject, (o, v) => o.SendSubject = v,
-            "Send TCP clients' token subjects to agents for connection logging. Subjects can be personal data.")
+            "Send each TCP client's token subject to the agent for connection logging. Subjects can be personal data.")
         .Include(AccessLogDefinitions.All, o => o.AccessLog)
         .Include(LimitDefinitions.OfProxy, o => o.Limits);
 

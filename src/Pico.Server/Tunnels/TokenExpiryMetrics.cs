@@ -21,7 +21,7 @@ internal sealed class TokenExpiryMetrics
     {
         (_tunnels, _customers, _time) = (tunnels, customers, time);
         ServerMeter.Of(meters).CreateObservableGauge(
-            Name, Measure, "s", "Time until a connected agent's token expires, for the first 1,000 subjects. ServiceAccount tokens are excluded.");
+            Name, Measure, "s", "Time until a connected agent's token expires, for the 1,000 subjects expiring soonest. ServiceAccount tokens are excluded.");
     }
 
     private IEnumerable<Measurement<double>> Measure()

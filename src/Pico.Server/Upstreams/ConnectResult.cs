@@ -68,7 +68,8 @@ internal readonly struct ConnectResult
     /// <summary>The result for <see cref="HasOnlyOldUpstreams"/>.</summary>
     public static ConnectResult OnlyOldUpstreams(string endpointId)
     {
-        var detail = $"The agents of '{endpointId}', or the servers that hold their tunnels, are older than 0.3.0 and lack destination support. Upgrade them.";
+        var detail = $"The agents of '{endpointId}', or the servers that hold their tunnels, are older than 0.3.0 "
+            + "and cannot proxy to a destination. Upgrade them.";
         return Failed(ProxyError.ProtocolMismatch, detail) with { HasOnlyOldUpstreams = true };
     }
 

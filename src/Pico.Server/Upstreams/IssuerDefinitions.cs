@@ -20,14 +20,14 @@ internal static class IssuerDefinitions
         .Add(
             "upstream.auth.issuers", Issuers, o => o.Issuers, (o, v) => o.Issuers = v,
             "Additional issuers of agent tokens. Each has a name, keys, an audience (default pico) and optionally an issuer (iss). Keys "
-            + "come from jwks-file, jwks-url, public-key-files or kubernetes-keys: true (this cluster's). The signing key determines a "
+            + "come from jwks-file, jwks-url, public-key-files or kubernetes-keys: true (this cluster's keys). The signing key determines a "
             + "token's issuer. With kubernetes-keys or local: true, tokens belong to this cluster's ServiceAccounts, and PicoEndpoints decide "
             + "ownership. For another cluster's ServiceAccounts, 'namespaces' lists the permitted endpoints: {shop: [orders, \"shop-*\"], "
             + "\"*\": [\"eu-*\"]}. Otherwise the pico.endpoints claim applies.")
         .Add(
             "upstream.auth.unclaimed", OptionTypes.Choice(("open", UnclaimedPolicy.Open), ("prefix", UnclaimedPolicy.Prefix)), o => o.Unclaimed, (o, v) => o.Unclaimed = v,
-            "Which of this cluster's ServiceAccounts may register endpoints that no PicoEndpoint claims. 'open': any account. 'prefix': namespace shop "
-            + "may register shop and shop-*.");
+            "Which of this cluster's ServiceAccounts may register endpoints that no PicoEndpoint claims. 'open': any account. 'prefix': accounts in namespace "
+            + "'shop' may register 'shop' and 'shop-*'.");
 
     private static IssuerOptions? Read(JsonElement item, ICollection<string> errors)
     {

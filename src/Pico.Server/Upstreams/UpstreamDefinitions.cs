@@ -13,7 +13,7 @@ internal static class UpstreamDefinitions
     public static OptionSet<UpstreamOptions> All { get; } = new OptionSet<UpstreamOptions>()
         .Add(
             "upstream.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
-            "Where agents connect. Expose it only to agents.")
+            "Address that agents connect to. Expose it only to agents.")
         .Add(
             "upstream.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
             "Networks trusted to report agent addresses (X-Forwarded-For or Forwarded) for status and logs.")

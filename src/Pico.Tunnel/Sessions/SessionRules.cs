@@ -72,7 +72,7 @@ public static class SessionRules
         StreamError.PathSilent => new(SessionEnd.None, "a server or the forwarder has stopped responding", IsNodesWord: true),
         StreamError.EndLost => new(SessionEnd.None, "its other end has lost the connection to its server", IsNodesWord: true),
         StreamError.OtherAgent => new(SessionEnd.None, "its endpoint is now served only by a different agent", IsNodesWord: true),
-        StreamError.Moved => new(SessionEnd.None, "it moved from its server to another route"),
+        StreamError.Moved => new(SessionEnd.None, "it was rerouted away from its server"),
         StreamError.None or StreamError.Cancelled or StreamError.Internal or StreamError.TunnelLost or StreamError.SessionBehind => Loss,
         StreamError.UnknownEndpoint or StreamError.TooManyStreams or StreamError.Draining => Loss,
         StreamError.ServiceUnreachable or StreamError.ServiceTimeout => Loss,

@@ -13,9 +13,9 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
     private const int PageSize = 1000;
     private const string MendRefusal = "Check the agent's log, and fix the cause of the rejection. Replace the token if it has expired.";
     private const string MendOtherRefusal =
-        "If that agent serves this endpoint, fix the cause of the rejection. Otherwise check that the agent is running, and that --endpoints has this ID.";
+        "If that agent serves this endpoint, fix the cause of the rejection. Otherwise check that the agent is running, and that --endpoints includes this ID.";
     private const string FindAgent =
-        "Its agent disconnected or withdrew it, possibly after a failed health check. Make sure that the agent is running, and check its log.";
+        "Its agent disconnected or withdrew the endpoint, possibly after a failed health check. Make sure that the agent is running, and check its log.";
     private const string StartAgent = "Check that its agent is running and can reach the servers: 'pico-agent check' on its machine shows which step fails.";
     private const string CheckName = "Check the spelling ('pico status endpoints' lists all endpoints). Make sure that its agent is running, "
         + "and that the agent's --endpoints and --server match this endpoint and cluster.";

@@ -79,7 +79,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
     {
         (false, _) => Finding.Good(Service, accepted),
         (true, { } destination) => Finding.Good(Service, $"{destination} {accepted}"),
-        (true, null) => Finding.Doubtful(Service, $"no destination was tried; only the agent {accepted}", "Specify one with --destination HOST:PORT."),
+        (true, null) => Finding.Doubtful(Service, $"no destination was tried; only the agent {accepted}", "To try one, use --destination HOST:PORT."),
         _ => Finding.Doubtful(
             Service, $"an agent {accepted}, but the server cannot tell whether this is a proxy:// endpoint",
             "If it is a regular endpoint, its service works. Otherwise upgrade its agents and the servers, and check with --destination HOST:PORT."),

@@ -104,7 +104,7 @@ internal sealed class RealRequest(StatusCheckSettings settings, string token, Ti
 
     private static Finding Explain(string code, string what, string detail)
     {
-        var said = detail.Length > 0 ? detail : "docs/runbook.md explains the code.";
+        var said = detail.Length > 0 ? detail : "See docs/runbook.md for this error code.";
         return code switch
         {
             "unauthorized" => Finding.Broken("token", what, $"Pass a client token with --client-token-file. {said}"),

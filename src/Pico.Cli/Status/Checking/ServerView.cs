@@ -41,7 +41,7 @@ internal sealed class ServerView(AdminClient admin, string id)
             var self = nodes[0];
             var finding = self.State switch
             {
-                "ready" => Finding.Good(step, $"{self.Id} is ready, one of {nodes.Count}"),
+                "ready" => Finding.Good(step, $"{self.Id} is ready (cluster size: {nodes.Count})"),
                 "draining" => Finding.Broken(step, $"{self.Id} is draining: it is about to stop and accepts no new work", "Wait until it has been replaced, and query another server meanwhile; a load balancer should watch /ready."),
                 _ => Finding.Broken(step, $"{self.Id} is not ready: it is {self.State}", self.Reason ?? "/ready on its admin port shows why. A server that has not joined its cluster waits for cluster.join; its log lists the peers it tries and any unreadable keys."),
             };

@@ -88,8 +88,8 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
     {
         var client = SettingValues("clients").FirstOrDefault()?.Split(", ")[0];
         if (client?.Split('/') is not [var @namespace, var name] || SettingValues("client-audience").FirstOrDefault() is not { } audience)
-            return $"To try the service, specify a token that names {_endpoint.Id} with --client-token-file.";
-        return "To try the service, add --client-token-file /dev/stdin (and -i to kubectl exec), and pipe this into it: "
+            return $"To try the service, use --client-token-file with a token that names {_endpoint.Id}.";
+        return "To try the service, add --client-token-file /dev/stdin (and -i to kubectl exec), and pipe in the output of: "
             + $"kubectl -n {@namespace} create token {(name == "*" ? "default" : name)} --audience {audience}";
     }
 

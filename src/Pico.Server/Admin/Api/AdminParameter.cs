@@ -45,13 +45,16 @@ internal sealed record AdminParameter(string Name, string Summary)
     public static AdminParameter Selector { get; } = new("selector", "Only customers with these labels, such as tier=gold,region!=eu,!trial.");
 
     public static AdminParameter CustomerSort { get; } = new(
-        "sort", "Sort order. state (default): problems first. name: alphabetical. since: latest change first. traffic: highest first. version: oldest first.")
+        "sort", "Sort by 'state' (problems first; the default), 'name' (alphabetical), 'since' (latest change first), 'traffic' (highest first) "
+        + "or 'version' (oldest first).")
     {
         Choices = ["state", "name", "since", "traffic", "version"],
     };
 
     public static AdminParameter Scope { get; } = new(
-        "scope", "node (default): as seen by this server's clients. cluster: all servers' traffic, the worst state on any server, and offline endpoints.")
+        "scope",
+        "'node' (default) reports what this server's clients see. 'cluster' combines the traffic of all servers, reports the worst state on any server, "
+        + "and includes offline endpoints.")
     {
         Choices = ["node", "cluster"],
     };

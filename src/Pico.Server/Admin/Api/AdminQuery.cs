@@ -31,7 +31,7 @@ internal sealed class AdminQuery
             var (name, value) = (pair.DecodeName().ToString(), pair.DecodeValue().ToString());
             if (!known.Any(p => p.Name == name))
             {
-                var all = known.Count == 0 ? "this path accepts none" : $"this path accepts {string.Join(", ", known.Select(p => p.Name))}";
+                var all = known.Count == 0 ? "this path accepts no parameters" : $"this path accepts {string.Join(", ", known.Select(p => p.Name))}";
                 throw new QueryException($"Unknown parameter '{(name.Length <= 100 ? name : name[..100])}': {all}.");
             }
 

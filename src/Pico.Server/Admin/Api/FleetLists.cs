@@ -11,7 +11,7 @@ internal sealed class FleetLists(AgentList agents, ConnectionList connections, E
     [
         new("/status/agents", "The cluster's agents, each with its tunnels.", typeof(StatusPage<AgentStatus>),
             AgentList.Parameters, (_, query, cancellationToken) => agents.PrepareAsync(query, cancellationToken)),
-        new(ConnectionList.Path, "Open SOCKS5, HTTP proxy, forwarder and TCP port connections, oldest first.", typeof(StatusPage<ConnectionStatus>),
+        new(ConnectionList.Path, "Active connections via SOCKS5, HTTP proxy, forwarder or TCP port, oldest first.", typeof(StatusPage<ConnectionStatus>),
             ConnectionList.Parameters, (_, query, cancellationToken) => connections.PrepareAsync(query, cancellationToken)),
         new("/status/events", "Recent events from all servers, newest first.", typeof(StatusPage<ServerEvent>),
             EventList.Parameters, (_, query, cancellationToken) => events.PrepareAsync(query, cancellationToken)),

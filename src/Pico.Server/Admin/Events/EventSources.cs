@@ -54,7 +54,7 @@ internal sealed class EventSources(EventLog log)
         var reason = refusal.Customer.Length > 0 ? refusal.Why.Replace($" at {refusal.Address}:", ":", StringComparison.Ordinal) : refusal.Why;
         if (log.CountIfRepeated(refusal.Who, reason, refusal.Endpoints, refusal.Customer))
             return;
-        var why = untold == 0 ? reason : $"{reason} ({untold} earlier refusals were suppressed.)";
+        var why = untold == 0 ? reason : $"{reason} ({untold} earlier refusals were not reported.)";
         log.Add(EventKind.AgentRefused, EventLevel.Warning, refusal.Who, why, refusal.Endpoints, refusal.Customer);
     }
 

@@ -29,7 +29,7 @@ internal sealed class CustomerMetrics
         (_customers, _lifecycle, _views, _reporter, _own) = (customers, lifecycle, views, reporter, own);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge(
-            "pico.customers", MeasureStates, "{customer}", "Customers that have endpoints. Each ready server counts the whole cluster.");
+            "pico.customers", MeasureStates, "{customer}", "Customers that have endpoints. Each ready server reports the cluster-wide count.");
         meter.CreateObservableGauge(
             SeriesLimits.PerCustomer, MeasureOffline, null,
             "1 for each customer that has no agent and is not suspended. Only the last 1,000 to go offline are listed.");

@@ -126,7 +126,7 @@ function showStatus(status, isFiltered) {
   const tunnels = status.nodes.reduce((sum, each) => sum + each.tunnels, 0);
   const listed = status.totals.tunnels;
   setText(find("tunnel-count"), number(status.cluster ? tunnels : listed));
-  const note = `On ${status.node}: ${number(listed)} of ${number(tunnels)}. Choose another server at the top.`;
+  const note = `Tunnels on ${status.node}: ${number(listed)} of ${number(tunnels)}. To see the others, choose another server at the top.`;
   setText(find("tunnel-note"), status.nodes.length > 1 ? note : "");
   showNodes(status);
   const count = status.cluster?.problemCount ?? status.totals.endpointsFailing;
@@ -179,7 +179,7 @@ function refuse(problem) {
   details.close();
   setAttribute(find("connection"), "data-state", "wait");
   setText(find("connection-text"), "Not signed in");
-  setText(find("sign-in-reason"), token.get() ? problem.message : "Create one with pico token mint, using a key from admin.auth.");
+  setText(find("sign-in-reason"), token.get() ? problem.message : "Create a token with 'pico token mint', using a key from admin.auth.");
   if (!find("sign-in").open)
     find("sign-in").showModal();
 }

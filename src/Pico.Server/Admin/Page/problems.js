@@ -19,7 +19,7 @@ export class Problems {
     setText(find("problems-title"), summaryOf(cluster, totals));
     this.#rows.update(cluster.problems);
     const more = cluster.problemCount - cluster.problems.length;
-    setText(find("problems-more"), more > 0 ? `${number(more)} more are at the top of the lists below.` : "");
+    setText(find("problems-more"), more > 0 ? `${number(more)} more not shown here. Problems appear first in the lists below.` : "");
     find("problems-more").hidden = more <= 0;
   }
 

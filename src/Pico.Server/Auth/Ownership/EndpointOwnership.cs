@@ -77,12 +77,12 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         }
 
         if (IsOfWorkload(endpointId))
-            return $"{Code}: endpoint {endpointId} belongs to a PicoEndpoint that is not remote; the server's operator must rename one of them";
+            return $"{Code}: endpoint {endpointId} belongs to a PicoEndpoint that is not remote; the server's operator must rename one of the two endpoints";
         if (permitted.Protocol is null || permitted.IsTcp == (protocol == EndpointProtocol.Tcp))
             return null;
         return permitted.IsTcp
             ? $"protocol_mismatch: the PicoCustomer lists {endpointId} as TCP, but the agent offers HTTP; use a tcp:// address"
-            : $"protocol_mismatch: the PicoCustomer lists {endpointId} as {permitted.Protocol}, but the agent offers TCP; change one of them";
+            : $"protocol_mismatch: the PicoCustomer lists {endpointId} as {permitted.Protocol}, but the agent offers TCP; use the same protocol in both";
     }
 
     private bool IsOfWorkload(string endpointId) => knownClaims?.OwnerOf(endpointId) is not null && knownClaims.Remotes?.Find(endpointId) is null;

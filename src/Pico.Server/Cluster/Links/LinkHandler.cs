@@ -97,7 +97,7 @@ internal sealed partial class LinkHandler(
             if ((await handshake.ReceiveAsync(CancellationToken.None)).Resumption is { } asked)
                 await table.ResumeAsync(handshake, asked, isRelayed: true, CancellationToken.None);
             else
-                await handshake.RefuseAsync(TunnelError.ProtocolError, "This stream only resumes tunnels.", CancellationToken.None);
+                await handshake.RefuseAsync(TunnelError.ProtocolError, "This stream is only for resuming tunnels.", CancellationToken.None);
         }
         catch (TunnelException exception)
         {

@@ -23,7 +23,7 @@ internal static class AccessLogDefinitions
             "Fraction of requests to log. Slow and failed requests (Pico errors, status 500 and above) are always logged.")
         .Add(
             "proxy.access-log.slow", OptionTypes.Duration(TimeSpan.Zero, zero: "no request counts as slow"), o => o.Slow, (o, v) => o.Slow = v,
-            "Log requests at least this slow, regardless of sampling.")
+            "Log requests that take at least this long, regardless of sampling.")
         .Add(
             "proxy.access-log.query",
             OptionTypes.Choice<AccessLogQuery>(("names", AccessLogQuery.Names), ("none", AccessLogQuery.None), ("full", AccessLogQuery.Full)), o => o.Query, (o, v) => o.Query = v,

@@ -37,7 +37,7 @@ internal static class ProblemRemedies
             "Correct the ID, issue a token for it, or add the ServiceAccount to `clients`."),
         ProxyError.AddressNotPermitted => (
             "The client is not in the [`access`](endpoints.md#access-control) IP allowlist, or the server sees the load balancer's address instead.",
-            "Find the address in the access log. Add a client's address to `access`, or a load balancer's to `proxy.trusted-proxies`."),
+            "Find the address in the access log. Add client addresses to `access`, and load balancer addresses to `proxy.trusted-proxies`."),
         ProxyError.RequestTimeout => (
             "The request's headers took longer than `proxy.request-head-timeout` to arrive, or the body stalled for `proxy.idle-timeout`.",
             "Check the client, or raise the [timeout](endpoints.md#timeouts)."),

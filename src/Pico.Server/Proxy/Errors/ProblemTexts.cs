@@ -35,7 +35,7 @@ internal static class ProblemTexts
             + "or make the service send fewer headers."),
         ProblemCase.LateLine => (
             "The agent did not respond in time",
-            "The link to the agent is down, unresponsive or overloaded. The service may be healthy. Check the link with pico status tunnels."),
+            "The link to the agent is down, unresponsive or overloaded. The service may be healthy. Check the link with 'pico status tunnels'."),
         _ => (Title(error), Detail(error)),
     };
 
@@ -71,7 +71,7 @@ internal static class ProblemTexts
     {
         ProxyError.MissingEndpoint =>
             "There is no x-pico-endpoint header, and Host does not identify an endpoint (it is missing, is an IP address, has no dot, or is "
-            + "not one label before the configured base domain). Send 'x-pico-endpoint: <endpoint>' or a Host such as <endpoint>.example.com.",
+            + "not one label followed by the configured base domain). Send 'x-pico-endpoint: <endpoint>' or a Host such as <endpoint>.example.com.",
         ProxyError.InvalidEndpoint =>
             $"An endpoint ID must be {Pico.Tunnel.Protocol.EndpointId.Rule}. Send one valid x-pico-endpoint header, or correct the first label of Host.",
         ProxyError.BadRequest =>
@@ -104,7 +104,7 @@ internal static class ProblemTexts
             "The service sent an invalid HTTP response. Check that the endpoint's protocol matches the service's.",
         ProxyError.UpstreamTimeout =>
             "The service did not accept a connection within proxy.connect-timeout, or did not send response headers within "
-            + "proxy.response-head-timeout. Check that it is running, "
+            + "proxy.response-head-timeout. Check that the service is running, "
             + "responsive and reachable from its agent, or increase the endpoint's response-timeout.",
         ProxyError.LoopDetected =>
             "The service repeatedly sent the request back to its own endpoint. Check the address that the agent forwards to: it must point to the service, "

@@ -51,7 +51,7 @@ internal sealed class TcpSeries
             "TCP connections that were refused or could not be opened. Connections to unknown IDs count only if the client has a valid token.");
         meter.CreateObservableCounter(
             "pico.tcp.cuts", () => Measure<CutCause>(static counts => counts.Cuts), "{connection}",
-            "Open TCP connections that Pico dropped. Excludes moves, and resets by the client or the service.");
+            "Open TCP connections that Pico dropped. Excludes moved connections and resets by the client or service.");
     }
 
     /// <summary>Counts a connection that has failed. The endpoint must be one that exists.</summary>

@@ -8,7 +8,7 @@ namespace Pico.Server.Proxy.General.Uploads;
 internal sealed class ConnectionUploads(UploadWatcher watcher)
 {
     private const string ForWindow =
-        "An upload was reset: the service did not read it, and it held up another endpoint's request on the same HTTP/2 connection.";
+        "An upload was reset: the service did not read it, which held up another endpoint's request on the same HTTP/2 connection.";
 
     /// <summary>A connection's window before any WINDOW_UPDATE (RFC 9113 6.9.2).</summary>
     private const int InitialWindow = 65_535;
