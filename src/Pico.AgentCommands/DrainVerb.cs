@@ -16,7 +16,7 @@ public static class DrainVerb
                 + "a preStop hook requires. The agent exits five seconds later unless it is stopped first.",
             Examples =
             [
-                ("In a container where the agent listens on :8004 or PICO_BIND_ADDR is set", $"{program} drain"),
+                ("In a container where the agent runs with --bind-addr :8004 or PICO_BIND_ADDR", $"{program} drain"),
                 ("An agent on another port, waiting up to a minute", $"{program} drain --bind-addr :9004 --timeout 1m"),
             ],
             Docs = "docs/sidecars.md, docs/configuration.md",

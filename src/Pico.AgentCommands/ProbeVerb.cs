@@ -22,7 +22,7 @@ public static class ProbeVerb
                 + "service mesh. A draining agent passes. A starting agent has 3 s to open its port.",
             Examples =
             [
-                ("In a container where the agent listens on :8004 or PICO_BIND_ADDR is set", $"{program} probe"),
+                ("In a container where the agent runs with --bind-addr :8004 or PICO_BIND_ADDR", $"{program} probe"),
                 ("Check whether an agent on another port is ready", $"{program} probe --ready --bind-addr :9004"),
             ],
             Docs = "docs/sidecars.md, docs/configuration.md",

@@ -175,7 +175,7 @@ internal sealed class InviteSettings
         if (Endpoints.Count == 0 && (Record.Length == 0 || HasOwnSecret || (KeepsSecret && Clients.Count == 0)))
             yield return ("endpoints", "none specified; list the customer's services, such as db/tcp://10.0.0.5:5432");
         if (WritesInvitation && Servers.Count == 0)
-            yield return ("server", "is missing; specify the upstream port's customer-facing URL, such as wss://agents.example.com");
+            yield return ("server", "value is required; specify the upstream port's customer-facing URL, such as wss://agents.example.com");
         if (Hash.Length > 0 && (HasOwnSecret || Out.Length > 0))
             yield return ("sha256", "only changes the PicoCustomer; omit --own-secret and --out");
         if (HasOwnSecret && Lifetime > TimeSpan.Zero)

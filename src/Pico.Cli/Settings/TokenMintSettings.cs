@@ -14,7 +14,7 @@ internal sealed class TokenMintSettings
         .Add(
             "key", OptionTypes.ExistingFile, s => s.Key, (s, v) => s.Key = v,
             "File with the private key (PEM, RSA or EC) or shared secret, as created by 'pico token key'.")
-        .Rule("key", s => s.Key.Length == 0 ? "is missing; specify a private key or a file with a shared secret, as created by 'pico token key'" : null)
+        .Rule("key", s => s.Key.Length == 0 ? "value is required; specify a private key or a file with a shared secret, as created by 'pico token key'" : null)
         .Add(
             "algorithm", TokenAuthDefinitions.Algorithm, s => s.Algorithm, (s, v) => s.Algorithm = v,
             "Signing algorithm.", defaultText: "RS256 for RSA, HS256 for a secret, determined by the curve for EC")

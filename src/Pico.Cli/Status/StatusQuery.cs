@@ -58,9 +58,9 @@ internal sealed class StatusQuery(StatusSettings settings)
     public string? Problem()
     {
         if (settings.Section == StatusSection.Endpoint && settings.Id.Length == 0)
-            return "<id>: is missing; specify an endpoint. 'pico status endpoints' lists them";
+            return "<id>: value is required; specify an endpoint. 'pico status endpoints' lists them";
         if (settings.Section == StatusSection.Customer && settings.Id.Length == 0)
-            return "<id>: is missing; specify a customer. 'pico status customers' lists them";
+            return "<id>: value is required; specify a customer. 'pico status customers' lists them";
         if (settings.Section is not (StatusSection.Endpoint or StatusSection.Customer) && settings.Id.Length > 0)
             return $"<id>: '{ConsoleText.Printable(settings.Id)}' is unexpected; only 'pico status endpoint' and 'customer' accept an ID or name";
         var (name, _) = Filters.FirstOrDefault(f => f.Value(settings).Length > 0 && !Allowed.Contains(f.Name));

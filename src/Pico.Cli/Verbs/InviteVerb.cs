@@ -149,8 +149,8 @@ internal static class InviteVerb
 
         var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
         if (settings.WritesInvitation && lacking.Length > 0)
-            context.Warn($"the new file lacks {string.Join(", ", lacking)}, which the PicoCustomer defines; "
-                + "list all endpoints if this file is to replace the customer's current one");
+            context.Warn($"the new file omits {string.Join(", ", lacking)}, which the PicoCustomer defines; "
+                + "if it will replace the customer's current file, specify all endpoints");
     }
 
     // The text to add is printed last, so that it is easy to copy.

@@ -94,7 +94,7 @@ public static class YamlText
                 if (outer.Count > MaxDepth)
                     return (line, "nested too deeply");
                 if (isTyped && current is Scalar scalar && scalar.Value.Contains('\uFFFD', StringComparison.Ordinal))
-                    return (line, "this is not UTF-8; save the file as UTF-8");
+                    return (line, "invalid UTF-8; save the file as UTF-8");
             }
 
             // The scanner takes a zero for the end of the text.

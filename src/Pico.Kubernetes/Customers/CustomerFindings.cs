@@ -168,7 +168,7 @@ internal sealed record CustomerFindings(
         {
             HealthCause.Suspended => (Suspended, "The servers reject this customer's agents while spec.suspended is true."),
             HealthCause.Registering when !Entries.Any(found => WasMissing(found.Entry.Id)) => (Pending, "The customer's agent has just connected."),
-            HealthCause.Registering or HealthCause.NotRegistered => (NotRegistered, "The customer's agent is connected, but has registered no endpoints."),
+            HealthCause.Registering or HealthCause.NotRegistered => (NotRegistered, "An agent is connected, but has registered none of this customer's endpoints."),
             HealthCause.RecordsNotRead =>
                 ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it rejects their agents: check its permissions."),
             HealthCause.NoCredential => ("NoCredential", "spec.credentials has no currently valid secret: add one with pico invite."),

@@ -77,7 +77,8 @@ internal static partial class PicoEndpointRules
         foreach (var (name, _) in ofAgents.Where(f => f.Value is not null))
             problems.Add($"spec.{name} cannot be used with spec.remote: remove it, as it applies only to agents in this cluster");
         if (PicoEndpointPolicy.Of(spec) is { Host: EndpointPolicy.Local } or { Origin: EndpointPolicy.Local })
-            problems.Add("spec.hostHeader and spec.origin cannot be local with spec.remote, since only the agent knows its service's address: specify the value, or set it on the agent");
+            problems.Add("spec.hostHeader and spec.origin cannot be 'local' when spec.remote is set, since only the agent knows its service's address: "
+                + "specify an explicit value, or set 'local' on the agent");
         if (spec.Service is { Port: not (>= 1 and <= 65535) } service)
             problems.Add($"spec.service.port is {service.Port?.ToString() ?? "missing"}: specify the port that clients connect to, 1 to 65535");
         if (spec.Service?.From is { Count: 0 })

@@ -87,7 +87,9 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
     public string? FindProblem()
     {
         if (IsForAll)
-            return Listen is LocalhostEndPoint { Port: > 0 } ? null : "* chooses its own addresses, so specify only a port from 1 to 65535, such as 15432=*";
+            return Listen is LocalhostEndPoint { Port: > 0 }
+                ? null
+                : "with *, addresses are assigned automatically; specify only a port from 1 to 65535, as in 15432=*";
         if (EndpointId.Contains('*', StringComparison.Ordinal))
             return "* must be used alone, as in 15432=*; each request then names its endpoint and destination";
         if (!IsLabel(EndpointId))

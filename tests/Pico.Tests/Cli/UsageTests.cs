@@ -38,16 +38,16 @@ public sealed class UsageTests
     [InlineData("agent --endpoints a/1 --server tcp://host",
         "server (--server): 'tcp://host' is not allowed; allowed: a list, each item a URL like ws://host:port")]
     [InlineData("agent --endpoints a/1 --reconnect.min-delay 1m", "reconnect.max-delay: must not be less than reconnect.min-delay")]
-    [InlineData("forward 5432", "<endpoint>: is missing")]
+    [InlineData("forward 5432", "<endpoint>: value is required")]
     [InlineData("forward port DB-", "<port>: 'port' is not allowed")]
     [InlineData("forward port DB-", "<endpoint>: 'DB-' is not allowed")]
     [InlineData(
         "status somewhere",
         "<what>: 'somewhere' is not allowed; allowed: one of "
         + "customers, customer, agents, events, nodes, endpoints, endpoint, upstreams, tunnels, ports, gossip, connections, all")]
-    [InlineData("status check", "<id>: is missing")]
+    [InlineData("status check", "<id>: value is required")]
     [InlineData("status check DB-", "<id>: 'DB-' is not allowed")]
-    [InlineData("status endpoint", "<id>: is missing")]
+    [InlineData("status endpoint", "<id>: value is required")]
     [InlineData("status nodes web", "<id>: 'web' is unexpected")]
     [InlineData("status nodes --state failing", "--state does not apply to this list, which accepts --search, --zone")]
     [InlineData("status --search x", "--search does not apply to this list, which accepts no filter")]
@@ -55,7 +55,7 @@ public sealed class UsageTests
     [InlineData("token mnt", "pico token: no such command: mnt; did you mean mint?")]
     [InlineData("token key --algorithm none", "algorithm (--algorithm): 'none' is not allowed; allowed: HS256")]
     [InlineData("token key --name ../x", "name (--name): '../x' is not allowed")]
-    [InlineData("token mint", "key: is missing")]
+    [InlineData("token mint", "key: value is required")]
     [InlineData("token mint --endpoints -bad", "endpoints (--endpoints): '-bad' is not allowed")]
     [InlineData("token inspect", "specify exactly one of: the token, - for standard input, or --file")]
     [InlineData("token inspect a.b.c --file /etc/hostname", "specify exactly one of")]

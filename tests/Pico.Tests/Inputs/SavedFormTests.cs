@@ -60,7 +60,7 @@ public sealed class SavedFormTests : IDisposable
 
     [Theory]
     [InlineData("endpoints: a/4000\nname: x\nlog:\n\tlevel: debug\n", "f:4: found a tab; indent with spaces")]
-    [InlineData("endpoints: a/4000\nname: Orders in Zürich\n", "f:2: this is not UTF-8")]
+    [InlineData("endpoints: a/4000\nname: Orders in Zürich\n", "f:2: invalid UTF-8")]
     [InlineData("endpoints: a/4000\nname:orders\n", "f:2: a space is missing after the colon")]
     [InlineData("name:orders\nendpoints: a/4000\n", "f:1: a space is missing after the colon")]
     [InlineData("endpoints: a/4000\nlog:\n  level:debug\n", "(f:3:3): a space is missing after the colon")]
@@ -78,7 +78,7 @@ public sealed class SavedFormTests : IDisposable
     [InlineData("endpoints:\n- id: a\n  address: 1\n- id: a\n  address: 2\n", "f:4: endpoint \"a\" is defined twice, first at line 2")]
     [InlineData("endpoints:\n  - id: a\n    address: localhost:4000\n\t- id: db\n", "f:4: found a tab; indent with spaces")]
     [InlineData("endpoints:\n- ID: a\n  address: 1\n", "f:2: \"ID\" is not a known key: expected id")]
-    [InlineData("endpoints:\n- a/https://localhost?ca=Zürich.pem\n", "f:2: this is not UTF-8")]
+    [InlineData("endpoints:\n- a/https://localhost?ca=Zürich.pem\n", "f:2: invalid UTF-8")]
     [InlineData("endpoints:\n- 4000?health=/ready\n", "is not a valid endpoint: use ID/ADDRESS")]
     [InlineData("endpoints:\n- a/1?access=token,10.0.0.0/8\n", "join the values of access= with +")]
     public void EndpointsFile_WithOneMistake_GivesOneMessage(string yaml, string message)

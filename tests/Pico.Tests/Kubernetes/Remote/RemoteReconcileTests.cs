@@ -290,7 +290,7 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
 
     [Theory]
     [InlineData("remote: {}, port: 80", "spec.port cannot be used with spec.remote")]
-    [InlineData("remote: {}, hostHeader: local", "cannot be local")]
+    [InlineData("remote: {}, hostHeader: local", "cannot be 'local'")]
     [InlineData("remote: {}, service: {}", "spec.service.port is missing")]
     [InlineData("remote: {}, service: {port: 80, from: []}", "spec.service.from is empty")]
     [InlineData("serviceRef: {name: a, port: 80}, service: {port: 80}", "spec.service requires spec.remote")]

@@ -226,7 +226,7 @@ public sealed class ForwardToAllTests : IAsyncDisposable
     [InlineData("15432=* --ports-key short", "16 to 256 letters and digits")]
     [InlineData($"15432=* --ports-key {Key}", "15432=* needs a probe-addr on loopback")]
     [InlineData($"15432=* --ports-key {Key} --probe-addr :8004", "15432=* needs a probe-addr on loopback")]
-    [InlineData("0.0.0.0:15432=*", "* chooses its own addresses")]
+    [InlineData("0.0.0.0:15432=*", "addresses are assigned automatically")]
     [InlineData("0=*", "specify only a port from 1 to 65535")]
     [InlineData("15432=acme-*", "* must be used alone")]
     [InlineData("15432=*/db.corp:5432", "* must be used alone")]
