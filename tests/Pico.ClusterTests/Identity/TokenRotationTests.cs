@@ -26,15 +26,22 @@ public sealed class TokenRotationTests(PicoRelease pico)
         for (var round = 1; round <= Rounds; round++)
         {
             var before = await TunnelsAsync(agent);
+            var renewals = await CountRenewalsAsync(pod) + before.Count;
             await scene.ApplyAsync(Manifests.Token("token", await scene.Kubectl.CreateTokenAsync(scene.Name, "pico")));
             // The kubelet looks at a pod's volumes when the pod changes.
             await scene.Kubectl.RunAsync("annotate", $"pod/{pod}", "--overwrite", $"pico.dev/test-round={round}", "--namespace", scene.Name);
-            await Eventually.TrueAsync($"the agent has tunnels by token {round} only", Patience, async _ =>
-                await TunnelsAsync(agent) is { Count: > 0 } tunnels && !tunnels.Overlaps(before));
+            await Eventually.TrueAsync($"the tunnels have adopted token {round}", Patience, async _ => await CountRenewalsAsync(pod) >= renewals);
             await load.WaitAsync(TimeSpan.FromSeconds(3));
+            Assert.True(before.Overlaps(await TunnelsAsync(agent)), "The agent has replaced its tunnels."); // rebalancing may move one
         }
 
         await load.EndWithoutFailureAsync();
+    }
+
+    private async Task<int> CountRenewalsAsync(string pod)
+    {
+        var log = await pico.Kubectl.RunAsync("logs", "--selector=app.kubernetes.io/component=server", "--tail=-1", "--namespace", PicoRelease.Namespace);
+        return log.Split('\n').Count(line => line.Contains(pod, StringComparison.Ordinal) && line.Contains("renewed its tunnel", StringComparison.Ordinal));
     }
 
     // Each by the moment it was opened; those that it is about to leave do not count.

@@ -83,7 +83,7 @@ public sealed class CertificateCheckTests : IAsyncLifetime
 
         AssertFails(
             await CheckAsync(server.Upstream.Port, _root.File, "--server-tls.server-name", "wrong.test"),
-            "a different name", "The certificate is for localhost.");
+            "does not match wrong.test", "The certificate is for localhost.");
     }
 
     [Fact]
