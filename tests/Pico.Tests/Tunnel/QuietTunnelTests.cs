@@ -160,6 +160,8 @@ public sealed class QuietTunnelTests
     {
         for (var passed = TimeSpan.Zero; passed < TimeSpan.FromSeconds(seconds); passed += Step)
         {
+            // A busy sender would send a probe only later, so the clock would run on without its answer.
+            await Eventually.TrueAsync(() => pair.Client.Sender.IsAsleep && pair.Server.Sender.IsAsleep);
             var before = wire.MessagesUp + wire.MessagesDown;
             pair.Clock.Advance(Step);
             var now = pair.Clock.GetTimestamp();
