@@ -157,7 +157,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
             if (left <= TimeSpan.Zero)
                 left = FirstRetry; // it has become due just now
             if (next == Timeout.InfiniteTimeSpan || left < next)
-                next = left;
+                next = TimerWait.For(left);
         }
 
         return next;

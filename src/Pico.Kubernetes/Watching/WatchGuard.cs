@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Pico.Options;
 using Pico.Resilience;
 
 namespace Pico.Kubernetes.Watching;
@@ -43,7 +44,7 @@ internal sealed class WatchGuard : IDisposable
             var left = Limit - time.GetElapsedTime(Math.Max(provedAt, began), now);
             if (left <= TimeSpan.Zero)
                 return $"its watch of {resource} in the Kubernetes API has been failing for {Limit.TotalMinutes:0} minutes";
-            await Task.Delay(left, time, cancellationToken);
+            await Task.Delay(TimerWait.For(left), time, cancellationToken);
         }
     }
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Options;
 using Pico.Server.Node;
 
 namespace Pico.Server.Hosting;
@@ -48,7 +49,7 @@ internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle,
         {
             sessions.CloseIdle(now, IdleLimit, Spread);
             lifecycle.Lingering = new(sessions.Count, deadline.Until);
-            Task waiting = ending.WaitAsync(left < LookInterval ? left : LookInterval, time);
+            Task waiting = ending.WaitAsync(left < LookInterval ? TimerWait.For(left) : LookInterval, time);
             await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 

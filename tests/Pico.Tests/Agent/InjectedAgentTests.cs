@@ -134,7 +134,7 @@ public sealed class InjectedAgentTests : IDisposable
         var probe = CommandLine.RunAsync("probe", "--ready", "--bind-addr", $"localhost:{agent.Agent.LocalAddress!.Port}");
         Assert.Equal(TimeSpan.FromSeconds(4), await _clock.WhenTimerAsync(typeof(AgentPages)));
         Volatile.Write(ref refuses, !registers);
-        _clock.Advance(registers ? retry + TimeSpan.FromMilliseconds(1) : TimeSpan.FromSeconds(4));
+        _clock.Advance(registers ? retry : TimeSpan.FromSeconds(4));
 
         Assert.Equal(exitCode, (await probe).ExitCode);
     }
@@ -176,6 +176,20 @@ public sealed class InjectedAgentTests : IDisposable
         await _clock.RunUntilAsync(agent.Agent.WhenReady, speed: 20);
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.GetAsync("/ready?for=rollout", TestContext.Current.CancellationToken)).StatusCode);
+    }
+
+    // The pause is random, so it is not a whole number of milliseconds. A timer that fired early would make the agent spin for the remainder.
+    [Fact(Timeout = 60_000)]
+    public async Task Endpoint_ThatIsRefused_IsRegisteredAgainWhenItsTimerFires()
+    {
+        await using var node = new TestNode { Judge = _ => "not permitted" };
+        await using var agent = Start(node);
+        var (_, handler) = await node.NextTunnelAsync(TestContext.Current.CancellationToken);
+        var refused = await handler.Registered.Reader.ReadAsync(Cancellation);
+
+        await _clock.ElapseAsync(typeof(Registrar));
+
+        Assert.Equal(refused.EndpointId, (await handler.Registered.Reader.ReadAsync(Cancellation)).EndpointId);
     }
 
     private static HttpClient Client(RunningAgent agent) =>

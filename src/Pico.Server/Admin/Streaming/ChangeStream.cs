@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http;
 using Pico.Model;
+using Pico.Options;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 
@@ -66,7 +67,7 @@ internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetCh
             {
                 var left = Heartbeat - time.GetElapsedTime(saidAt);
                 if (left > TimeSpan.Zero)
-                    await next.WaitAsync(left, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    await next.WaitAsync(TimerWait.For(left), time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 cancellationToken.ThrowIfCancellationRequested();
                 saidAt = await BeatIfDueAsync(stream, saidAt, cancellationToken);
             }
