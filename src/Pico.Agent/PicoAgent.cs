@@ -74,10 +74,10 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _table = new EndpointTable(time, _logger) { GracePeriod = options.GracePeriod };
         UpdateEndpoints();
 
-        _pod = options.Sidecar is { } shutdown ? new PodTermination(shutdown, time) : null;
+        _pod = options.Sidecar is { } shutdown ? new PodTermination(shutdown, _traffic, time) : null;
         var splicer = new SocketSplicer(new ReceiveBuffers(options.Memory.Reads), time, _traffic, maxBandwidth: options.MaxBandwidth)
         {
-            LocalSenders = _pod?.ApplicationConnections,
+            Application = _pod?.Application,
         };
         var connector = new ServerConnector(options.ServerTls, options.HttpProxy, options.ServerConnectTimeout, time)
         {

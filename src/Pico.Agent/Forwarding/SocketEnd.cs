@@ -47,9 +47,6 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     /// <summary>Counts what is sent, if the connection carries requests.</summary>
     public DeliveredBytes? Delivered { get; init; }
 
-    /// <summary>Disposed of when the peer has sent its last byte (<see cref="SocketSplicer.LocalSenders"/>).</summary>
-    public RunningStream? Sender { get; init; }
-
     /// <summary>Paces what is sent.</summary>
     public Pacer.Flow? Inbound { get; init; }
 
@@ -91,7 +88,6 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
                 if (received == 0)
                 {
                     ReturnBlocks();
-                    Sender?.Dispose();
                     return new(ReadOnlySequence<byte>.Empty, isCanceled: false, isCompleted: true);
                 }
 

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using Pico.Tunnel;
 using Pico.Tunnel.Ends;
@@ -36,8 +35,8 @@ internal sealed class SocketSplicer(
     private readonly Pacer? _inbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
     private readonly Pacer? _outbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
 
-    /// <summary>If set, it counts each connection to loopback until the service has sent its last byte.</summary>
-    public RunningStreams? LocalSenders { get; init; }
+    /// <summary>If set, it is told of each connection while that is spliced.</summary>
+    public ApplicationConnections? Application { get; init; }
 
     /// <summary>
     /// Relays bytes, and closes both ends before it returns. Never throws. With <paramref name="delivered"/>, the connection carries HTTP requests,
@@ -45,18 +44,18 @@ internal sealed class SocketSplicer(
     /// </summary>
     public async Task<SpliceOutcome> RunAsync(IByteStream stream, ServiceConnection connection, DeliveredBytes? delivered = null)
     {
-        using var sender = CountIfLocal(connection);
         var socket = new SocketEnd(connection, stream, buffers, statistics, time)
         {
             IsClients = servesClients,
             Delivered = delivered,
-            Sender = sender,
             Inbound = _inbound?.Join(),
             Outbound = _outbound?.Join(),
         };
         using var watch = connection.StartWatch(_watcher, socket.Break);
         var pair = servesClients ? new EndPair(socket, stream, time) : new EndPair(stream, socket, time);
+        Application?.Add(connection);
         await StreamSplice.RunAsync(pair, CancellationToken.None);
+        Application?.Remove(connection);
 
         // An early response, such as a 413, must arrive complete although the service stopped reading.
         if (socket.HasStoppedTaking && stream.Error == StreamError.None)
@@ -90,9 +89,6 @@ internal sealed class SocketSplicer(
             stream.Abort(StreamError.ServiceReset);
         }
     }
-
-    private RunningStream? CountIfLocal(ServiceConnection connection) =>
-        LocalSenders is { } senders && connection.RemoteAddress is IPEndPoint remote && IPAddress.IsLoopback(remote.Address) ? new(senders, default) : null;
 
     private EndFacts CollectFacts(IByteStream stream, ServiceConnection connection, SocketEnd socket, EndPair pair)
     {

@@ -10,19 +10,25 @@ namespace Pico.Agent.Tunnels;
 /// </code>
 /// Step 2 is the moment at which any other agent cuts its streams.
 /// </summary>
-internal sealed class PodTermination(SidecarShutdown shutdown, TimeProvider time) : IDisposable
+internal sealed class PodTermination(SidecarShutdown shutdown, ForwardingStatistics traffic, TimeProvider time) : IDisposable
 {
-    /// <summary>The time for the application's last bytes to leave the pod.</summary>
+    /// <summary>The longest time for the application's last bytes to leave the pod after it has exited.</summary>
     private static readonly TimeSpan FlushTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>If no byte has moved for this long, the remaining clients are not reading. It exceeds the round trip of a slow link.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Neither a close behind unread data nor a stalled transfer raises an event, so they are polled while the pod terminates.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly CancellationTokenSource _cut = new();
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
-    /// The connections on which the application can still send; null for a native sidecar. A plain container is not told when the application
-    /// exits. Without this count, a client that ignores the close, as an idle pool does, would hold the pod for its whole grace period.
+    /// Null for a native sidecar. A plain container is not told when the application exits, so it waits until the application has closed these.
+    /// Otherwise a client that does not read or close would hold the pod for its whole grace period.
     /// </summary>
-    public RunningStreams? ApplicationConnections { get; } = shutdown.IsNative ? null : new();
+    public ApplicationConnections? Application { get; } = shutdown.IsNative ? null : new();
 
     /// <summary>Completes when the preStop hooks must return.</summary>
     public Task Released => _released.Task;
@@ -40,27 +46,36 @@ internal sealed class PodTermination(SidecarShutdown shutdown, TimeProvider time
     public async Task RunAsync(Task draining, CancellationToken signal, CancellationToken cancellationToken)
     {
         await draining; // 1
-        var exited = ApplicationConnections is { } open ? WhenClosedAsync(open, cancellationToken) : WhenSignalledAsync(signal, cancellationToken);
-        var ended = Task.WhenAll(Released, exited); // 2
-        await ended.WaitAsync(shutdown.StreamGrace, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var flushed = WhenFlushedAsync(signal, cancellationToken); // 2
+        await flushed.WaitAsync(shutdown.StreamGrace, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _cut.CancelAsync(); // 3
     }
 
     /// <inheritdoc/>
     public void Dispose() => _cut.Dispose();
 
-    private async Task WhenSignalledAsync(CancellationToken signal, CancellationToken cancellationToken)
+    private async Task WhenFlushedAsync(CancellationToken signal, CancellationToken cancellationToken)
     {
-        await Task.Delay(Timeout.InfiniteTimeSpan, time, signal).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Task.Delay(FlushTime, time, cancellationToken);
+        var (bytes, movedAt) = (traffic.FromService, time.GetTimestamp());
+        long? exitedAt = null;
+        while (!_cut.IsCancellationRequested)
+        {
+            // SIGTERM ends the wait early.
+            var wake = signal.IsCancellationRequested ? cancellationToken : signal;
+            await Task.Delay(PollInterval, time, wake).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (traffic.FromService != bytes)
+                (bytes, movedAt) = (traffic.FromService, time.GetTimestamp());
+
+            if (!HasExited(signal))
+                exitedAt = null;
+            else if (exitedAt is not { } since)
+                exitedAt = time.GetTimestamp(); // bytes that it has only just written show at the next poll
+            else if (time.GetElapsedTime(movedAt) >= QuietTime || time.GetElapsedTime(since) >= FlushTime)
+                return;
+        }
     }
 
-    private async Task WhenClosedAsync(RunningStreams open, CancellationToken cancellationToken)
-    {
-        await Released.WaitAsync(cancellationToken); // until then, new connections can still arrive
-        if (open.Count == 0)
-            return;
-        await open.WhenNoneAsync(cancellationToken);
-        await Task.Delay(FlushTime, time, cancellationToken);
-    }
+    // Until the hooks return, new connections can still arrive.
+    private bool HasExited(CancellationToken signal) => Released.IsCompleted && (Application?.AreClosed() ?? signal.IsCancellationRequested);
 }

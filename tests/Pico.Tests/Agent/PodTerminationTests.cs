@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Pico.Agent;
 using Pico.Agent.Tunnels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -11,6 +12,7 @@ public sealed class PodTerminationTests : IAsyncDisposable
 {
     private static readonly TimeSpan Hold = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
 
     private readonly TestClock _clock = new();
     private readonly TestNode _node = new();
@@ -53,18 +55,95 @@ public sealed class PodTerminationTests : IAsyncDisposable
         var stopped = _agent!.StopAsync();
         using var reader = new StreamReader(stream.AsStream());
         Assert.Equal("bye", await reader.ReadToEndAsync(TestContext.Current.CancellationToken));
-        await Eventually.TrueAsync(() => stopped.IsCompleted || _clock.TimeLeftOf(typeof(PodTermination)).Contains(TimeSpan.FromSeconds(1)));
-        _clock.Advance(TimeSpan.FromSeconds(1));
 
+        Assert.InRange(await PollUntilCutAsync(stopped), TimeSpan.Zero, 6 * Poll);
         await stopped;
+    }
+
+    [Theory(Timeout = 60_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Client_ThatStopsReading_KeepsItsStreamWhileTheApplicationRuns_ButDoesNotHoldThePod(bool isNative)
+    {
+        var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+        await FillAsync(application);
+        for (var i = 0; i < 20; i++)
+            Assert.True(await PollAsync(_agent!.Run));
+
+        application.Close();
+        var stopped = _agent!.StopAsync();
+
+        Assert.InRange(await PollUntilCutAsync(stopped), TimeSpan.Zero, 6 * Poll);
+        Assert.Contains("1 of its streams did not finish", (await stream.Tunnel.Completion).Message, StringComparison.Ordinal);
+    }
+
+    [Theory(Timeout = 60_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Client_ThatIsBehindWhenTheApplicationExits_GetsTheRest(bool isNative)
+    {
+        var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+        Assert.True(await PollAsync(_agent!.Run));
+        var sent = await FillAsync(application);
+        application.Close();
+        var stopped = _agent.StopAsync();
+        for (var i = 0; i < 3; i++)
+            Assert.True(await PollAsync(stopped));
+
+        using var received = new MemoryStream();
+        await stream.AsStream().CopyToAsync(received, TestContext.Current.CancellationToken);
+
+        Assert.Equal(sent, received.Length);
+    }
+
+    // Sends until the stream's window and the sockets' buffers are full, so that a FIN would wait behind the data. Gives the number of bytes.
+    private async Task<long> FillAsync(Socket application)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var (block, sent) = (new byte[1 << 16], 0L);
+        application.Blocking = false;
+        await Eventually.TrueAsync("the stream waits for its window", TimeSpan.FromSeconds(30), async token =>
+        {
+            var metrics = await http.GetStringAsync($"http://{_agent!.Agent.LocalAddress}/metrics", token);
+            while (application.Send(block, SocketFlags.None, out _) is > 0 and var count)
+                sent += count;
+            return metrics.Split('\n').Any(line => line.Split(' ') is ["pico_agent_window_waits_total", not "0"]);
+        });
+        return sent;
+    }
+
+    private async Task<TimeSpan> PollUntilCutAsync(Task stopped)
+    {
+        var waited = TimeSpan.Zero;
+        while (await PollAsync(stopped))
+            waited += Poll;
+        return waited;
+    }
+
+    // Lets the agent poll once. False if it has stopped instead.
+    private async Task<bool> PollAsync(Task stopped)
+    {
+        await Eventually.TrueAsync(() => stopped.IsCompleted || _clock.TimeLeftOf(typeof(PodTermination)).Any(left => left <= Poll));
+        if (stopped.IsCompleted)
+            return false;
+        _clock.Advance(Poll);
+        return true;
     }
 
     // Opens a stream that keeps the hook waiting for all of its time. As in a pod, a plain container then gets SIGTERM.
     private async Task<(TunnelStream Stream, Socket Application)> RunHookAsync(bool isNative, CancellationToken cancellationToken)
     {
         var endpoint = _service.Spec() with { Protocol = EndpointProtocol.Http };
-        _agent = new(
-            new() { Servers = [_node.Url], Connections = 1, Endpoints = [endpoint], GracePeriod = Hold, Sidecar = new(Limit, isNative) }, time: _clock);
+        var options = new AgentOptions
+        {
+            Servers = [_node.Url],
+            Connections = 1,
+            Endpoints = [endpoint],
+            BindAddress = "127.0.0.1:0",
+            GracePeriod = Hold,
+            Sidecar = new(Limit, isNative),
+        };
+        _agent = new(options, time: _clock);
         var (tunnel, handler) = await _node.NextTunnelAsync(cancellationToken);
         var registration = await handler.Registered.Reader.ReadAsync(cancellationToken);
         var open = new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol, ClientAddress = new(IPAddress.Loopback, 4000) };
@@ -74,7 +153,7 @@ public sealed class PodTerminationTests : IAsyncDisposable
 
         var hook = _agent.Agent.DrainAsync(cancellationToken);
         await handler.Deregistered.Reader.ReadAsync(cancellationToken);
-        Assert.Equal(Limit, await _clock.WhenTimerAsync(typeof(PodTermination)));
+        Assert.Equal(Limit, await _clock.WhenTimerAsync(typeof(PodTermination), count: 2));
         Assert.False(hook.IsCompleted);
         _clock.Advance(Hold);
         await hook;
