@@ -10,11 +10,11 @@ fullnameOverride: ""
 commonLabels: {}
 # -- Annotations for every object.
 commonAnnotations: {}
-# -- When the cleanup Job and the test pods are rendered. auto: only when Helm talks to a cluster, so `helm template` output can be applied as is.
-# always: for render-only tools that support Helm hooks. For Argo CD, see docs/chart.md#gitops-with-argo-cd-or-flux.
+# -- When to render the cleanup Job and test pods. `auto`: only when Helm has cluster access, so `helm template` output can be applied as is.
+# `always`: for render-only tools that support Helm hooks. For Argo CD, see docs/chart.md#gitops-with-argo-cd-or-flux.
 hooks: auto
 # -- PreferDualStack or RequireDualStack gives the Services, including your customers', an IPv4 and an IPv6 address. SingleStack removes the secondary address.
-# Empty: Kubernetes gives a new Service one address, and existing Services keep their policy.
+# If empty, Kubernetes gives a new Service one address, and existing Services keep their policy.
 # If the cluster rejects the policy, each resource reports AdmissionRefused, and its Service is left unchanged.
 ipFamilyPolicy: ""
 
@@ -38,14 +38,14 @@ images:
     repository: pico-server
     # -- Default: the chart's appVersion.
     tag: ""
-    # -- sha256:…; takes precedence over the tag.
+    # -- Image digest (sha256:…). Overrides the tag.
     digest: ""
     pullPolicy: IfNotPresent
   agent:
     repository: pico-agent
     # -- Default: the chart's appVersion.
     tag: ""
-    # -- Takes precedence over the tag. If the agent and controller versions differ, also set `tag`, so the controller knows the agent's version.
+    # -- Overrides the tag. If the agent and controller versions differ, also set `tag`, so the controller knows the agent's version.
     digest: ""
     pullPolicy: IfNotPresent
 
@@ -62,13 +62,13 @@ server:
   log:
     level: info
     format: json
-  # -- How long requests and streams in flight may take to finish when a server stops.
+  # -- How long in-flight requests and streams may take to finish when a server stops.
   gracePeriod: 60s
   # -- Extended drain: how long a stopping server waits for active TCP connections, WebSockets and downloads, such as 5m; at most 24h. This does not slow a
   # rolling update, but draining a Kubernetes node waits for the pod, and cloud providers limit that wait (docs/rolls.md). If empty, connections end within the
   # grace period.
   sessionGracePeriod: ""
-  # -- How long a stopping server keeps accepting connections, so that load balancers can deregister it; up to three times as long while clients keep arriving.
+  # -- How long a stopping server keeps accepting connections, so that load balancers can deregister it. This time can triple if clients keep arriving.
   # Part of the grace period.
   drainDelay: 5s
   # -- Seconds before the kubelet kills a stopping server. Must exceed gracePeriod. The chart uses sessionGracePeriod plus 15 s if that is longer.
@@ -84,7 +84,7 @@ server:
     gossip: 8002
     # -- The port for health checks, metrics and the status page.
     admin: 8003
-  # -- Range of server ports, one per remote PicoEndpoint's Service. "" disables remote endpoints and PicoCustomers.
+  # -- Server port range. Each remote PicoEndpoint's Service uses one port. "" disables remote endpoints and PicoCustomers.
   # Never narrow the range: a Service whose port falls outside it is down until all servers are updated.
   servicePorts: 20000-29999
   # TLS termination: names of Secrets of type kubernetes.io/tls. Renewed certificates are reloaded without a restart.
@@ -142,7 +142,8 @@ server:
     enabled: false
     minReplicas: 3
     maxReplicas: 10
-    # -- When Helm only renders (helm template, Argo CD), replicas is set to minReplicas, because removing it scales to 1. If true, replicas is omitted.
+    # -- Omit `replicas` in render-only installations (helm template, Argo CD). If false, it is set to minReplicas, because removing the field scales the
+    # Deployment to 1.
     omitReplicas: false
     targetCPUUtilizationPercentage: 70
     # -- Additional metrics, in autoscaling/v2 format.
@@ -160,8 +161,8 @@ server:
     # -- IfHealthyBudget or AlwaysAllow; rendered for Kubernetes 1.27 and later.
     unhealthyPodEvictionPolicy: null
   # -- Spreads servers across Kubernetes nodes and zones where possible. Set [] to disable this, or provide your own constraints. The chart adds labelSelector
-  # if missing, and matchLabelKeys (Kubernetes 1.27+) to preserve the spread across rolling updates. The default zone constraint would disable the second
-  # constraint on nodes without a zone label, so the chart makes it a preferred podAntiAffinity unless you add a labelSelector.
+  # if missing, and matchLabelKeys (Kubernetes 1.27+) to preserve the spread across rolling updates. Unless you give it a labelSelector, the default zone
+  # constraint becomes a preferred podAntiAffinity, because it would disable the hostname constraint on nodes without a zone label.
   topologySpreadConstraints:
     - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}
     - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway}
@@ -195,8 +196,8 @@ cluster:
   domain: cluster.local
   gossipKey:
     # -- An existing Secret with the gossip keys. By default, the chart creates RELEASE-gossip on install, keeps it across upgrades, and deletes it on
-    # uninstall. If Helm only renders (helm template, most GitOps tools), the controller creates it. A render-only installation without a controller requires an
-    # existing Secret.
+    # uninstall. In render-only installations (helm template, most GitOps tools), the controller creates the Secret. If such an installation has no
+    # controller, you must provide the Secret.
     existingSecret: ""
     # -- The Secret's data keys to read. Each holds gossip keys (32 bytes in base64), one per line. The first key encrypts, and all keys decrypt.
     entries: [keys]
@@ -208,8 +209,8 @@ auth:
   # PicoCustomer lists (audience: pico-clients.NAMESPACE.RELEASE).
   serviceAccounts:
     enabled: true
-    # -- Who may register an endpoint that no PicoEndpoint claims. open: any pod. prefix: pods in the namespace shop may register shop and IDs that begin with
-    # shop-.
+    # -- Who may register an endpoint that no PicoEndpoint claims. `open`: any pod. `prefix`: pods in namespace `shop` may register `shop` and IDs
+    # beginning with `shop-`.
     policy: open
   # -- Additional issuers of agent tokens, such as other clusters. The verifying key identifies a token's issuer:
   #   - name: eu                        # a name for this issuer
@@ -234,7 +235,7 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- If true, a token without the pico.endpoints claim permits no endpoints; if false, every endpoint.
+    # -- If true, a token without the pico.endpoints claim permits no endpoints. Otherwise, it permits every endpoint.
     requireEndpoints: false
     # -- Revoked tokens, by subject, jti or fingerprint (sha256:…). Revoking a token closes its connections without restarting the servers.
     revoked: []
@@ -251,7 +252,7 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- If true, a token without the pico.endpoints claim permits no endpoints; if false, every endpoint.
+    # -- If true, a token without the pico.endpoints claim permits no endpoints. Otherwise, it permits every endpoint.
     requireEndpoints: false
     # -- Revoked tokens (see auth.agents.revoked). Also accepts a client's ServiceAccount as NAMESPACE/NAME, which does not require keysSecret.
     revoked: []
@@ -290,8 +291,8 @@ controller:
   serviceRefs: true
   # -- Probe each agent, so the Ready condition reflects whether it can serve requests.
   checkAgents: true
-  # -- For an API server that cannot reach pod addresses, as on EKS with an overlay CNI. The ports below must be free on the nodes, and the namespace must allow
-  # privileged pods. An upgrade then stops one old controller before a new one is ready, so keep at least two replicas.
+  # -- Enable if the API server cannot reach pod addresses, as on EKS with an overlay CNI. The ports below must be free on the nodes, and the namespace must
+  # allow privileged pods. An upgrade then stops one old controller before a new one is ready, so keep at least two replicas.
   hostNetwork: false
   ports:
     # -- The port of the injection webhook. The API server must be able to reach it.
@@ -326,7 +327,7 @@ controller:
 
 # A Job that runs on helm uninstall, and deletes what the controller created: agents for Services, Services of remote endpoints, ConfigMaps, its Lease and its
 # Secrets. Unless the injector is disabled, the running Job may delete such objects in all namespaces, even with controller.watchNamespaces. To avoid granting
-# that, set enabled to false and run pico cleanup yourself.
+# that permission, disable the Job and run `pico cleanup` yourself.
 cleanup:
   enabled: true
   serviceAccount:
@@ -348,7 +349,7 @@ injector:
   failurePolicy: Ignore
   # -- Annotations for the MutatingWebhookConfiguration only (ci/aks-values.yaml).
   annotations: {}
-  # -- auto: native sidecars if the API server and all kubelets are 1.29 or later. native: checks only the API server. container: plain containers.
+  # -- `auto`: native sidecars if the API server and all kubelets run 1.29+. `native`: the same, but ignores kubelet versions. `container`: plain containers.
   sidecarMode: auto
   # -- Settings for agent sidecars and serviceRef agents. A pod's annotations override server, serverCa, config and resources (docs/sidecars.md).
   agent:
@@ -373,7 +374,7 @@ injector:
       requests: {cpu: 10m, memory: 24Mi}
       limits: {memory: 128Mi}
   certificate:
-    # -- self: the controller generates and rotates the certificate. cert-manager: cert-manager issues it. given: you provide a Secret of type
+    # -- `self`: the controller generates and rotates the certificate. `cert-manager`: cert-manager issues it. `given`: you provide a Secret of type
     # kubernetes.io/tls.
     source: self
     # -- If source is "given": the Secret with a certificate for the webhook Service's name.
@@ -384,7 +385,7 @@ injector:
     issuerRef: {}
 
 # The PicoEndpoint and PicoCustomer CRDs. They are kept when the release is uninstalled. A later release with a different name can adopt them with
-# helm install --take-ownership (Helm 3.17). For a second release in the same cluster, set install to false.
+# helm install --take-ownership (Helm 3.17). For a second release in the same cluster, set `install` to false.
 crd:
   install: true
 
@@ -419,7 +420,7 @@ ingress:
     tls: []
 
 gateway:
-  # -- Whether routes disable the request timeout. null means true unless the cluster lacks that field, as in Gateway API 1.1 (detection requires crd.install).
+  # -- Disable the routes' request timeout. `null` means true unless HTTPRoute has no `timeouts` field, as in Gateway API 1.1 (detection requires crd.install).
   timeouts: null
   # Gateway API routes (HTTPRoute).
   proxy:
@@ -441,8 +442,8 @@ gke:
   timeoutSeconds: 86400
 
 networkPolicy:
-  # -- Each remote endpoint's Service has its own policy. When you change this value, new connections to the servers can fail until the controller has
-  # written or deleted every policy. To avoid that, temporarily apply a policy that allows all traffic to the servers.
+  # -- Create NetworkPolicies, including one per remote endpoint's Service. When you change this value, new connections to the servers can fail until the
+  # controller has written or deleted every policy. To avoid that, temporarily apply a policy that allows all traffic to the servers.
   # Do the same when you change server.ports or controller.ports, because the policies allow only the new ports.
   # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/kubernetes.md#network-policies.
   enabled: false
@@ -490,7 +491,7 @@ monitoring:
     annotations: {}
 
 # helm test sends a request end to end, and checks the servers' status. With server.enabled: false, it checks that injector.agent.server accepts this
-# cluster's tokens. It then uses the agents' TLS settings, and only tests.enabled and tests.agentTokenSecret apply.
+# cluster's tokens. In that case, it uses the agents' TLS settings, and only tests.enabled and tests.agentTokenSecret apply.
 tests:
   enabled: true
   # -- A Secret in the release's namespace with an agent token under the key pico-token. By default, the test uses its ServiceAccount token.
@@ -501,6 +502,6 @@ tests:
   operatorTokenSecret: ""
   # -- The CA bundle that the test trusts for TLS. Defaults to injector.agent.serverCa (same format).
   ca: ""
-  # -- The name that the test expects in the certificates of the proxy and upstream ports.
+  # -- The name that the test expects in the proxy and upstream certificates.
   # Default: server.tls.proxyServerName and upstreamServerName, otherwise the full name of each Service.
   serverName: ""

@@ -113,7 +113,7 @@ public sealed class AgentOptions
         EndpointSpecParser.RefuseDuplicates(Endpoints, errors);
         errors.AddRange(Endpoints.Where(e => e.PolicyProblem is not null).Select(e => $"Endpoint \"{e.Id}\": {e.PolicyProblem}."));
         if (Servers.Count == 0)
-            errors.Add("No server is configured; specify a server's upstream port, such as ws://localhost:8001.");
+            errors.Add("No server is configured; specify the URL of a server's upstream port, such as ws://localhost:8001.");
         foreach (var server in Servers)
         {
             if (!Dialing.ServerUrl.TryParse(server.OriginalString, out _, out var error))
@@ -123,7 +123,7 @@ public sealed class AgentOptions
         if (ServerTls.Problem is { } problem)
             errors.Add(problem);
         if (!HttpProxySettings.IsValid(HttpProxy.Url))
-            errors.Add("The HTTP proxy is not valid; use http://host:port, https://host:port or none.");
+            errors.Add("The HTTP proxy is not valid; use http://host:port, https://host:port or 'none'.");
         if (!Tunnel.Lines.CongestionControl.IsValid(CongestionControl))
             errors.Add($"\"{CongestionControl}\" is not a valid congestion control algorithm; use {Tunnel.Lines.CongestionControl.Allowed}.");
         if (MaxBandwidth is not (0 or (>= Bandwidth.Least and <= Bandwidth.Greatest)))

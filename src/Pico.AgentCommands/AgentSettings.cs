@@ -86,7 +86,7 @@ public sealed class AgentSettings
             "URLs of the servers' upstream port. Tunnels are assigned to them round-robin.",
             effect: ChangeRule.By<IReadOnlyList<Uri>>(
                 "removing or reordering servers grants no new access", (before, after) => after.Except(before).Any() ? Effect.Widens : Effect.Changes))
-        .Rule("server", o => o.Servers.Count == 0 ? "is empty; specify a server's upstream port, such as ws://localhost:8001" : null)
+        .Rule("server", o => o.Servers.Count == 0 ? "is empty; specify the URL of a server's upstream port, such as ws://localhost:8001" : null)
         // In a pod it may come after the agent.
         .AddServerTls(o => o.ServerTls, (o, v) => o.ServerTls = v, o => o.Servers, caFile: SharedOptions.File)
         .Add(
@@ -97,7 +97,7 @@ public sealed class AgentSettings
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, SharedOptions.File,
-            "It need not exist at startup. A renewed token with the same subject and permissions keeps connections open.")
+            "It need not exist at startup. Connections stay open if a renewed token has the same subject and permissions.")
         .Add(
             "name", OptionTypes.Matching("name", "1 to 255 characters", t => t.Length is > 0 and <= 255), o => o.Name, (o, v) => o.Name = v,
             "Name shown in the servers' status and logs.", defaultText: "the host name", effect: ChangeRule.Harmless("it is only a label"))
@@ -135,7 +135,7 @@ public sealed class AgentSettings
             "Total timeout for connecting to a service, including TLS.", effect: OnlyTiming)
         .Add(
             "max-concurrent-connects", OptionTypes.Number(1, ushort.MaxValue), o => o.MaxConcurrentConnects, (o, v) => o.MaxConcurrentConnects = v,
-            "Maximum concurrent connection attempts to services; one service can use half. Further attempts wait.",
+            "Maximum concurrent connection attempts to services (at most half per service). Further attempts wait.",
             effect: ChangeRule.Limit<int>((before, after) => after < before))
         .Add(
             "bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,

@@ -26,13 +26,14 @@ public static class AgentVerb
             Details =
                 "Opens outbound tunnels to a Pico server, registers endpoints and forwards their traffic to your services: HTTP, WebSocket, "
                 + "gRPC (h2c://, h2://) or TCP (tcp://). The agent always reconnects. SIGTERM or Ctrl-C drains the agent: other agents take over while "
-                + "requests in flight finish. If there is no other agent, it keeps serving until they finish.",
+                + "requests in flight finish. Without other agents, it keeps serving until those requests finish.",
             Examples =
             [
-                ("Requests for my-endpoint go to port 4000 on this host", $"{program} agent my-endpoint/4000 --server wss://pico.example.com:8001"),
+                ("Forward requests for my-endpoint to port 4000 on this host", $"{program} agent my-endpoint/4000 --server wss://pico.example.com:8001"),
                 ("Several endpoints: HTTP with a health check, gRPC, PostgreSQL", $"{program} agent --endpoints 'orders/http://localhost:4000?health=/ready,rpc/h2c://localhost:5000,db/tcp://localhost:5432'"),
                 ("A development server that accepts only its own host name", $"{program} agent --endpoints 'web/5173?host=local'"),
-                ("With a credential from a file, over TLS", $"{program} agent --endpoints orders/4000 --server wss://pico.example.com --token-file /run/secrets/pico"),
+                ("With a credential from a file, over TLS",
+                    $"{program} agent --endpoints orders/4000 --server wss://pico.example.com --token-file /run/secrets/pico"),
                 ("Through a corporate proxy, with a client certificate", $"{program} agent --endpoints orders/4000 --server wss://pico.example.com --http-proxy http://proxy.corp.example:3128 --server-tls.certificate-file me.pem --server-tls.key-file me.key"),
                 ("Watch an endpoints file and open a port for probes", $"{program} agent --endpoints-file endpoints.yaml --bind-addr :8004"),
             ],

@@ -13,7 +13,8 @@ public static class AgentVerbs
     /// <summary>The executable.</summary>
     public static PicoProgram CreateProgram() => new(
         Name,
-        $"The agent for Pico, a reverse tunnel: connects out to a Pico server and forwards its requests to private services. The default command is 'agent', so '{Name} my-endpoint/4000' is enough.",
+        "The agent for Pico, a reverse tunnel: connects out to a Pico server and forwards its requests to private services. "
+        + $"The default command is 'agent', so '{Name} my-endpoint/4000' is enough.",
         Create(Name))
     {
         MainVerb = "agent",

@@ -17,7 +17,7 @@ public static class DrainVerb
             Examples =
             [
                 ("In a container where the agent runs with --bind-addr :8004 or PICO_BIND_ADDR", $"{program} drain"),
-                ("An agent on another port, waiting up to a minute", $"{program} drain --bind-addr :9004 --timeout 1m"),
+                ("Drain an agent on another port, waiting up to a minute", $"{program} drain --bind-addr :9004 --timeout 1m"),
             ],
             Docs = "docs/sidecars.md, docs/configuration.md",
         },

@@ -35,7 +35,7 @@ public sealed class ForwardSettings
         .AddHttpProxy(o => o.HttpProxy, (o, v) => o.HttpProxy = v)
         .AddToken(
             o => o.Token, (o, v) => o.Token = v, o => o.TokenFile, (o, v) => o.TokenFile = v, OptionTypes.ExistingFile,
-            "Checked for changes on each new connection. Edits from another host (network storage) apply within 5 s.")
+            "Checked for changes on each new connection. On network storage, other hosts' edits apply within 5 s.")
         .Add(
             "server-connect-timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), o => o.ServerConnectTimeout, (o, v) => o.ServerConnectTimeout = v,
             "Timeout for connecting to each server address.")

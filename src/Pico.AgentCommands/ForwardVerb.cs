@@ -29,12 +29,13 @@ public static class ForwardVerb
                 "Forwards connections from local ports to endpoints, such as a database or SSH, through a server's proxy port. "
                 + "Specify each port as PORT=ENDPOINT, or as PORT=ENDPOINT/HOST:PORT for a destination of a proxy:// endpoint. "
                 + "PORT=* assigns each target its own loopback address when a worker requests one. This requires --ports-key and --probe-addr. "
-                + "For a single port, PORT ENDPOINT also works. An HTTP endpoint needs a token that lists its exact ID. "
+                + "For a single port, 'PORT ENDPOINT' also works. An HTTP endpoint needs a token that lists its exact ID. "
                 + "Supports half-close. SIGTERM or Ctrl-C lets open connections finish.",
             Examples =
             [
                 ("Let 'psql -h localhost' reach the endpoint 'db'", $"{program} forward 5432=db --server ws://pico.example.com:8000"),
-                ("An endpoint and a proxy destination", $"{program} forward 5432=acme-db 8443=acme-net/wiki.corp:443 --token-file /run/secrets/pico"),
+                ("Forward to an endpoint and a proxy destination",
+                    $"{program} forward 5432=acme-db 8443=acme-net/wiki.corp:443 --token-file /run/secrets/pico"),
                 ("Let workers that know PICO_PORTS_KEY reach any customer",
                     $"{program} forward '15432=*' --probe-addr 127.0.0.1:8004 --ports-file /var/lib/pico/ports --token-file /run/secrets/pico"),
                 ("Listen on all interfaces; connect with TLS and a token",

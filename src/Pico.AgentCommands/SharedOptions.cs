@@ -48,7 +48,7 @@ public static class SharedOptions
         .Add(
             "http-proxy", OptionTypes.Matching("url", "a URL like http://[user:password@]host:port or https://…, or none", HttpProxySettings.IsValid),
             o => get(o).Url, (o, v) => set(o, get(o) with { Url = v }),
-            "HTTP proxy (CONNECT) for reaching servers, or none. Overrides NO_PROXY. The password is never shown.",
+            "HTTP proxy (CONNECT) for reaching servers; 'none' disables it. Overrides NO_PROXY. The password is never shown.",
             secret: true, defaultText: "from HTTPS_PROXY (for wss://), HTTP_PROXY (for ws://), ALL_PROXY and NO_PROXY", effect: ChangeRule.Widens)
         .Add(
             "http-proxy-ca-file", OptionTypes.ExistingFile, o => get(o).CaFile, (o, v) => set(o, get(o) with { CaFile = v }),

@@ -225,6 +225,8 @@ public sealed class GossipNode : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         var utf8 = Encoding.UTF8.GetBytes(key);
-        return utf8.Length is 0 or > MaxKeyBytes ? throw new ArgumentException($"A key must be 1 to {MaxKeyBytes} bytes of UTF-8, not {utf8.Length}.", nameof(key)) : utf8;
+        return utf8.Length is 0 or > MaxKeyBytes
+            ? throw new ArgumentException($"A key must be 1 to {MaxKeyBytes} bytes of UTF-8, not {utf8.Length}.", nameof(key))
+            : utf8;
     }
 }

@@ -29,7 +29,7 @@ public static class ControllerOptionsRules
         if (agent.ProxyName.Length > 0 && !ServerAuthorities.AreFor(agent.ProxyUrl))
             yield return ("agent.proxy-name", "requires TLS; remove it, or use a wss:// URL in agent.proxy-url");
         if (agent.ClientAudience == agent.TokenAudience)
-            yield return ("agent.client-audience", "must differ from agent.token-audience, or a client could register endpoints");
+            yield return ("agent.client-audience", "must differ from agent.token-audience; otherwise, a client could register endpoints");
         if (Quantity.IsMore(agent.CpuRequest, agent.CpuLimit))
             yield return ("agent.cpu-request", "must not exceed agent.cpu-limit");
         if (Quantity.IsMore(agent.MemoryRequest, agent.MemoryLimit))

@@ -36,6 +36,7 @@ public static class AgentVersions
         if (version is null || version >= Current)
             return null;
         var lacks = string.Join("; ", Features.Where(feature => version < feature.Since).Select(static feature => feature.Feature));
-        return $"An agent runs version {version}, which is older than the servers' version, {Current}.{(lacks.Length > 0 ? $" It lacks: {lacks}." : "")}";
+        return $"An agent runs version {version}, which is older than the servers' version, "
+            + $"{Current}.{(lacks.Length > 0 ? $" The agent lacks these features: {lacks}." : "")}";
     }
 }

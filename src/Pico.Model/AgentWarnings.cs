@@ -25,7 +25,8 @@ public static class AgentWarnings
         var places = string.Join(" and ", clones.Distinct().Order(StringComparer.Ordinal));
         return new(
             HealthCause.ClonedAgent,
-            $"Agents named {clones.Key.Name} use the same secret from {places}, and share its traffic. A host was cloned, or the secret has leaked.");
+            $"Agents named {clones.Key.Name} use the same secret from {places}, and share the customer's traffic. "
+                + "Either a host was cloned, or the secret has leaked.");
     }
 
     private static HealthFinding? FindToken(CustomerPresence presence)

@@ -120,7 +120,7 @@ public static class ClusterHealth
         if (!kept.Any(digest => known.Exists(other => other.List.Digest != digest && other.List.EarlierDigest != digest)))
             return null;
         var versions = known.GroupBy(static each => each.List.Digest, static each => each.Node).Select(Names).Order(StringComparer.Ordinal);
-        var reason = $"The servers have had different lists for over a minute: one on {string.Join("; another on ", versions)}.";
+        var reason = $"The servers have had different lists for over a minute: one version on {string.Join("; another on ", versions)}.";
         return new(HealthCause.ListDiffers, list.Key, reason);
     }
 

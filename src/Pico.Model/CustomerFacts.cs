@@ -54,7 +54,8 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
             health = health with { Cause = HealthCause.RecordChanged, Reason = Suspension.Lifted };
         if (endpoint.IsServed || !HasAgent)
             return health;
-        var reason = health.Cause is HealthCause.NeverSeen or HealthCause.RecordChanged ? "The connected agent has not registered it." : health.Reason;
+        var reason =
+            health.Cause is HealthCause.NeverSeen or HealthCause.RecordChanged ? "The connected agent has not registered this endpoint." : health.Reason;
         return health with { Cause = WhyUnregistered(now), Reason = reason };
     }
 

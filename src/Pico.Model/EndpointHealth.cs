@@ -50,7 +50,7 @@ public sealed record EndpointHealth(string Id, EndpointState State, HealthCause 
 
         return state == EndpointState.Healthy
             ? new(id, state, HealthCause.None, null)
-            : new(id, state, HealthCause.RequestsFail, facts.TrafficError ?? "tunnels to it are temporarily excluded");
+            : new(id, state, HealthCause.RequestsFail, facts.TrafficError ?? "tunnels to this endpoint are temporarily excluded from load balancing");
     }
 
     private static HealthCause CauseOf(Outage? outage) => outage switch

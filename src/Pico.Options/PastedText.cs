@@ -15,7 +15,7 @@ public static class PastedText
         if (Find(text, Dashes) is { } dash)
             yield return $"{dash} is a typographic dash; type plain hyphens (two before a flag, as in --help)";
         if (Find(text, Quotes) is { } quote)
-            yield return $"{quote} is a curly quote, which is treated as part of the value; type ' or \" instead";
+            yield return $"{quote} is a curly quote, which is treated as part of the value; use straight quotes (' or \") instead";
         if (ExplainSpace(text) is { } space)
             yield return space;
     }

@@ -60,7 +60,8 @@ public sealed partial class TunnelConnection
             }
 
             if (header.Length > FrameHeader.MaxControlPayload)
-                throw new ProtocolViolationException($"a frame of type {header.Type} has {header.Length} bytes; at most {FrameHeader.MaxControlPayload} are allowed");
+                throw new ProtocolViolationException(
+                    $"a frame of type {header.Type} has {header.Length} bytes; at most {FrameHeader.MaxControlPayload} are allowed");
             if (rest.Length < FrameHeader.Size + header.Length)
                 break;
             OnControl(header, rest.Slice(FrameHeader.Size, header.Length));

@@ -70,7 +70,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A server is dropping gossip packets ({{ $labels.reason }})'
-          description: 'If they come from your own servers, the cluster can split.'
+          description: 'If the packets come from your own servers, the cluster can split.'
           cause: 'The sender uses a different gossip key. `not_admitted` means that it is on [an untrusted network](clustering.md#join-a-single-server).'
           remedy: 'Find the sender in the debug log. If it is your server, compare the keys. Otherwise, block it from port 8002.'
           runbook_url: 'runbook.md#picogossipdropped'
@@ -108,7 +108,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A certificate ({{ $labels.port }}) expires within 14 days'
-          description: 'New connections will then fail. `pico status` shows the port and the servers.'
+          description: 'New connections fail once it expires. `pico status` shows the port and the servers.'
           cause: 'The certificate was not renewed, or the new files are unusable.'
           remedy: >-
             Replace the files. The server reloads them within 10 seconds, or logs an error. For short-lived certificates, lower the alert's threshold.
@@ -137,7 +137,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'A server cannot apply all of its customers, revoked tokens or ports ({{ $labels.list }})'
+          summary: 'A server cannot fully apply its list of customers, revoked tokens or ports ({{ $labels.list }})'
           description: >-
             Valid access may be denied, or revoked access may still work.
             `pico status` on any server shows the affected server and the error.
@@ -150,7 +150,7 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: 'The servers have different customers or revoked tokens ({{ $labels.list }})'
+          summary: 'The servers have different lists of customers or revoked tokens ({{ $labels.list }})'
           description: >-
             Revoked access may still work on some servers.
             `pico status` lists the servers after a minute.
@@ -210,7 +210,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Open TCP connections to {{ $labels.endpoint }} were dropped ({{ $labels.cause }})'
-          description: 'Their clients saw a reset, and any open transaction is lost. `pico status` shows them for ten minutes, unless the reporting server stops.'
+          description: 'Clients saw a reset and lost any open transaction. `pico status` shows the drops for ten minutes, unless the reporting server stops.'
           cause: >-
             `agent_lost`: an agent stopped, was killed, or was disconnected for too long. `node_lost`: a server crashed or became unreachable.
             `node_stopped`: a server shut down, as in a rolling update. Idle connections count too.
@@ -400,7 +400,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The webhook''s certificate expires within three days'
-          description: 'New pods will then get no agent.'
+          description: 'Once it expires, new pods get no agent.'
           cause: 'The certificate was not renewed by the controller, cert-manager or you, depending on who manages it.'
           remedy: 'Check `injector.certificate`, its Secret, and the leader''s log.'
           runbook_url: 'runbook.md#picowebhookcertificateexpires'

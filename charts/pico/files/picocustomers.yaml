@@ -120,11 +120,11 @@ spec:
                       - rule: self.name.matches('^[a-z0-9]+$')
                         message: name must be lowercase letters and digits, without hyphens; the customer's name is added as a prefix
                       - rule: has(self.port) || !has(self.from)
-                        message: the 'from' field applies only to a Service; set port too, or remove 'from'
+                        message: the 'from' field applies only to a Service; set 'port' too, or remove 'from'
                       - rule: >-
                           !has(self.protocol) || self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                           || has(self.sessionPersistence) && self.sessionPersistence.type != 'Address')
-                        message: hostHeader, origin, forwarded, responseTimeout and Cookie or Header session persistence apply only to HTTP, not TCP
+                        message: hostHeader, origin, forwarded, responseTimeout and sessionPersistence of type Cookie or Header apply only to HTTP, not TCP
                       - rule: "!(has(self.hostHeader) && self.hostHeader == 'local' || has(self.origin) && self.origin == 'local')"
                         message: only the agent can resolve 'local'; use explicit values for hostHeader and origin, or set them in the agent's config file
                       - rule: "!has(self.sessionPersistence) || self.sessionPersistence.type != 'Header' || has(self.sessionPersistence.sessionName)"
@@ -159,7 +159,7 @@ spec:
                   description: >-
                     The ServiceAccounts whose pods may reach this customer's endpoints, each as NAMESPACE/SERVICEACCOUNT or NAMESPACE/*.
                     Such a pod connects using the annotation pico.dev/forward, and reaches only agents that have authenticated with this customer's secret.
-                    Removing an item closes its connections. An invalid item admits no pod. Servers before 0.4.0 suspend any PicoCustomer that has this field.
+                    Removing an item closes its connections. Invalid items grant no access. Servers before 0.4.0 suspend any PicoCustomer that has this field.
                   type: array
                   maxItems: 100
                   items:

@@ -101,11 +101,11 @@ spec:
               required: [endpointId]
               x-kubernetes-validations:
                 - rule: has(self.remote) || has(self.selector) != has(self.serviceRef)
-                  message: specify exactly one of selector with port, serviceRef, or remote
+                  message: specify exactly one of 'selector' (together with 'port'), 'serviceRef', or 'remote'
                 - rule: "!has(self.remote) || !(has(self.selector) || has(self.serviceRef) || has(self.tls) || has(self.healthCheck))"
-                  message: selector, serviceRef, tls and healthCheck apply only to agents in this cluster; omit them with remote
+                  message: selector, serviceRef, tls and healthCheck apply only to agents in this cluster; omit them when 'remote' is set
                 - rule: has(self.remote) || !has(self.service)
-                  message: service requires remote; use serviceRef for an existing Service
+                  message: the 'service' field requires 'remote'; use 'serviceRef' for an existing Service
                 - rule: has(self.selector) == has(self.port)
                   message: selector and port must be set together; for a Service, use serviceRef.port
                 - rule: has(self.serviceRef) || !(has(self.server) || has(self.tokenSecretRef) || has(self.replicas))
@@ -117,7 +117,7 @@ spec:
                 - rule: >-
                     self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                     || has(self.sessionPersistence) && self.sessionPersistence.type != 'Address')
-                  message: hostHeader, origin, forwarded, responseTimeout and Cookie or Header session persistence apply only to HTTP, not TCP
+                  message: hostHeader, origin, forwarded, responseTimeout and sessionPersistence of type Cookie or Header apply only to HTTP, not TCP
                 - rule: "!has(self.sessionPersistence) || self.sessionPersistence.type != 'Header' || has(self.sessionPersistence.sessionName)"
                   message: sessionPersistence of type Header requires the header name in sessionName
               properties:
@@ -193,7 +193,7 @@ spec:
                         - rule: "type(self) == int ? self >= 1 && self <= 65535 : self != ''"
                           message: must be a port number (1 to 65535) or port name of the Service
                 remote:
-                  description: "Set remote: {} if agents outside the cluster serve the endpoint. Their token must list its exact ID.
+                  description: "Set `remote: {}` if agents outside the cluster serve the endpoint. Their token must list the exact endpoint ID.
                     Allowed only in Pico's namespace."
                   type: object
                 service:
@@ -365,7 +365,7 @@ spec:
                   type: object
                   properties:
                     type:
-                      description: Identifies sessions by a Cookie that Pico sets, a Header with the service's session ID, or the client's Address.
+                      description: Identifies sessions by `Cookie` (set by Pico), `Header` (the service's session ID) or `Address` (the client's IP).
                       type: string
                       enum: [Cookie, Header, Address]
                       default: Cookie
@@ -402,15 +402,15 @@ spec:
                   maximum: 1000000
                 access:
                   description: >-
-                    Access control, in addition to the server port's authentication. Any key other than token, basic, preflight and networks is invalid, and
-                    denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
+                    Access control, in addition to the server port's authentication. Any key other than `token`, `basic`, `preflight` and `networks` is
+                    invalid, and denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
                   type: object
                   minProperties: 1
                   # The API server would drop a mistyped key, and with it a restriction.
                   x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: has(self.token) || has(self.basic) || has(self.preflight) || has(self.networks)
-                      message: specify token, basic, preflight or networks
+                      message: specify at least one of 'token', 'basic', 'preflight' or 'networks'
                   properties:
                     token:
                       description: Require a token, even if the server port does not require one.
@@ -442,8 +442,8 @@ spec:
                   minimum: 1
                   maximum: 16
                 server:
-                  description: "With serviceRef: the upstream port of another Pico installation, such as wss://pico.example.com.
-                    The agents verify it with the system's CAs."
+                  description: "With serviceRef: the upstream URL of another Pico installation, such as wss://pico.example.com.
+                    Agents verify its certificate with the system's CAs."
                   type: string
                   maxLength: 500
                   pattern: ^(ws|wss|http|https)://[^/?#@]+(/[^?#]*)?$

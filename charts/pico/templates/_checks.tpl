@@ -44,7 +44,7 @@
 {{- fail (printf "server.gracePeriod (%s) is longer than server.terminationGracePeriodSeconds (%v), so the kubelet would kill a draining server: increase terminationGracePeriodSeconds" $server.gracePeriod $server.terminationGracePeriodSeconds) -}}
 {{- end -}}
 {{- if gt (include "pico.milliseconds" $server.drainDelay | int64) $grace -}}
-{{- fail (printf "server.drainDelay (%s) is longer than server.gracePeriod (%s), which includes it: reduce the former" $server.drainDelay $server.gracePeriod) -}}
+{{- fail (printf "server.drainDelay (%s) is longer than server.gracePeriod (%s), which includes the delay: reduce server.drainDelay" $server.drainDelay $server.gracePeriod) -}}
 {{- end -}}
 {{- with include "pico.server.lingerSeconds" . -}}
 {{- if gt (int64 .) 86400 -}}
@@ -62,7 +62,7 @@
 {{- end -}}
 {{- end -}}
 {{- if hasKey $server.config "session-grace-period" -}}
-{{- fail "server.config.session-grace-period would not make the kubelet wait: set server.sessionGracePeriod instead" -}}
+{{- fail "server.config.session-grace-period does not extend the pod's termination grace period: set server.sessionGracePeriod instead" -}}
 {{- end -}}
 {{- if and $server.tls.upstreamServerName (not (include "pico.upstreamSecret" .)) -}}
 {{- fail "server.tls.upstreamServerName is set, but the upstream port has no certificate: set server.tls.upstreamSecret or server.tls.upstreamIssuerRef" -}}
@@ -74,7 +74,7 @@
 {{- fail "server.tls.upstreamIssuerRef has no name: specify the issuer, as in {kind: ClusterIssuer, name: letsencrypt}" -}}
 {{- end -}}
 {{- if and (dig "upstream" "proxyProtocol" false $server) (not (dig "upstream" "trustedProxies" list $server)) -}}
-{{- fail "server.upstream.proxyProtocol alone would reject sidecars and helm test, which send no header: list your load balancers in server.upstream.trustedProxies" -}}
+{{- fail "server.upstream.proxyProtocol without trusted proxies would reject sidecars and helm test, which send no PROXY protocol header: list your load balancers in server.upstream.trustedProxies" -}}
 {{- end -}}
 {{- if and .Values.networkPolicy.remoteFrom (not .Values.networkPolicy.enabled) -}}
 {{- fail "networkPolicy.remoteFrom is set, but would not be enforced: set networkPolicy.enabled to true" -}}
@@ -91,7 +91,7 @@
 {{- $first := splitList "-" . | first | int -}}
 {{- $last := splitList "-" . | last | int -}}
 {{- if or (lt $first 1024) (gt $first $last) (gt $last 65535) -}}
-{{- fail (printf "server.servicePorts is %s: expected FIRST-LAST between 1024 and 65535, such as 20000-29999" .) -}}
+{{- fail (printf "server.servicePorts is %s: expected a port range (FIRST-LAST) between 1024 and 65535, such as 20000-29999" .) -}}
 {{- end -}}
 {{- end -}}
 {{- include "pico.checkPorts" (dict "name" "server.ports.%s" "ports" $server.ports) -}}

@@ -226,7 +226,7 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{- if regexMatch "(^|,) *(wss|https)://" (include "pico.agentServer" .) -}}
 {{- .Values.injector.agent.serverCa -}}
 {{- else if not .Values.server.tls.proxySecret -}}
-{{- fail (printf "injector.agent.serverCa is set, but agents connect to %s, without TLS: set server.tls.upstreamSecret, or a wss:// URL in injector.agent.server" (include "pico.agentServer" .)) -}}
+{{- fail (printf "injector.agent.serverCa is set, but agents connect to %s without TLS: set server.tls.upstreamSecret, or use a wss:// URL in injector.agent.server" (include "pico.agentServer" .)) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

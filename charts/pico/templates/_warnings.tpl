@@ -74,10 +74,10 @@ helm test needs a token. Specify a Secret that contains one in {{ join " and " $
 {{- $hasTls := hasPrefix "wss:" $port.url }}
 {{- $change := "" }}
 {{- if not (include "pico.hasServers" $) }}{{ $change = "is removed with the servers, so running sidecars go offline" }}
-{{- else if ne $hasTls (hasPrefix "wss:" $port.oldUrl) }}{{ $change = printf "%s TLS, so running sidecars go offline" (ternary "now uses" "drops" $hasTls) }}
-{{- else if ne $port.url $port.oldUrl }}{{ $change = "has a new number, so running sidecars go offline" }}
+{{- else if ne $hasTls (hasPrefix "wss:" $port.oldUrl) }}{{ $change = printf "%s TLS, so running sidecars go offline" (ternary "now uses" "no longer uses" $hasTls) }}
+{{- else if ne $port.url $port.oldUrl }}{{ $change = "number has changed, so running sidecars go offline" }}
 {{- else if and $hasTls (or (ne $port.name $port.oldName) (ne (default "" $ca) $port.oldCa)) }}
-{{- $change = "has a new name or CA, so running sidecars may go offline" }}
+{{- $change = "has a new TLS name or CA, so running sidecars may go offline" }}
 {{- end }}
 {{- $hadInjector := hasKey $old "--webhook.service-name" }}
 {{- if and $hadInjector $isOwn $change }}
@@ -167,6 +167,6 @@ use the proxy port, which reaches a customer's endpoint if it is public or its a
 read the admin port, which lists all customers. Set networkPolicy.enabled or auth.operators.
 {{- end }}
 {{- if and .Values.auth.serviceAccounts.enabled (eq (dig "upstream" "auth" "unclaimed" "" (include "pico.server.config" . | fromYaml)) "open") }}
-serve an endpoint that no PicoEndpoint claims. Set auth.serviceAccounts.policy to prefix.
+serve an endpoint that no PicoEndpoint claims. Set auth.serviceAccounts.policy to "prefix".
 {{- end }}
 {{- end -}}

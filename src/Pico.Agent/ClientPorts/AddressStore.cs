@@ -7,7 +7,7 @@ namespace Pico.Agent.ClientPorts;
 /// <summary>Keeps an <see cref="AddressTable"/> in sync with its optional file, and handles file errors. Not thread-safe.</summary>
 internal sealed partial class AddressStore
 {
-    private const string Remedy = "Set ports-file to a file in a writable directory, on a volume with free space";
+    private const string Remedy = "Set --ports-file to a file in a writable directory, on a volume with free space";
 
     /// <summary>
     /// Each start skips a random number of counter values, below this limit.

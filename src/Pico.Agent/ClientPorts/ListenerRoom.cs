@@ -24,7 +24,7 @@ internal sealed class ListenerRoom(MemoryPlan plan, StreamRoom streams, SocketBu
             throw Refuse(hasHalf, $"{FileDescriptors.Limit} file descriptors", "ulimit -n");
         var hasShare = _count >= plan.Listeners;
         if (hasShare || streams.TryTake(MemoryPlan.ListenerBytes) is not { } place)
-            throw Refuse(hasShare, $"{(plan.IsLimited ? plan.Limit : plan.Heap) >> 20} MiB of memory", "in a pod, with pico.dev/memory-limit");
+            throw Refuse(hasShare, $"{(plan.IsLimited ? plan.Limit : plan.Heap) >> 20} MiB of memory", "in a pod, set pico.dev/memory-limit");
         if (sockets is not null)
             SocketBudget.Prepare(listener);
         sockets?.Reserve(MemoryPlan.ListenerBytes + MemoryPlan.KernelListenerBytes);
@@ -42,7 +42,9 @@ internal sealed class ListenerRoom(MemoryPlan plan, StreamRoom streams, SocketBu
 
     private PortRefusalException Refuse(bool isByAddresses, string limit, string setting)
     {
-        var (cause, remedy) = isByAddresses ? ($"{_count} addresses", "DELETE the targets") : ("its open connections", "Close the connections");
+        var (cause, remedy) = isByAddresses
+            ? ($"{_count} addresses", "Send a DELETE request for the targets")
+            : ("its open connections", "Close the connections");
         return new($"with {cause}, this process is near its limit of {limit}. {remedy} that you no longer need, or raise the limit ({setting})", isLimit: true);
     }
 }

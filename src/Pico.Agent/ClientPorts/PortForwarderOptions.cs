@@ -76,7 +76,7 @@ public sealed class PortForwarderOptions
         if (ServerTls.Problem is { } problem)
             errors.Add(problem);
         if (!HttpProxySettings.IsValid(HttpProxy.Url))
-            errors.Add("The HTTP proxy is not valid; use http://host:port, https://host:port or none.");
+            errors.Add("The HTTP proxy is not valid; use http://host:port, https://host:port or 'none'.");
         if (ServerConnectTimeout <= TimeSpan.Zero)
             errors.Add($"The server connect timeout is {ServerConnectTimeout}; it must be greater than zero.");
         if (GracePeriod < TimeSpan.Zero)
@@ -93,15 +93,16 @@ public sealed class PortForwarderOptions
         if (forAll is not [var first, ..])
         {
             if (PortsKey.Length > 0 || PortsFile.Length > 0)
-                yield return "ports-key and ports-file apply only to a port such as 15432=*. Add one, or remove these options.";
+                yield return "--ports-key and --ports-file apply only to a wildcard port such as 15432=*. Add one, or remove these options.";
             yield break;
         }
 
         foreach (var further in forAll.Skip(1))
             yield return $"{further} cannot be combined with {first}: {ForwardedPort.OneForAll}.";
         if (!IsPortsKey(PortsKey))
-            yield return $"{first} needs ports-key: 16 to 256 random letters and digits, for example from openssl rand -hex 16. Set it with PICO_PORTS_KEY.";
+            yield return $"{first} needs --ports-key: 16 to 256 random letters and digits, for example from 'openssl rand -hex 16'. "
+                + "Set it with PICO_PORTS_KEY.";
         if (ListenPoint.Parse(ProbeAddress) is not { } probe || !IPAddress.IsLoopback(probe.Address))
-            yield return $"{first} needs a probe-addr on loopback, such as 127.0.0.1:8004. Workers request their addresses there.";
+            yield return $"{first} needs --probe-addr set to a loopback address, such as 127.0.0.1:8004. Workers request their addresses there.";
     }
 }

@@ -199,7 +199,7 @@ internal sealed partial class TargetPorts : IDisposable
         var table = _store.Table;
         if (table.Addresses.Count >= AddressTable.MaxTargets)
             throw new PortRefusalException(
-                $"a forwarder supports at most {AddressTable.MaxTargets} targets. DELETE those that you no longer need", isLimit: true);
+                $"a forwarder supports at most {AddressTable.MaxTargets} targets. Send a DELETE request for those that you no longer need", isLimit: true);
         for (var tries = 1; table.FindNext() is { } address; tries++)
         {
             try
@@ -212,7 +212,7 @@ internal sealed partial class TargetPorts : IDisposable
             }
         }
 
-        throw new PortRefusalException("all 16 million addresses are used up. Replace the pod, or restart the workers with a new ports-file", isLimit: true);
+        throw new PortRefusalException("all 16 million addresses are used up. Replace the pod, or restart the workers with a new ports file", isLimit: true);
     }
 
     private Listener Listen(string target, IPAddress address)

@@ -19,7 +19,7 @@ internal sealed record DialAdvice(TlsAdvice ServerTls, TlsAdvice ProxyTls, strin
         ServerTls = TlsAdvice.Server with
         {
             Trust = $"{TlsAdvice.Server.Trust}. If Pico's controller created this agent, "
-                + "use the Helm value injector.agent.config.server-tls.ca or a sidecar's annotation pico.dev/server-ca instead",
+                + "use the Helm value injector.agent.config.server-tls.ca or, for a sidecar, the annotation pico.dev/server-ca instead",
             Client = $"{TlsAdvice.Server.Client}. Agents that Pico's controller creates do not support client certificates",
         },
     };

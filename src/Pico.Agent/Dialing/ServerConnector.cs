@@ -38,7 +38,7 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
             var proxy = _proxies.For(server);
             return proxy is { IsSocks: true }
                 ? throw new FormatException(
-                    $"the environment specifies the SOCKS proxy {proxy}, but tunnels need an HTTP proxy: specify {Advice.Proxy} with a URL or 'none'")
+                    $"the environment specifies the SOCKS proxy {proxy}, but tunnels need an HTTP proxy: set {Advice.Proxy} to a URL or to 'none'")
                 : proxy;
         }
         catch (FormatException e)
@@ -66,7 +66,8 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
             if (proxy is not null)
             {
                 if (proxy.Address.Scheme == "https")
-                    stream = await TlsClient.AuthenticateAsync(stream, proxy.Address.IdnHost, new TlsSettings { CaFile = proxies.CaFile }, Advice.ProxyTls, cancellationToken);
+                    stream = await TlsClient.AuthenticateAsync(
+                        stream, proxy.Address.IdnHost, new TlsSettings { CaFile = proxies.CaFile }, Advice.ProxyTls, cancellationToken);
                 await ProxyConnect.ConnectAsync(stream, proxy, server, cancellationToken, Advice);
                 onAnswer?.Invoke();
             }

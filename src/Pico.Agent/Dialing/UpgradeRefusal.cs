@@ -40,7 +40,7 @@ internal static class UpgradeRefusal
             (_, RefusedCertificateException.ClientCode) => (TunnelError.TransportLost, $"refused the connection{detail}"),
             ("401", "token_expired") => (TunnelError.TokenExpired, $"reports that the token has expired{Reason(answer)}"),
             ("401", _) when !hasToken =>
-                (TunnelError.Unauthorized, $"requires a token, but none was provided: use {settings.Token} (HTTP 401){Reason(answer)}"),
+                (TunnelError.Unauthorized, $"requires a token (HTTP 401), but none was provided: use {settings.Token}{Reason(answer)}"),
             ("401", _) => (TunnelError.Unauthorized, $"rejected the credential (HTTP 401){Reason(answer)}"),
             ("403", _) => (TunnelError.Unauthorized, $"does not permit this use of the credential (HTTP 403){detail}"),
             ("404", _) => (TunnelError.ProtocolError, NoSuchPath(server)),
@@ -66,7 +66,7 @@ internal static class UpgradeRefusal
         {
             "401" or "407" => "it requires its own login, so exempt Pico's paths from that login",
             "403" => "ask its operator to allow WebSockets from this machine",
-            "400" when server.Scheme == "ws" => "if this port uses TLS, use wss://; otherwise configure it to allow WebSockets",
+            "400" when server.Scheme == "ws" => "if this port uses TLS, use wss://; otherwise configure that device to allow WebSockets",
             "502" or "503" or "504" => "it cannot reach any server",
             _ => "it must forward WebSockets to the server",
         };
@@ -77,7 +77,7 @@ internal static class UpgradeRefusal
     }
 
     private static string NoSuchPath(Uri server) =>
-        "has no such path (HTTP 404): is this the right port of a Pico server?"
+        "has no such path (HTTP 404): check that the URL points to a Pico server and the correct port."
         + (server.AbsolutePath == "/" ? "" : $" A load balancer must strip the prefix {server.AbsolutePath}");
 
     // The suggested URL omits Pico's own path, because the agent appends that path itself.
@@ -87,7 +87,7 @@ internal static class UpgradeRefusal
         return address.EndsWith(path, StringComparison.Ordinal) && ServerUrl.TryParse(address[..^path.Length], out var moved, out _) && IsAdvisable(moved)
             ? $"redirects (HTTP {status}): use {settings.Server} {Cut(moved.AbsoluteUri.TrimEnd('/'))} instead"
             : $"redirects to {Cut(UrlText.HideCredentials(address))} (HTTP {status}), which may be a login page or a block page: "
-                + "Pico's paths must be exempt from it";
+                + "exempt Pico's paths from this redirect";
 
         // Never suggest a downgrade from TLS, which would expose the token.
         bool IsAdvisable(Uri other) => other.AbsoluteUri.TrimEnd('/') != server.AbsoluteUri.TrimEnd('/') && (other.Scheme == "wss" || server.Scheme == "ws");

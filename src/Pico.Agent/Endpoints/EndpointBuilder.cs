@@ -54,7 +54,7 @@ internal sealed class EndpointBuilder
         if (!ServiceAddress.IsScheme(value))
             return $"\"{value}\" is not a supported protocol: use {ServiceAddress.Schemes}";
         if (_address.Scheme is { } scheme && !scheme.Equals(value, StringComparison.OrdinalIgnoreCase))
-            return $"protocol is {value}, but the address begins with {scheme}://";
+            return $"'protocol' is {value}, but the address begins with {scheme}://";
         _address = _address with { Scheme = value.ToLowerInvariant() };
         return null;
     }
@@ -70,7 +70,7 @@ internal sealed class EndpointBuilder
             case "ca":
                 _tls = _tls with { CaFile = value };
                 _firstTlsKey ??= key;
-                error = value.Length == 0 ? "the ca setting is empty: specify the path to a PEM file" : null;
+                error = value.Length == 0 ? "the 'ca' setting is empty: specify the path to a PEM file" : null;
                 break;
             case "client-certificate" or "client-key":
                 _tls = key == "client-key" ? _tls with { KeyFile = value } : _tls with { CertificateFile = value };
@@ -85,19 +85,19 @@ internal sealed class EndpointBuilder
                 error = Uri.CheckHostName(value) == UriHostNameType.Unknown ? $"\"{value}\" is not a valid server name: specify a host name" : null;
                 break;
             case "insecure":
-                error = OptionTypes.Switch.TryParse(value, out var isInsecure) ? null : $"insecure is \"{value}\": use true or false";
+                error = OptionTypes.Switch.TryParse(value, out var isInsecure) ? null : $"\"{value}\" is not a valid value for 'insecure': use true or false";
                 _tls = _tls with { Insecure = isInsecure };
                 _firstTlsKey ??= key;
                 break;
             case "ciphers":
                 _tls = _tls with { OffersLegacyCiphers = value == "legacy" };
                 _firstTlsKey ??= key;
-                error = value is "legacy" or "modern" ? null : $"ciphers is \"{value}\": use modern or legacy";
+                error = value is "legacy" or "modern" ? null : $"\"{value}\" is not a valid value for 'ciphers': use 'modern' or 'legacy'";
                 break;
             case "health":
                 _health = _health with { Path = value.Equals("tcp", StringComparison.OrdinalIgnoreCase) ? "" : value };
                 _checksHealth = true;
-                error = IsHealthCheck(value) ? null : $"health is \"{value}\": use tcp, or an HTTP path that begins with /";
+                error = IsHealthCheck(value) ? null : $"\"{value}\" is not a valid value for 'health': use 'tcp', or an HTTP path that begins with /";
                 break;
             case "health-interval":
                 error = SetDuration(key, value, d => _health = _health with { Interval = d });
@@ -119,7 +119,7 @@ internal sealed class EndpointBuilder
             case "until":
                 var isTime = Timestamp.TryParse(value, out var until);
                 _until = isTime && !(_until < until) ? until : _until; // given twice, the earlier one holds
-                error = isTime ? null : $"until is \"{value}\": specify {Timestamp.Rule}";
+                error = isTime ? null : $"\"{value}\" is not a valid value for 'until': specify {Timestamp.Rule}";
                 break;
             default:
                 _policy.TrySet(key, value, out _policy, out error);
@@ -138,19 +138,19 @@ internal sealed class EndpointBuilder
         if (_address.WithDefaultPort() is not { } address)
             error = "the address has no port: specify one, such as localhost:4000";
         else if (address.IsProxy && !_hasAllow)
-            error = $"a proxy needs the allow setting, with destinations such as {AllowRule.Examples}";
+            error = $"a proxy needs the 'allow' setting, with destinations such as {AllowRule.Examples}";
         else if (!address.IsProxy && _hasAllow)
-            error = $"the allow setting applies only to {ServiceAddress.Proxy}; use the access setting to restrict who can connect";
+            error = $"the 'allow' setting applies only to {ServiceAddress.Proxy}; use the 'access' setting to restrict who can connect";
         else if (address.IsProxy && (_firstTlsKey ?? _firstHealthKey ?? (_checksHealth ? "health" : null)) is { } key)
-            error = $"{key} does not apply to a proxy, which has no service of its own";
+            error = $"'{key}' does not apply to a proxy, which has no service of its own";
         else if (_firstTlsKey is not null && !address.UsesTls)
-            error = $"{_firstTlsKey} applies only to https services: start the address with https://, or with h2:// for HTTP/2";
+            error = $"'{_firstTlsKey}' applies only to https services: start the address with https://, or with h2:// for HTTP/2";
         else if (_tls.CertificateFile.Length > 0 != _tls.KeyFile.Length > 0)
             error = "client-certificate and client-key must both be set, even if one file contains the certificate and its key";
         else if (_firstHealthKey is not null && !_checksHealth)
-            error = $"{_firstHealthKey} is set without health: add health=tcp or health=/path";
+            error = $"{_firstHealthKey} requires a health check: add health=tcp or health=/path";
         else if (_checksHealth && _health.Path.Length > 0 && address.Protocol != EndpointProtocol.Http)
-            error = $"health is an HTTP path, but the service speaks {address.Scheme}: use tcp";
+            error = $"'health' is set to an HTTP path, but the service speaks {address.Scheme}: use health=tcp";
         else if (Id is not null && address.IsProxy == (_allow is not null))
         {
             var spec = new EndpointSpec
@@ -181,7 +181,7 @@ internal sealed class EndpointBuilder
     {
         _firstHealthKey ??= key;
         if (!Duration.TryParse(value, out var duration) || duration < TimeSpan.FromMilliseconds(100) || duration > TimeSpan.FromHours(24))
-            return $"{key} is \"{value}\": specify a duration from 100ms to 24h, such as 10s";
+            return $"\"{value}\" is not a valid value for '{key}': specify a duration from 100ms to 24h, such as 10s";
         set(duration);
         return null;
     }
@@ -190,7 +190,7 @@ internal sealed class EndpointBuilder
     {
         _firstHealthKey ??= key;
         if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count is < 1 or > 100)
-            return $"{key} is \"{value}\": specify a number from 1 to 100";
+            return $"\"{value}\" is not a valid value for '{key}': specify a number from 1 to 100";
         set(count);
         return null;
     }

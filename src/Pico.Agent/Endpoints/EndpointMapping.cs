@@ -31,7 +31,7 @@ internal static class EndpointMapping
             if (values.TryGetValue(name, out var value))
                 Report(name, set(value));
             else if (!values.Keys.Contains(name, StringComparer.OrdinalIgnoreCase)) // that is told as an unknown key
-                Report("", $"this endpoint has no {name}");
+                Report("", $"this endpoint has no '{name}' key");
         }
 
         void Report(string name, string? error)

@@ -65,8 +65,8 @@ public static class EndpointSpecParser
                 continue;
             }
 
-            list = text.Contains("allow=", StringComparison.Ordinal) ? "allow= with +, as in allow=db.corp:5432+10.2.0.0/24:443"
-                : text.Contains("access=", StringComparison.Ordinal) ? "access= with +, as in access=token+10.0.0.0/8"
+            list = text.Contains("allow=", StringComparison.Ordinal) ? "'allow' with '+', as in allow=db.corp:5432+10.2.0.0/24:443"
+                : text.Contains("access=", StringComparison.Ordinal) ? "'access' with '+', as in access=token+10.0.0.0/8"
                 : null;
             if (ParseOne(text, errors) is { } spec)
                 specs.Add(spec);

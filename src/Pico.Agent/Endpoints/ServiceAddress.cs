@@ -53,7 +53,7 @@ internal sealed record ServiceAddress(string? Scheme, string Host, int Port)
         if (text.StartsWith(Proxy, StringComparison.OrdinalIgnoreCase))
         {
             address = text.Length == Proxy.Length ? new ServiceAddress("proxy", "", 0) : null;
-            return address is null ? $"nothing may follow {Proxy}: list the destinations in the allow setting" : null;
+            return address is null ? $"{Proxy} does not accept a host or port: list the destinations in the 'allow' setting" : null;
         }
 
         string? scheme = null;
@@ -71,7 +71,7 @@ internal sealed record ServiceAddress(string? Scheme, string Host, int Port)
         if (rest.Contains('/', StringComparison.Ordinal))
             return $"\"{rest}\" has a path: specify host and port only; the path comes from each request";
         if (!SplitPort(rest, scheme is null, out var host, out var port))
-            return $"\"{rest}\" has no valid port: specify 1 to 65535, such as localhost:4000";
+            return $"\"{rest}\" has no valid port: specify a port from 1 to 65535, as in localhost:4000";
         if (Uri.CheckHostName(host) == UriHostNameType.Unknown)
             return $"\"{host}\" is not a valid host: specify a name or an IP address (IPv6 in brackets)";
         if (IpNetworks.FindOctal(rest.Split(':')[0].Trim('[', ']')) is { } octal)

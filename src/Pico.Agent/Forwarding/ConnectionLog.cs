@@ -75,7 +75,9 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
             var (count, waited) = (Unwritten, _time.GetElapsedTime(oldest.QueuedAt));
             var isFull = count > MaxWaiting;
             var cause = _failure is { } failure ? $"cannot be written: {failure}" : isFull || waited >= StallTime ? "is being read too slowly" : null;
-            var refusal = isFull ? "The agent is refusing new connections" : $"Beyond {MaxWaiting} queued lines, the agent refuses new connections";
+            var refusal = isFull
+                ? "The agent is refusing new connections"
+                : $"The agent will refuse new connections once more than {MaxWaiting} lines are queued";
             return cause is null ? null : $"the connection log {cause}. {count} lines are queued, the oldest for {waited.TotalSeconds:0} s. {refusal}";
         }
     }

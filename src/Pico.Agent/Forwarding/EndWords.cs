@@ -30,7 +30,7 @@ internal static class EndWords
     {
         EndReason.Closed or EndReason.Moved or EndReason.ClientReset or EndReason.Aborted => null,
         _ when end is { Facts.IsSession: true, PeerReason: { } history } => history,
-        EndReason.ServiceReset => "the service reset the connection, or the server lost its path to it. See the server's log",
+        EndReason.ServiceReset => "the service reset the connection, or the server lost its route to the service. See the server's log",
         EndReason.NodeLost when end.Facts.Code == StreamError.PathLost => SessionRules.Of(StreamError.PathLost).Reason,
         var reason => FindShared(reason) ?? end.PeerReason ?? SessionRules.Of(end.Facts.Code).Reason,
     };
@@ -40,7 +40,7 @@ internal static class EndWords
         EndReason.AccessWithdrawn => SessionRules.Of(StreamError.AccessWithdrawn).Reason,
         EndReason.CustomerSuspended => SessionRules.Of(StreamError.CustomerSuspended).Reason,
         EndReason.IdleTimeout => SessionRules.Of(StreamError.IdleTimeout).Reason,
-        EndReason.NodeStopped => "the server stops",
+        EndReason.NodeStopped => "the server is stopping",
         EndReason.OutOfMemory => OutOfMemory,
         _ => null,
     };

@@ -92,7 +92,9 @@ internal static class ClientCertificate
         if (now < begin || now > end)
             return now < begin ? $"is not valid before {Timestamp.Format(begin)}" : $"expired at {Timestamp.Format(end)}";
         var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault()?.EnhancedKeyUsages;
-        return usages is null || usages.Cast<Oid>().Any(usage => usage.Value is TrustAnchors.ClientUsage or AnyUsage) ? null : "lacks the clientAuth usage";
+        return usages is null || usages.Cast<Oid>().Any(usage => usage.Value is TrustAnchors.ClientUsage or AnyUsage)
+            ? null
+            : "lacks the clientAuth extended key usage";
     }
 
     // If only root can read a file, both come from systemd's copies, since a renewed certificate would not match the copied key.

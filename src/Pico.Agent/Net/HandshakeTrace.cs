@@ -32,8 +32,8 @@ internal sealed class HandshakeTrace
             if (!IsFirstLarge || !OperatingSystem.IsLinux())
                 return null;
             var wayOut = OpenSslConfiguration.OfProcess is { } held
-                ? $"Remove Groups from {held.File}, or {OpenSslConfiguration.WayOut}"
-                : "Set Groups = X25519:P-256:P-384 in OpenSSL's configuration (OPENSSL_CONF)";
+                ? $"Remove the 'Groups' setting from {held.File}, or {OpenSslConfiguration.WayOut}"
+                : "Set 'Groups = X25519:P-256:P-384' in OpenSSL's configuration (OPENSSL_CONF)";
             return $"The key exchange makes the first TLS message {_lastBytes} bytes long, and some firewalls read only one packet. {wayOut}";
         }
     }

@@ -18,9 +18,10 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
     private const string Intercepted =
         "A captive portal, such as a hotel login page, may be responding instead: log in with a browser, and do not trust its certificate";
 
-    private const string NoAuthorities = ". This system has no CA certificates: /etc/ssl/certs/ca-certificates.crt is missing. Install ca-certificates, or set SSL_CERT_FILE";
+    private const string NoAuthorities =
+        ". This system has no CA certificates: /etc/ssl/certs/ca-certificates.crt is missing. Install ca-certificates, or set SSL_CERT_FILE";
 
-    private const string WindowsCiphers = "Windows chooses them, and Get-TlsCipherSuite lists those that it allows";
+    private const string WindowsCiphers = "Windows controls which cipher suites are enabled; run Get-TlsCipherSuite to list them";
 
     // SEC_E_ILLEGAL_MESSAGE and SEC_E_ALGORITHM_MISMATCH. Schannel's words depend on the system's language.
     private const int SchannelAlert = unchecked((int)0x80090326);
@@ -41,9 +42,9 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
 
     public static TlsAdvice HttpPort { get; } = Server with { Plain = "http://", MayBeIntercepted = false };
 
-    public static TlsAdvice Proxy { get; } = new("add --http-proxy-ca-file FILE", "use that name in the proxy URL", "http://")
+    public static TlsAdvice Proxy { get; } = new("add --http-proxy-ca-file FILE", "use the name from the certificate in the proxy URL", "http://")
     {
-        Client = "Pico does not present one to a proxy",
+        Client = "Pico does not support client certificates for proxies",
     };
 
     /// <summary>True if the way to the peer leaves the local network, whose gateway may answer instead.</summary>
@@ -75,8 +76,8 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
         if (Says("handshake failure") || Says("insufficient security") || cause is Win32Exception { NativeErrorCode: SchannelAlert or SchannelNoCommonCipher })
         {
             return new(TlsFault.Handshake, settings.OffersLegacyCiphers
-                ? "it rejected the handshake: it may require a client certificate or a different server name, or support no AES cipher suite"
-                : $"it rejected the handshake. It may require a client certificate, or support only older cipher suites: {Ciphers}");
+                ? "it rejected the handshake: it may require a client certificate or a different server name, or it may not support any AES cipher suite"
+                : $"it rejected the handshake. It may require a client certificate. Or it may support only older cipher suites: {Ciphers}");
         }
 
         return Says("frame") || Says("wrong version number")
@@ -107,16 +108,16 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
         var text = refused.Fault switch
         {
             _ when MayBeIntercepted && isUnknown && refused.HasOtherName =>
-                $"{refused.Message}. It is also for a different name. {Intercepted}. Otherwise check the server's address{lack}",
+                $"{refused.Message}. The name does not match either. {Intercepted}. Otherwise check the server's address{lack}",
             CertificateFault.NotTrusted when MayBeIntercepted =>
                 $"{refused.Message}. {Intercepted}. If the CA belongs to the operator or to your own firewall, "
                 + $"{(settings.TrustsSystem ? Trust : "add its certificate to the CA file")}{lack}",
             CertificateFault.NotTrusted when settings.TrustsSystem => $"its certificate is not trusted: {Trust}{lack}",
             CertificateFault.NotTrusted => $"{refused.Message}. Add that CA's certificate to the CA file",
-            CertificateFault.IncompleteChain => $"{refused.Message}. Its operator must add the intermediate certificates{lack}",
+            CertificateFault.IncompleteChain => $"{refused.Message}. The host's operator must add the intermediate certificates{lack}",
             CertificateFault.OtherName when settings.ServerName is [_, ..] name =>
                 $"its certificate does not match {name}, the configured server name",
-            CertificateFault.OtherName when MayBeIntercepted => $"{refused.Message}. {Intercepted}. If it is the server's own certificate, {Name}",
+            CertificateFault.OtherName when MayBeIntercepted => $"{refused.Message}. {Intercepted}. If the certificate is the server's, {Name}",
             CertificateFault.OtherName => $"its certificate is for a different name: {Name}",
             _ => refused.Message,
         };

@@ -95,7 +95,7 @@ internal sealed record AllowRule(string? Name, IPNetwork? Network, PortRange Por
         error = name switch
         {
             null => $"not a valid host name (a wildcard must have the form *.DOMAIN): specify a rule such as {Examples}",
-            "localhost" => "loopback cannot be allowed by name: specify the address itself, such as 127.0.0.1:5432",
+            "localhost" => "a loopback address cannot be allowed by host name: specify the address itself, such as 127.0.0.1:5432",
             _ => null,
         };
         return error is null ? new AllowRule(prefix + name, null, ports) { IsAbsolute = host.EndsWith('.') } : null;

@@ -192,7 +192,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         if (spec.PolicyProblem is { } problem)
             return Task.FromResult<string?>(problem);
         if (!tunnel.Remote.KnowsPolicies && spec.Policy.Access.Restricts)
-            return Task.FromResult<string?>("its version does not support the access setting and would allow all clients; upgrade the server");
+            return Task.FromResult<string?>("this server version does not support the 'access' setting and would allow all clients; upgrade the server");
         if (!tunnel.Remote.KnowsPolicies && spec.Policy != EndpointPolicy.None)
             NoteWarning($"Its version ignores the settings of '{spec.Id}' ({spec.Policy}). Upgrade the server.");
         return tunnel.RegisterAsync(registered.Message, cancellationToken);

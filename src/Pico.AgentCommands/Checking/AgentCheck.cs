@@ -36,9 +36,9 @@ internal static class AgentCheck
 
         await CheckServicesAsync(endpoints, options, report, time, cancellationToken);
         foreach (var spec in table.Expired)
-            report.Note(CheckStep.Service, $"{spec.Id} is not served with this file: access expired at {spec.UntilText}");
+            report.Note(CheckStep.Service, $"{spec.Id} will not be served: according to this file, access expired at {spec.UntilText}");
         if (options.CongestionControl == CongestionControl.Default && await LacksBbrAsync(cancellationToken))
-            report.Note(CheckStep.Kernel, "BBR is not available, so lossy links are slower. To enable BBR, run 'pico-agent install' or: modprobe tcp_bbr");
+            report.Note(CheckStep.Kernel, "BBR is not available, so lossy links are slower. To enable BBR, run 'pico-agent install' or 'modprobe tcp_bbr'");
         return report;
     }
 

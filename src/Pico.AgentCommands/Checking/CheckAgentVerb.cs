@@ -16,8 +16,8 @@ internal static class CheckAgentVerb
             Summary = "Test connectivity to the server and to each service, and report the step that fails.",
             Details =
                 "Accepts the agent's options, and checks the server's name, TCP, the proxy, TLS, WebSocket, the credential, each endpoint's permission and "
-                + "each service. It changes nothing and takes no traffic, so it is safe to run alongside a running agent. It first lists the files and "
-                + "health checks in --config, and on a terminal asks before using any that are not already in effect. It exits with 1 if a step fails, "
+                + "each service. It changes nothing and receives no traffic, so it can run alongside a running agent. It first lists the files and "
+                + "health checks that --config specifies and, in a terminal, prompts before using any not already in effect. It exits with 1 if a step fails, "
                 + "or if a running agent's configuration has changed since it started.",
             Examples =
             [
@@ -78,7 +78,8 @@ internal static class CheckAgentVerb
         if (digest == ConfigDigest.Of(context.ConfigContent.Span))
             report.Pass(CheckStep.InForce, $"{who} is running with this file");
         else if (file == (installed?.Config ?? state.Config?.File))
-            report.Fail(CheckStep.InForce, $"{who} is still using an earlier version of this file, so the lines above may not apply to it", remedy);
+            report.Fail(
+                CheckStep.InForce, $"{who} is still using an earlier version of this file, so the results above may not apply to the running agent", remedy);
         else
             report.Note(CheckStep.InForce, $"{who} is running with a different file. {remedy}");
     }

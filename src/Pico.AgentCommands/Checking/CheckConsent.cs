@@ -16,7 +16,7 @@ internal static class CheckConsent
 {
     private const string Unasked =
         "this file is not in effect, and there is no terminal to prompt on, so the check proceeds with the actions listed above. "
-        + "For a file that you have not read, use: install FILE --if-wider refuse";
+        + "If you have not reviewed the file, use this instead: pico-agent install FILE --if-wider refuse";
 
     /// <summary>Lists the files and health requests that the check would use, and asks if needed. Returns false if the administrator declines.</summary>
     /// <param name="config">The file that is to be checked.</param>

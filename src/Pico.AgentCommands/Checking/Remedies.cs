@@ -34,9 +34,10 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         ? "The path may drop large packets. Lower this machine's MTU, or enable TCP MSS clamping on the router."
         : "The path may drop large packets. Lower this machine's MTU, enable TCP MSS clamping on the router, or run: sysctl net.ipv4.tcp_mtu_probing=1";
 
-    private string OfTls => $"Allow TLS to {server.Host} through the firewall unchanged, and check the file's server and server-tls settings.";
+    private string OfTls => $"Allow TLS to {server.Host} through the firewall unchanged, and check the 'server' and 'server-tls' settings in the file.";
 
-    private string OfWebSocket => $"Allow WebSockets (the Upgrade header) to {server.Host} through proxies and firewalls, and check the file's server URL.";
+    private string OfWebSocket =>
+        $"Allow WebSockets (the Upgrade header) to {server.Host} through proxies and firewalls, and check the server URL in the file.";
 
     /// <summary>The remedy for a failing service. <paramref name="fault"/> is null unless TLS failed.</summary>
     public static string OfService(TlsFault? fault) => fault switch
@@ -61,8 +62,9 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         }
 
         return credential is { Token.Length: > 0 }
-            ? "Ask the server's operator for a new file. If this machine generated the secret, send the operator its hash, which 'pico-agent install' prints."
-            : "The file has no secret. pico-agent install generates one, and prints the hash that the server's operator needs.";
+            ? "Ask the server's operator for a new file. "
+                + "If this machine generated the secret, send the operator the secret's hash, which 'pico-agent install' prints."
+            : "The file has no secret. 'pico-agent install' generates one, and prints the hash that the server's operator needs.";
     }
 
     /// <summary>The remedy for <paramref name="step"/> on the way to the server.</summary>
@@ -88,7 +90,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         DialCause.ProxyLoginScheme => $"Set http-proxy in the file to a helper proxy, or have the proxy allow {server.Host} without a login.",
         DialCause.ClientCertificate => OfClientCertificate,
         DialCause.NoAnswer when step == CheckStep.WebSocket && server.Scheme == "wss" =>
-            $"Ask the server's operator whether the server requires a client certificate or rejects yours. If neither: {OfWebSocket}",
+            $"Ask the server's operator whether the server requires a client certificate or rejects yours. If neither is the case: {OfWebSocket}",
         _ => null,
     };
 
@@ -111,7 +113,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
     private string OfSilence(string step) => step switch
     {
         CheckStep.Tls when isWindows => $"{WindowsUpdate}. The download hangs if a firewall silently drops that connection, "
-            + $"so allow or reject it. {OfTls} {OfMtu}",
+            + $"so configure the firewall to allow it or reject it explicitly. {OfTls} {OfMtu}",
         CheckStep.Tls => $"{OfTls} {OfMtu}",
         CheckStep.WebSocket => $"{OfWebSocket} {OfMtu}",
         _ => OfMtu,
@@ -123,10 +125,10 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
             $"The certificate is issued by {certificate.Issuer}. If that is your firewall or proxy, it inspects TLS: exempt {server.Host} from inspection, "
             + "or trust its CA with server-tls.ca-file. "
             + (isWindows && tls.TrustsSystem
-                ? $"If it is a public CA: {WindowsUpdate}. Allow that, or ask the server's operator for a file that includes the root."
+                ? $"If it is a public CA: {WindowsUpdate}. Allow that download, or ask the server's operator for a file that includes the root certificate."
                 : "Otherwise ask the server's operator."),
         CertificateFault.IncompleteChain =>
-            "Ask the server's operator to send the full chain, including the intermediate certificates. "
+            "Ask the server's operator to configure the full chain, including the intermediate certificates. "
             + $"If {certificate.Issuer} is your own CA, trust it with server-tls.ca-file.",
         _ => $"Ask the server's operator to replace the certificate {certificate.Subject}, issued by {certificate.Issuer}.",
     };

@@ -117,7 +117,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         var tls = await securing;
         _stream = tls;
         if (options.ServerTls.Insecure)
-            report.Note(_step, $"not verified, because of server-tls.insecure; the certificate is issued by {tls.RemoteCertificate?.Issuer}");
+            report.Note(_step, $"not verified, because server-tls.insecure is set; the certificate is issued by {tls.RemoteCertificate?.Issuer}");
         else
             report.Pass(_step, $"the certificate is trusted, and issued by {tls.RemoteCertificate?.Issuer}");
         if (unsent is not null)
@@ -138,7 +138,7 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         var transport = new WebSocketTransport(_stream!, isClient: true, server.Authority);
         var tunnel = await DryTunnel.OpenAsync(transport, options.Name, time, Begin(CheckStep.WebSocket));
         report.Pass(_step, $"server {tunnel.Remote.Id} responded ({tunnel.Remote.Software})");
-        report.Pass(CheckStep.Credential, _credential.Token.Length > 0 ? "the server accepts it" : "the server does not require one");
+        report.Pass(CheckStep.Credential, _credential.Token.Length > 0 ? "accepted by the server" : "the server does not require one");
         return tunnel;
     }
 
@@ -175,7 +175,8 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
         }
 
         if (_step == CheckStep.Packets && failure is OperationCanceledException)
-            text = "small messages get through, but " + (_handshake.IsUnderWay ? "large TLS handshake messages are lost" : $"{ProbeKilobytes} KB got {text}");
+            text = "small messages get through, but "
+                + (_handshake.IsUnderWay ? "large TLS handshake messages are lost" : $"a {ProbeKilobytes} KB transfer got {text}");
         var remedies = new Remedies(server, options.ServerTls, _proxy, time.GetUtcNow(), OperatingSystem.IsWindows());
         var remedy = remedies.Of(_step, failure);
         if (failure is not AuthenticationException && _handshake.Advice is { } advice)

@@ -85,7 +85,7 @@ internal static class EndpointFileParser
                 ReadRoot();
             parser.Consume<DocumentEnd>();
             if (parser.Accept<DocumentStart>(out var second))
-                Report(second, "a second document begins here: only one is allowed");
+                Report(second, "a second YAML document begins here: only one is allowed");
         }
 
         private void ReadRoot()
@@ -102,9 +102,9 @@ internal static class EndpointFileParser
             {
                 var key = parser.Current!;
                 if (ReadKey() is not "endpoints" and var name)
-                    Report(key, $"\"{ConfigurationProblem.QuoteKey(name)}\" is not a known key: expected endpoints");
+                    Report(key, $"\"{ConfigurationProblem.QuoteKey(name)}\" is not a known key: expected 'endpoints'");
                 else if (seen)
-                    Report(key, "endpoints is specified twice");
+                    Report(key, "'endpoints' is specified twice");
                 else
                 {
                     seen = true;
@@ -132,7 +132,7 @@ internal static class EndpointFileParser
             }
             else
             {
-                Report(start, $"endpoints must be a list, such as {Example}");
+                Report(start, $"'endpoints' must be a list, such as {Example}");
                 parser.SkipThisAndNestedEvents();
             }
 
@@ -169,7 +169,7 @@ internal static class EndpointFileParser
 
             if (!parser.TryConsume<MappingStart>(out var start))
             {
-                Report(parser.Current!, "an endpoint must be a mapping with id and address, or ID/ADDRESS");
+                Report(parser.Current!, "an endpoint must be a mapping with 'id' and 'address', or a string of the form ID/ADDRESS");
                 parser.SkipThisAndNestedEvents();
                 return;
             }
@@ -190,9 +190,9 @@ internal static class EndpointFileParser
                 if (name == "selector")
                     selector = ReadSelector(key);
                 else if (value is null)
-                    Report(key, $"{name} must be a single value{(name is "access" or "allow" ? ", or a list of them" : "")}");
+                    Report(key, $"'{name}' must be a single value{(name is "access" or "allow" ? " or a list of values" : "")}");
                 else if (!values.TryAdd(name, value))
-                    Report(key, $"{name} is specified twice");
+                    Report(key, $"'{name}' is specified twice");
             }
 
             var spec = EndpointMapping.Read(values.ToDictionary(v => v.Key, v => v.Value.Value), (name, error) => Report(values.TryGetValue(name, out var at) ? at : start, error));
@@ -209,7 +209,7 @@ internal static class EndpointFileParser
         private PodSelector? ReadSelector(ParsingEvent key)
         {
             if (labels is null)
-                Report(key, "selector applies only to a file shared by pods: use --pod-labels-file, or remove the selector");
+                Report(key, "'selector' applies only to a file shared by pods: use --pod-labels-file, or remove the selector");
             return PodSelectorReader.Read(parser, Report);
         }
 

@@ -202,7 +202,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
             if (taken.Add(spec.Id))
                 distinct.Add(spec);
             else
-                errors.Add($"Endpoint \"{spec.Id}\" is already defined elsewhere, so {path} does not change it: IDs must be unique per agent.");
+                errors.Add($"Endpoint \"{spec.Id}\" is already defined elsewhere, so its definition in {path} is ignored: IDs must be unique per agent.");
         }
 
         return distinct;

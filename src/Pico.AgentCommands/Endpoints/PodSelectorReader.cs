@@ -14,7 +14,7 @@ internal static class PodSelectorReader
         var start = parser.Current!;
         if (!parser.TryConsume<MappingStart>(out _))
         {
-            report(start, "selector must be a mapping with matchLabels or matchExpressions");
+            report(start, "'selector' must be a mapping with matchLabels or matchExpressions");
             parser.SkipThisAndNestedEvents();
             return null;
         }

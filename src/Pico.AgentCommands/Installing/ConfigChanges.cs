@@ -38,7 +38,7 @@ internal static class ConfigChanges
             if (old.FirstOrDefault(other => other.Id == spec.Id) is not { } known)
                 changes.Add(new(hasEnded ? Effect.Changes : Effect.Widens, $"{spec.Id} is new: {Describe(spec)}"));
             else if (known.Until <= now && !hasEnded) // install asks for no consent when an already expired endpoint is added, so it must ask now
-                changes.Add(new(Effect.Widens, $"{spec.Id} expired at {known.UntilText}, and is served again: {Describe(spec)}"));
+                changes.Add(new(Effect.Widens, $"{spec.Id} expired at {known.UntilText}, but will be served again: {Describe(spec)}"));
             else
                 changes.AddRange(OfEndpoint(known, spec, ownPort).Select(change => change with { Text = $"{spec.Id}: {change.Text}" }));
         }
@@ -61,7 +61,7 @@ internal static class ConfigChanges
         yield return $"{service} will let {Describe(settings.Agent.Servers)} reach:";
         foreach (var spec in AllEndpoints.Of(settings))
             yield return $"  {spec.Id}: {Describe(spec)}";
-        yield return "Its other settings:";
+        yield return "Other settings:";
         if (settings.Agent.ConnectionLog.Length == 0)
             yield return "  connection-log (none), so connections are not logged";
         foreach (var option in CompareOptions(new(), settings).Where(option => option.Name is not ("server" or "token")))

@@ -35,11 +35,11 @@ internal static class InstallVerb
             Details =
                 "Checks NAME.yaml, copies it and this binary, starts the hardened service pico-agent@NAME without root, and waits until its endpoints "
                 + "are registered. If the file has no secret, the installer "
-                + "generates one and prints its hash. Rerun it to update the file or binary: HTTP requests "
-                + "wait for the restart, and TCP connections close. It shows what changes, prompts if access widens, and keeps the previous file. If anything "
-                + "fails, the previous agent is kept. A file with only a secret replaces the installed token, and keeps all other settings. It needs root. "
+                + "generates one and prints its hash. Rerun the command to update the file or binary: HTTP requests "
+                + "wait for the restart, and TCP connections close. The installer shows the changes, prompts if access widens, and keeps the previous file. "
+                + "If anything fails, the previous agent is kept. A file with only a secret replaces just the installed token. Requires root. "
                 + "Under systemd, a connected agent is not restarted if nothing has changed. "
-                + "On Windows it needs an administrator, and the service is pico-agent-NAME.",
+                + "On Windows, run as administrator; the service is pico-agent-NAME.",
             Examples =
             [
                 ("Install or update", $"{program} install acme.yaml"),
@@ -58,7 +58,8 @@ internal static class InstallVerb
     {
         if (InstalledAgent.OfFile(install.File) is not { } agent)
             return context.Fail(
-                $"the service is named after the file, so rename {install.File} to something like acme.yaml: {EndpointId.Rule}", ExitCode.Usage);
+                $"the service is named after the file, so rename {install.File} to something like acme.yaml. "
+                + $"The name before the extension must be {EndpointId.Rule}", ExitCode.Usage);
         var setup = createSetup(agent);
         if ((setup.FindObstacle() ?? FindProgramProblem()) is { } problem)
             return context.Fail(problem);
@@ -67,7 +68,9 @@ internal static class InstallVerb
         var config = InputFile.ReadBytes(install.File, YamlText.MaxSize); // (1)
         var secret = NewSecret.Find(config);
         if (secret is not null && !agent.IsInstalled)
-            return context.Fail($"{install.File} contains only a secret for the agent of that name, but {InstalledAgent.Missing(agent.Name)}", ExitCode.Usage);
+            return context.Fail(
+                $"{install.File} contains only a secret, which updates the agent named after the file, but {InstalledAgent.Missing(agent.Name)}",
+                ExitCode.Usage);
         // Parse and install the same bytes, so that the administrator gets what was shown, whatever happens to the file meanwhile.
         var path = secret is null ? install.File : agent.Config;
         config = secret is null ? config : InputFile.ReadBytes(path, YamlText.MaxSize);
@@ -83,9 +86,10 @@ internal static class InstallVerb
         }
 
         if (setup.FindForeignFile(config) is { } foreign)
-            return context.Fail($"{foreign} already exists, and the installer replaces only its own files. Move it, or rename {install.File}.");
+            return context.Fail($"{foreign} already exists, and the installer replaces only its own files. Move that file, or rename {install.File}.");
         if (!install.Replaces && FindOtherServer(agent, settings) is { } other)
-            return context.Fail($"{agent.Service} connects to {other}. For another vendor, rename {install.File}. If the server has moved, use --replace.");
+            return context.Fail(
+                $"{agent.Service} connects to {other}. To add an agent for another vendor, rename {install.File}. If the server has moved, use --replace.");
         try
         {
             var plan = await InstallPlan.CreateAsync(agent, setup, new(path, settings, agent), config, InstalledAgent.All(), TimeProvider.System); // (2)
@@ -94,7 +98,7 @@ internal static class InstallVerb
             if (earlier.Has(token))
             {
                 context.Warn(
-                    $"{install.File} restores a secret that was already replaced. It may have leaked, or may soon expire and lock the agent out. "
+                    $"{install.File} restores a secret that was already replaced. That secret may have leaked, or may soon expire and lock the agent out. "
                     + "Unless you intend to roll back, install the newest secret again.");
             }
 
@@ -152,7 +156,7 @@ internal static class InstallVerb
             await setup.WriteSecretAsync(secretFile, Encoding.ASCII.GetBytes(secret + "\n"));
             options.TokenFile = secretFile;
             await context.Out.WriteLineAsync(
-                $"\nThe secret is in {secretFile}, and stays there. The server's operator needs its hash, which is safe to share:");
+                $"\nThe secret is in {secretFile}. Keep it there. The server's operator needs only its hash, which is safe to share:");
             await context.Out.WriteLineAsync($"  sha256: {CustomerSecret.Hash(secret)}");
         }
 
@@ -170,13 +174,13 @@ internal static class InstallVerb
         if (setup.FindWarning(settings) is { } warning)
             context.Warn(warning);
         if (plan.Previous is not null)
-            await context.Out.WriteLineAsync($"The previous configuration is {agent.PreviousConfig}.");
+            await context.Out.WriteLineAsync($"The previous configuration is saved as {agent.PreviousConfig}.");
         if ((secret is null && options.TokenFile.Length > 0) || options.ServerTls.KeyFile.Length > 0 || NamedFile.ListClientFiles(settings).Any())
-            await context.Out.WriteLineAsync($"After you renew its token, certificate or key, run: {agent.Restart}");
+            await context.Out.WriteLineAsync($"After you renew the agent's token, certificate or key, run: {agent.Restart}");
         if (mustRegister)
             state.Write(context.Out);
         else if (awaitsOperator)
-            await context.Out.WriteLineAsync("It connects within a minute after the operator has added the hash.");
+            await context.Out.WriteLineAsync("The agent will connect within a minute after the operator adds the hash.");
         return ExitCode.Clean;
     }
 

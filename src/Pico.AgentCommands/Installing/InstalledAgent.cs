@@ -78,7 +78,8 @@ internal abstract class InstalledAgent(string name)
 
     /// <summary>Returns the message for an unknown name, which lists the installed agents.</summary>
     public static string Missing(string name) =>
-        $"no agent {name} is installed; " + (All() is [_, ..] all ? $"found: {string.Join(", ", all.Select(agent => agent.Name))}" : "there are none");
+        $"no agent named {name} is installed; "
+        + (All() is [_, ..] all ? $"found: {string.Join(", ", all.Select(agent => agent.Name))}" : "this machine has no installed agents");
 
     /// <summary>The command that runs <c>pico-agent</c> with <paramref name="arguments"/>, and with the rights to change this agent.</summary>
     public abstract string CommandLine(string arguments);

@@ -53,7 +53,8 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
         return Use switch
         {
             FileUse.Sent => $"{Place}: the content of {Path} is sent to {vendor}",
-            FileUse.Login when Endpoint is not null => $"{Place}: {vendor} is authenticated to {ConfigChanges.AddressOf(Endpoint)} with {Path}",
+            FileUse.Login when Endpoint is not null =>
+                $"{Place}: the agent authenticates to {ConfigChanges.AddressOf(Endpoint)} with {Path} on behalf of {vendor}",
             FileUse.Login => $"{Place}: the agent authenticates to {vendor} with {Path}",
             FileUse.Obeyed => $"{Place}: {vendor} can reach whatever {Path} lists, even after that file changes",
             FileUse.Written => $"{Place}: the agent writes to {Path}",

@@ -17,7 +17,7 @@ internal static class NewSecret
         _ when !CustomerSecret.IsWellFormed(secret) => CustomerSecret.Damaged,
         { TokenFile: [_, ..] path } => $"the agent reads its secret from {path}: put the new one there, and restart the service",
         { Token: "" } => "the agent uses a secret generated on this machine, and does not need one from the vendor",
-        _ when !ChangesOnlyToken(config, installed, secret) => "the installed token is not a plain value: replace it manually",
+        _ when !ChangesOnlyToken(config, installed, secret) => "the installed token is not a plain value in the configuration file: replace it manually",
         _ => null,
     };
 

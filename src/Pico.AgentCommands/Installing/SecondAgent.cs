@@ -22,7 +22,7 @@ internal static class SecondAgent
         if (installed.Agent is not { } first || FindBond(config, secret, installed) is not { } bond)
             return [];
         var second = new Change(Effect.Widens,
-            $"a second agent starts alongside {first.Service}, which {bond}. Limiting or stopping that agent does not affect this one");
+            $"a second agent will start alongside {first.Service}, which {bond}. Restricting or stopping the existing agent does not affect the new one");
         var wider =
             from change in installed.HasMistakes ? [] : ConfigChanges.Compare(installed.Settings, config.Settings, now)
             where change.Effect == Effect.Widens
@@ -34,7 +34,7 @@ internal static class SecondAgent
     {
         var endpoints = AllEndpoints.Of(installed.Settings);
         if (installed.HasMistakes && endpoints.Count == 0)
-            return "has a file that cannot be read";
+            return "has an unreadable configuration file";
         var hasSameFile = config.SecretFile is { } file && installed.SecretFile?.IsAt(file.Path) == true;
         if (hasSameFile || (secret is not null && secret == installed.ReadSecret()))
             return "has the same secret";

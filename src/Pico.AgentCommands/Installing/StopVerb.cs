@@ -13,8 +13,8 @@ internal static class StopVerb
             Summary = "Immediately cut off all access through an installed agent, but keep its files.",
             Details =
                 "Closes the open connections of the service pico-agent@NAME, stops it, and keeps it from starting at boot. By contrast, 'systemctl stop' lets "
-                + "the agent keep serving while requests are running. To restore the vendor's access: systemctl enable --now pico-agent@NAME. It needs "
-                + "root. On Windows it needs an administrator, and prints the command that restores the vendor's access.",
+                + "the agent keep serving while requests are running. To restore the vendor's access: systemctl enable --now pico-agent@NAME. Requires "
+                + "root. On Windows, run as administrator; the output shows how to restore access.",
             Examples = [("Cut off the access granted by 'install acme.yaml'", $"{program} stop acme")],
             Docs = "docs/customers.md",
         },

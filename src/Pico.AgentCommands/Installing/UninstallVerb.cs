@@ -13,7 +13,7 @@ internal static class UninstallVerb
             Summary = "Stop an installed agent, and remove it with its configuration and secret.",
             Details =
                 "Cuts off all access immediately, like 'stop'. Then removes the service pico-agent@NAME, its binary, its configuration and its secret. Its "
-                + "journal entries are kept. It needs root. On Windows it needs an administrator, and removes the agent's whole folder, with its logs.",
+                + "journal entries are kept. Requires root. On Windows, run as administrator; the agent's whole folder is removed, including logs.",
             Examples = [("Undo 'install acme.yaml'", $"{program} uninstall acme")],
             Docs = "docs/customers.md",
         },

@@ -21,7 +21,9 @@ internal sealed class AgentState
         var tunnels = Items(status, "tunnels");
         IsConnected = tunnels.Length > 0 && Text(status, "failure") is null;
         _isDraining = IsTrue(status, "draining");
-        var state = _isDraining ? "stopping" : IsConnected ? "connected" : $"NOT CONNECTED: {Text(status, "failure") ?? "the first attempt is pending"}";
+        var state = _isDraining ? "stopping"
+            : IsConnected ? "connected"
+            : $"NOT CONNECTED: {Text(status, "failure") ?? "the first connection attempt is in progress"}";
         Add("agent", $"{Text(status, "name")} ({Text(status, "version")}), {state}");
         foreach (var tunnel in tunnels)
             Add("tunnel", DescribeTunnel(tunnel));

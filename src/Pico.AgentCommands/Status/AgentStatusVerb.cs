@@ -42,7 +42,9 @@ internal static class AgentStatusVerb
         if (agents.Length == 0)
         {
             return context.Fail(
-                settings.Name is "" ? "no agent is installed; to query another, use --status-socket or --bind-addr" : InstalledAgent.Missing(settings.Name));
+                settings.Name is ""
+                    ? "no agent is installed; to query an agent that was started another way, use --status-socket or --bind-addr"
+                    : InstalledAgent.Missing(settings.Name));
         }
 
         if (!Environment.IsPrivilegedProcess)

@@ -128,11 +128,11 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         if (new[] { agent.Token.Length > 0, agent.TokenFile.Length > 0, Options.TokenProvider is not null }.Count(isGiven => isGiven) > 1)
             yield return "Set only one of Token, TokenFile and TokenProvider.";
         if (!TokenSource.IsToken(agent.Token))
-            yield return "Token must be printable ASCII without spaces, and without the word Bearer.";
+            yield return "Token must be printable ASCII without spaces, and without the 'Bearer' prefix.";
         if (File.Exists(agent.Token))
-            yield return "Token is a file path. Use TokenFile instead.";
+            yield return "Token is set to a file path. Use TokenFile instead.";
         if (!Enum.IsDefined(Options.Protocol))
-            yield return $"Protocol is {Options.Protocol}: use Http or H2C.";
+            yield return $"Protocol {Options.Protocol} is not supported: use Http or H2C.";
         foreach (var prefix in Options.PathPrefixes.Where(prefix => !OptionsBinder.IsPathPrefix(prefix)))
             yield return $"\"{prefix}\" is not a valid path prefix: specify a path such as /api, without wildcards.";
     }

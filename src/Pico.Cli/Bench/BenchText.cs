@@ -18,7 +18,8 @@ internal static class BenchText
     {
         void Line(string name, string text) => output.WriteLine($"{name,-12}{text}");
         var seconds = Seconds(result);
-        Line("endpoint", $"{settings.Endpoint} at {Secrets.HideInUrl(settings.Server)}, {settings.Connections} connections, {(settings.Http2 ? "HTTP/2" : "HTTP/1.1")}{(settings.Rate > 0 ? $", target {settings.Rate} requests/s" : "")}");
+        Line("endpoint", $"{settings.Endpoint} at {Secrets.HideInUrl(settings.Server)}, {settings.Connections} connections, "
+            + $"{(settings.Http2 ? "HTTP/2" : "HTTP/1.1")}{(settings.Rate > 0 ? $", target {settings.Rate} requests/s" : "")}");
         Line("requests", $"{ConsoleText.Number(result.Requests)} in {ConsoleText.Figure(seconds)} s: {ConsoleText.Figure(result.Requests / seconds)}/s");
         Line("failed", result.Failed == 0 ? "0" : $"{ConsoleText.Number(result.Failed)}: {(100.0 * result.Failed / result.Requests).ToString("0.###", CultureInfo.InvariantCulture)} %");
         if (result.Missed > 0)

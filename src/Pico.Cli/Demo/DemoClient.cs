@@ -37,7 +37,7 @@ internal static class DemoClient
             }
             catch (OperationCanceledException) when (timeout.IsCancellationRequested)
             {
-                throw new IOException($"The customer's service did not respond within {Patience.TotalSeconds} s. --log.level info shows why.");
+                throw new IOException($"The customer's service did not respond within {Patience.TotalSeconds} s. Use '--log.level info' to see why.");
             }
         }
     }

@@ -11,7 +11,7 @@ internal static class DemoHints
     public static string For(string endpointId, DemoCustomer customer, IPEndPoint forward, PicoServer server) => $"""
         Open the status page:
           http://{Shown(server.AdminAddress)}/
-        In another terminal, type lines to the customer's service, or send a request:
+        In another terminal, send text to the customer's service, or make an HTTP request:
           nc {forward.Address} {forward.Port}
           curl -H "x-pico-endpoint: {endpointId}" {Shown(server.ProxyAddress)}{ShowInvitation(customer.InvitationFile)}
         Expose your own service, here on port 4000, and call it:

@@ -21,7 +21,9 @@ internal static class AuthorityFile
             if (end <= now)
                 throw new FormatException($"its last certificate expired at {Timestamp.Format(end)}, so the agent would not trust any server; {Remedy}");
             if (end < now.AddYears(1))
-                warn($"--ca-file {path}: its last certificate expires at {Timestamp.Format(end)}, and the customer then needs a new file; {Remedy}");
+                warn(
+                    $"--ca-file {path}: its last certificate expires at {Timestamp.Format(end)}, "
+                        + $"after which the customer will need a new invitation; {Remedy}");
             // Export the certificates again, so that a private key in the same file never reaches the customer.
             return string.Concat(certificates.Select(certificate => certificate.ExportCertificatePem() + "\n"));
         }

@@ -44,7 +44,7 @@ internal static class ComposeInvitation
             $"Check:    {compose} run --rm pico-agent check",
             $"Install:  {compose} up -d",
             $"Status:   {compose} exec pico-agent pico-agent status",
-            $"Rotate:   set PICO_TOKEN to the new secret{(invitation.Secret is null ? $" in {secretFile}" : "")}, then check and install again",
+            $"Rotate:   set PICO_TOKEN to the new secret{(invitation.Secret is null ? $" in {secretFile}" : "")}, then repeat the Check and Install steps",
             $"Remove:   {compose} down",
         ];
         var document = new JsonObject { ["name"] = invitation.Name, ["services"] = new JsonObject { ["pico-agent"] = service } };

@@ -14,10 +14,10 @@ internal sealed record FileAddition(string Place, string Text)
     public static FileAddition Of(IReadOnlyList<EndpointSpec> endpoints, InvitationForm form)
     {
         if (form == InvitationForm.Compose)
-            return new("at the end of the value of PICO_ENDPOINTS", $",{ComposeInvitation.Literal(string.Join(',', endpoints))}\n");
+            return new("at the end of the PICO_ENDPOINTS value", $",{ComposeInvitation.Literal(string.Join(',', endpoints))}\n");
         var items = Invitation.Yaml(new JsonObject { ["endpoints"] = Invitation.ListOf(endpoints) }).Split('\n', 2)[1];
         return form == InvitationForm.Kubernetes
-            ? new("under 'endpoints:' in its endpoints.yaml", $"    {KubernetesInvitation.Indent(items)}\n")
+            ? new("under 'endpoints:' in the endpoints.yaml section", $"    {KubernetesInvitation.Indent(items)}\n")
             : new("under 'endpoints:'", items);
     }
 }

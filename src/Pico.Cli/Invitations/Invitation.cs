@@ -68,8 +68,8 @@ internal sealed record Invitation(
     public string? ConnectionsText => Connections switch
     {
         null => null,
-        { } all when all == TunnelsPerServer * Servers.Count => $"The agent keeps {all} tunnels, two to each of the {Servers.Count} servers.",
-        { } all => $"The agent keeps {all} tunnels, which is its limit, so some of the {Servers.Count} servers get fewer than two.",
+        { } all when all == TunnelsPerServer * Servers.Count => $"The agent keeps {all} tunnels open, two to each of the {Servers.Count} servers.",
+        { } all => $"The agent keeps {all} tunnels open, which is its limit, so some of the {Servers.Count} servers get fewer than two.",
     };
 
     /// <summary>The whole file.</summary>
@@ -112,7 +112,7 @@ internal sealed record Invitation(
                 + $" (WebSocket {(isEncrypted ? "over TLS" : "WITHOUT encryption")}).",
             .. Authorities is null ? [] : (string[])["For that connection only, it trusts the CA in this file. This needs pico-agent 0.3.0 or later."],
             .. ConnectionsText is { } connections ? [connections] : (string[])[],
-            Secret is null ? "You generate the secret, and send them only its hash." : "Keep this file private: its token is a secret.",
+            Secret is null ? "You generate the secret yourself and send them only its hash." : "Keep this file private: its token is a secret.",
             "",
             .. FileName == Path.GetFileName(OutPath) ? [] : (string[])[$"Save this file as {FileName}."],
             .. steps,

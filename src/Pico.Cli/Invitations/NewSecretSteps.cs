@@ -5,44 +5,44 @@ internal static class NewSecretSteps
 {
     /// <summary>The steps for a file that holds only the secret.</summary>
     public static string[] OfSecret(string customer, InvitationForm form, string fileName) =>
-        fileName == $"{customer}.token" ? OfSecret(customer, form) : [$"The customer saves it as {customer}.token.", .. OfSecret(customer, form)];
+        fileName == $"{customer}.token" ? OfSecret(customer, form) : [$"Ask the customer to save the file as {customer}.token.", .. OfSecret(customer, form)];
 
     /// <summary>The steps for a complete invitation that replaces the customer's file.</summary>
     public static string[] OfFile(Invitation invitation, InvitationForm form) => form switch
     {
         InvitationForm.Kubernetes =>
         [
-            "The customer copies its own limits into the new file, and runs this in the namespace of its agents:",
+            "Ask the customer to copy any limits they have set into the new file, then run this in their agents' namespace:",
             $"  {KubernetesInvitation.InstallCommand(invitation)} && kubectl delete secret {invitation.Name} --ignore-not-found",
             "The last command removes the configuration left by invitations older than version 0.5.0.",
         ],
-        _ => ["The customer copies its own limits into the new file, and follows the 'Install:' line in it."],
+        _ => ["Ask the customer to copy any limits they have set into the new file, then follow its 'Install:' line."],
     };
 
     private static string[] OfSecret(string customer, InvitationForm form) => form switch
     {
         InvitationForm.Compose =>
         [
-            $"The customer sets PICO_TOKEN to the contents of {customer}.token, in its Compose file or the env_file referenced there, and then runs:",
+            $"Ask the customer to set PICO_TOKEN to the contents of {customer}.token (in their Compose file or its env_file), then run:",
             $"  docker compose -f {customer}.yaml run --rm pico-agent check && docker compose -f {customer}.yaml up -d",
-            "That restarts the agent, which closes its open connections.",
+            "This restarts the agent and closes its open connections.",
         ],
         // Find the Deployment by label, because its name depends on the server, which is not in the record.
         InvitationForm.Kubernetes =>
         [
-            "The customer runs this in the namespace of its agents, which need no restart:",
+            "Ask the customer to run this in their agents' namespace (no restart is needed):",
             $"  agent=$(kubectl get deployment -l {KubernetesInvitation.CustomerLabel}={customer} -o jsonpath='{{.items[*].metadata.name}}')",
             $"  {KubernetesInvitation.ReplaceSecretCommand("${agent:?not found}", customer)}",
-            "Two minutes later, this command fails if the new secret was rejected:",
+            "After two minutes, they should run this command, which fails if the new secret was rejected:",
             "  kubectl exec deployment/$agent -- pico-agent status",
             "If the customer's own file still ends with the old Secret, that part must be deleted. Applying it would restore the old secret.",
-            "If these steps find no agent or several, the customer follows the 'Rotate:' line in that file.",
-            "Files older than version 0.5.0 have no such line. To replace the whole file, run this again with the endpoints and --server.",
+            "If these steps do not find exactly one agent Deployment, the customer should follow the 'Rotate:' line in that file.",
+            "Files older than version 0.5.0 have no such line. To replace the whole file, rerun 'pico invite' with the endpoints and --server.",
         ],
         _ =>
         [
-            $"The customer runs: sudo {Invitation.InstalledAgent} install {customer}.token. Alternatively, the customer can edit the token in its own file.",
-            "With Docker Compose or Kubernetes, the customer follows the 'Rotate:' line in its file instead. Use --for to print those steps.",
+            $"Ask the customer to run: sudo {Invitation.InstalledAgent} install {customer}.token. Alternatively, they can edit the token in their own file.",
+            "With Docker Compose or Kubernetes, they should follow the 'Rotate:' line in their file instead. Use --for to print those steps.",
         ],
     };
 }

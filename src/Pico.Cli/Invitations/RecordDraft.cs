@@ -31,7 +31,7 @@ internal sealed class RecordDraft
             throw new FormatException(mistake);
         var found = CustomerDocuments.Unpack(documents).FirstOrDefault(document => CustomerDocuments.NameOf(document.Value) == customer);
         if (found.Value.ValueKind == JsonValueKind.Undefined)
-            throw new FormatException($"--record has no {CustomerRecord.Kind} named {customer}");
+            throw new FormatException($"the --record file has no {CustomerRecord.Kind} named {customer}");
         CustomerDocuments.Read([found]);
 
         var metadata = JsonObject.Create(found.Value.GetProperty("metadata"))!;

@@ -24,7 +24,7 @@ internal static class RecordSummary
         if (record.Clients.Count == 0)
             yield break;
         var clients = record.Clients.Select(item => item is [.., '*'] ? $"every pod in namespace {item[..^2]}" : $"pods with the ServiceAccount {item}");
-        yield return $"These clients can use its endpoints: {string.Join(", ", clients)}.";
+        yield return $"These clients can use the customer's endpoints: {string.Join(", ", clients)}.";
         if (record.Endpoints.Count == 0)
             yield break;
         var example = named.FirstOrDefault(endpoint => endpoint is { Allow: null, MayLackTcp: false, Port: >= FirstUnprivilegedPort });

@@ -23,7 +23,7 @@ internal static class MetricsPage
         * Each server (*node* in the tables) counts its own traffic since it started, so sum across servers.
         * A series with labels can be missing until its first event.
         * A server counts 1,000 endpoints under their own names, and the rest as `other`.
-          Requests for an offline endpoint keep its name. Requests for an unknown name have an empty label.
+          Requests for an offline endpoint count under its name. Requests for an unknown name have an empty label.
         * Counters and histograms forget an endpoint after it has had no upstream and no request for 10 minutes.
         * `pico_tcp_failures_total` and `pico_tcp_cuts_total` begin at 0: eight series for each of 2,000 TCP endpoints, and for `other`.
           All unknown IDs share one series, with the cause `unknown_endpoint`. The status names the last 100 clients of each server, with three IDs each.

@@ -14,7 +14,9 @@ internal sealed class AccessLogSwitchSettings
     public static OptionSet<AccessLogSwitchSettings> Definitions { get; } = new OptionSet<AccessLogSwitchSettings>()
         .Include(AdminSettings.OfServer, s => s.Admin)
         .AddServerTls(s => s.Admin.ServerTls, (s, v) => s.Admin.ServerTls = v, s => [new Uri(s.Admin.Server)], "https://")
-        .Add("sample", OptionTypes.Fraction, s => s.Sample, (s, v) => s.Sample = v, "Fraction of requests to log, with 'on'. Failed and slow requests are always logged.")
+        .Add(
+            "sample", OptionTypes.Fraction, s => s.Sample, (s, v) => s.Sample = v,
+            "Fraction of requests to log when enabling the log. Failed and slow requests are always logged.")
         .Add("for", Durations, s => s.For, (s, v) => s.For = v, "Revert the change after this time.");
 
     /// <summary>What <c>enabled</c> is set to; empty: nothing is set.</summary>

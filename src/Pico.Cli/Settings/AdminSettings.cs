@@ -10,7 +10,7 @@ internal sealed class AdminSettings
     /// <summary>What a change needs, which is the asked server's own.</summary>
     public static OptionSet<AdminSettings> OfServer { get; } = new OptionSet<AdminSettings>()
         .Add("server", OptionTypes.HttpPort, s => s.Server, (s, v) => s.Server = v, "The server's admin port.")
-        .Add("token-file", OptionTypes.ExistingFile, s => s.TokenFile, (s, v) => s.TokenFile = v, "File with the token for the server.")
+        .Add("token-file", OptionTypes.ExistingFile, s => s.TokenFile, (s, v) => s.TokenFile = v, "File with the admin port's token.")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v,
             "Timeout for each response.");

@@ -16,7 +16,9 @@ internal sealed class BenchSettings
         .Add("server", OptionTypes.HttpPort, s => s.Server, (s, v) => s.Server = v, "The proxy port's client-facing URL.")
         .AddServerTls(s => s.ServerTls, (s, v) => s.ServerTls = v, s => [new Uri(s.Server)], "https://")
         .AddToken(s => s.Token, (s, v) => s.Token = v, s => s.TokenFile, (s, v) => s.TokenFile = v, OptionTypes.ExistingFile, "Read once at startup.")
-        .Add("connections", OptionTypes.Number(1, MaxConnections), s => s.Connections, (s, v) => s.Connections = v, "Number of connections; each sends requests sequentially.")
+        .Add(
+            "connections", OptionTypes.Number(1, MaxConnections), s => s.Connections, (s, v) => s.Connections = v,
+            "Number of connections; each sends requests sequentially.")
         .Add("duration", OptionTypes.Duration(TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24)), s => s.Duration, (s, v) => s.Duration = v, "How long to send requests. Requests in flight then finish.")
         .Add("requests", OptionTypes.Number(0, int.MaxValue), s => s.Requests, (s, v) => s.Requests = v, "Total requests. If nonzero, overrides --duration.")
         .Add(
@@ -26,17 +28,21 @@ internal sealed class BenchSettings
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v,
             "Timeout for a request and its whole response.")
-        .Add("method", OptionTypes.Matching("method", "an HTTP method such as GET or POST", t => t.All(char.IsAsciiLetter)), s => s.Method, (s, v) => s.Method = v, "HTTP method.", defaultText: "GET, or POST with a body")
+        .Add(
+            "method", OptionTypes.Matching("method", "an HTTP method such as GET or POST", t => t.All(char.IsAsciiLetter)), s => s.Method,
+            (s, v) => s.Method = v, "HTTP method.", defaultText: "GET, or POST with a body")
         .Add("path", StatusCheckSettings.PathType, s => s.Path, (s, v) => s.Path = v, "Path and query.")
-        .Add("header", OptionTypes.List("header", "Name: value, one per flag", ReadHeaders, h => $"{h.Name}: {h.Value}"), s => s.Headers, (s, v) => s.Headers = v, "Additional request headers.")
+        .Add(
+            "header", OptionTypes.List("header", "Name: value, one per flag", ReadHeaders, h => $"{h.Name}: {h.Value}"), s => s.Headers,
+            (s, v) => s.Headers = v, "Additional request headers.")
         .Add("body", OptionTypes.AnyText, s => s.Body, (s, v) => s.Body = v, "Request body.")
         .Add("body-file", OptionTypes.ExistingFile, s => s.BodyFile, (s, v) => s.BodyFile = v, "File with the request body, read once.")
         .Add("http2", OptionTypes.Switch, s => s.Http2, (s, v) => s.Http2 = v, "Use HTTP/2 (with prior knowledge if there is no TLS).")
         .Add(
             "output", OptionTypes.Choice<bool>(("table", false), ("json", true)), s => s.IsJson, (s, v) => s.IsJson = v,
-            "json prints an object with endpoint, server, connections, rate, seconds, requests, failed, notSent, requestsPerSecond, bytes, "
+            "Output format. JSON fields: endpoint, server, connections, rate, seconds, requests, failed, notSent, requestsPerSecond, bytes, "
             + "bytesPerSecond, latencyMilliseconds (mean, p50, p90, p99, p99.9, max), statuses and problems.")
-        .Rule("body", s => s.Body.Length > 0 && s.BodyFile.Length > 0 ? "cannot be combined with body-file; specify only one" : null);
+        .Rule("body", s => s.Body.Length > 0 && s.BodyFile.Length > 0 ? "cannot be combined with --body-file; specify only one" : null);
 
     /// <summary>The endpoint.</summary>
     public string Endpoint { get; set; } = "";

@@ -31,7 +31,7 @@ internal sealed class CheckSettings
         .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "File with the client's token.")
         .Add(
             "requests", OptionTypes.Number(1, MostRequests), s => s.Requests, (s, v) => s.Requests = v,
-            "Consecutive successful requests required, each on a new connection.")
+            "How many consecutive requests must succeed, each on a new connection.")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1)), s => s.Timeout, (s, v) => s.Timeout = v,
             "Overall timeout.")

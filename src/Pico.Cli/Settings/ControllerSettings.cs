@@ -88,7 +88,9 @@ internal sealed class ControllerSettings
             "check-agents", OptionTypes.Switch, o => o.CheckAgents, (o, v) => o.CheckAgents = v,
             "Ask agents whether they are registered and can reach their services. If disabled, a PicoEndpoint is Ready once an agent's container is ready.")
         .Add(
-            "gossip-key.entry", OptionTypes.Matching("name", "a Secret key: letters, digits, '-', '_' and '.'", t => t.Length > 0 && t.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')),
+            "gossip-key.entry", OptionTypes.Matching(
+                "name", "a Secret key: letters, digits, '-', '_' and '.'",
+                t => t.Length > 0 && t.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')),
             o => o.GossipKeyEntry, (o, v) => o.GossipKeyEntry = v, "Name of the gossip key's entry in the generated Secret.")
         .Add(
             "workers", OptionTypes.Number(1, MaxWorkers), o => o.Workers, (o, v) => o.Workers = v,
@@ -119,8 +121,8 @@ internal sealed class ControllerSettings
         .Add(
             "agent.sidecar-mode", OptionTypes.Choice(("auto", SidecarMode.Auto), ("native", SidecarMode.Native), ("container", SidecarMode.Container)),
             o => o.SidecarMode, (o, v) => o.SidecarMode = v,
-            "How agents are injected. auto: native sidecar if the API server and all kubelets are 1.29 or later. "
-            + "native: like auto, ignoring kubelet versions. container: regular container.")
+            "How agents are injected. 'auto': native sidecar if the API server and all kubelets are 1.29 or later. "
+            + "'native': like 'auto', ignoring kubelet versions. 'container': regular container.")
         .Add(
             "agent.server", OptionTypes.Matching("url", "URLs, as for the agent's --server", t => AgentSettings.Definitions.Check("server", t) is null),
             o => o.Server, (o, v) => o.Server = v, "The servers' upstream port.")
@@ -129,7 +131,7 @@ internal sealed class ControllerSettings
             "CA certificates for wss:// servers, in each agent's namespace. The object can be created or changed later.", defaultText: "the system CAs")
         .Add(
             "agent.server-name", HostName, o => o.ServerName, (o, v) => o.ServerName = v,
-            "Name that agents expect in the agent.server certificate.", defaultText: "the host of that URL")
+            "Name that agents expect in the servers' certificate.", defaultText: "the host of that URL")
         .Add(
             "agent.config", new TextMapType("""{"log": {"level": "debug"}}"""), o => o.Config, (o, v) => o.Config = v,
             "Defaults for agent options that annotations can set, except 'server' and 'endpoints'. Annotations take precedence.", secret: true)
@@ -154,16 +156,16 @@ internal sealed class ControllerSettings
             defaultText: "the system CAs")
         .Add(
             "agent.proxy-name", HostName, o => o.ProxyName, (o, v) => o.ProxyName = v,
-            "Name that sidecars expect in the agent.proxy-url certificate.", defaultText: "the host of that URL")
+            "Name that sidecars expect in the proxy port's certificate.", defaultText: "the host of that URL")
         .Add(
             "agent.token-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(10), TimeSpan.FromDays(1)), o => o.TokenLifetime, (o, v) => o.TokenLifetime = v,
-            "Lifetime of the agents' tokens, which renew automatically. For sidecars, the lifetime is extended to cover the pod's grace period.")
+            "Lifetime of the agents' tokens, which renew automatically. For sidecars, it is extended to cover the pod's grace period.")
         .Add(
             "agent.port", OptionTypes.Number(1024, ushort.MaxValue), o => o.Port, (o, v) => o.Port = v,
             "The agents' listening port. If another container declares it, the next port is used.")
         .Add(
             "agent.run-as-user", OptionTypes.Number(0, int.MaxValue), o => o.RunAsUser, (o, v) => o.RunAsUser = v,
-            "The agents' user ID. 0: the image or platform decides.")
+            "The agents' user ID. If 0, the image or platform decides.")
         .Add("agent.cpu-request", OptionalQuantity, o => o.CpuRequest, (o, v) => o.CpuRequest = v, "CPU request per agent.")
         .Add("agent.cpu-limit", OptionalQuantity, o => o.CpuLimit, (o, v) => o.CpuLimit = v, "CPU limit per agent.")
         .Add("agent.memory-request", OptionalQuantity, o => o.MemoryRequest, (o, v) => o.MemoryRequest = v, "Memory request per agent.")
@@ -209,7 +211,7 @@ internal sealed class ControllerSettings
             "MutatingWebhookConfiguration whose CA bundle the controller maintains.")
         .Add(
             "webhook.certificate-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(1), TimeSpan.FromDays(3650)), o => o.CertificateLifetime,
-            (o, v) => o.CertificateLifetime = v, "Lifetime of generated certificates. Renewal occurs two thirds of the way through.")
+            (o, v) => o.CertificateLifetime = v, "Lifetime of generated certificates. They are renewed when one third remains.")
         .Add(
             "webhook.drain-delay", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromSeconds(20)), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
             "How long the webhook keeps serving at shutdown, so injection continues while the API server switches over.")

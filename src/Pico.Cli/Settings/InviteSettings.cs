@@ -30,15 +30,16 @@ internal sealed class InviteSettings
         .Add("server", OptionTypes.List(Server), s => s.Servers, (s, v) => s.Servers = v, "The upstream port's customer-facing URL.")
         .Add(
             "out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v,
-            "The invitation file, readable only by its owner.", defaultText: "CUSTOMER.yaml, or CUSTOMER.token without endpoints")
+            "Invitation file to write, readable only by its owner.", defaultText: "CUSTOMER.yaml, or CUSTOMER.token without endpoints")
         .Add(
             "for",
             OptionTypes.Choice<InvitationForm>(("agent", InvitationForm.Agent), ("compose", InvitationForm.Compose), ("kubernetes", InvitationForm.Kubernetes)),
             s => s.Form, (s, v) => s.Form = v,
-            "Write the agent's configuration, a Docker Compose file, or Kubernetes manifests. With --record, it also selects the customer's instructions.")
+            "Invitation format: agent configuration, Docker Compose file or Kubernetes manifests. "
+                + "With --record, also selects which customer instructions are printed.")
         .Add(
             "image", OptionTypes.Matching("image", "an image such as registry.example.com/pico-agent:1.2.3", IsImage),
-            s => s.Image, (s, v) => s.Image = v, "The agent's image, for compose and kubernetes.", defaultText: "pico-agent at this version")
+            s => s.Image, (s, v) => s.Image = v, "Agent image for Compose and Kubernetes invitations.", defaultText: "pico-agent at this version")
         .Add(
             "own-secret", OptionTypes.Switch, s => s.HasOwnSecret, (s, v) => s.HasOwnSecret = v,
             "Do not generate a secret. The customer generates one and sends its hash, which you add with --sha256.")
@@ -47,7 +48,7 @@ internal sealed class InviteSettings
             "Hash of a customer-generated secret to add to the PicoCustomer. Writes no file.")
         .Add(
             "record", TokenTypes.NewFile, s => s.Record, (s, v) => s.Record = v,
-            "File with the PicoCustomer to update, or - for standard input.")
+            "File with the PicoCustomer to update, or '-' for standard input.")
         .Add(
             "keep-secret", OptionTypes.Switch, s => s.KeepsSecret, (s, v) => s.KeepsSecret = v,
             "Change only the endpoints and clients in --record. Instead of generating a secret and invitation, print lines to add to the customer's file, "
@@ -78,7 +79,7 @@ internal sealed class InviteSettings
             defaultText: "the chart's networkPolicy.remoteFrom, or every pod")
         .Add(
             "output", OptionTypes.Matching("format", "yaml or json", _ => true), s => s.Output, (s, v) => s.Output = v,
-            "yaml prints the PicoCustomer. json prints the PicoCustomer, secret and invitation, and writes a file only with --out. "
+            "Output format: 'yaml' prints the PicoCustomer; 'json' prints the PicoCustomer, secret and invitation, and writes a file only with --out. "
             + "Accepted only as a flag, so environment variables meant for other commands cannot expose a secret.")
         .Add(
             "expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v,
@@ -177,38 +178,42 @@ internal sealed class InviteSettings
         if (WritesInvitation && Servers.Count == 0)
             yield return ("server", "value is required; specify the upstream port's customer-facing URL, such as wss://agents.example.com");
         if (Hash.Length > 0 && (HasOwnSecret || Out.Length > 0))
-            yield return ("sha256", "only changes the PicoCustomer; omit --own-secret and --out");
+            yield return ("sha256", "cannot be combined with --own-secret or --out, because it only changes the PicoCustomer");
         if (HasOwnSecret && Lifetime > TimeSpan.Zero)
-            yield return ("expires", "applies to a secret; specify this option later, together with --sha256");
+            yield return ("expires", "cannot be combined with --own-secret, because no secret exists yet; specify --expires later, together with --sha256");
         if (KeepsSecret && Record.Length == 0)
-            yield return ("keep-secret", "changes an existing PicoCustomer; add --record");
+            yield return ("keep-secret", "requires --record, because it changes an existing PicoCustomer");
         if (KeepsSecret && (ReplacesSecret || HasOwnSecret || Hash.Length > 0 || Lifetime > TimeSpan.Zero))
-            yield return ("keep-secret", "leaves the existing secrets unchanged; omit --new-secret, --own-secret, --sha256 and --expires");
+            yield return ("keep-secret", "cannot be combined with --new-secret, --own-secret, --sha256 or --expires, because it leaves the secrets unchanged");
         if (KeepsSecret && (Out.Length > 0 || CaFile.Length > 0))
-            yield return ("keep-secret", "writes no file, since the customer keeps its current one; omit --out and --ca-file");
+            yield return ("keep-secret", "cannot be combined with --out or --ca-file, because no file is written (the customer keeps their current file)");
         if (ReplacesSecret && Record.Length == 0)
-            yield return ("new-secret", "replaces the secrets of an existing PicoCustomer; add --record");
+            yield return ("new-secret", "requires --record, because it replaces the secrets of an existing PicoCustomer");
         if (ReplacesSecret && HasOwnSecret)
-            yield return ("new-secret", "needs the replacement secret; specify this option later, together with --sha256");
+            yield return ("new-secret", "cannot be combined with --own-secret, because the new secret does not exist yet; "
+                + "specify --new-secret later, together with --sha256");
         if (!ReplacesSecret && Overlap != DefaultOverlap)
             yield return ("overlap", "requires --new-secret");
         if (CaFile.Length > 0 && !KeepsSecret && !(WritesInvitation && Servers.Any(server => server.Scheme == "wss")))
-            yield return ("ca-file", "would have no effect; use it with endpoints and a server that begins with wss://");
+            yield return ("ca-file", "would have no effect; it requires at least one endpoint and a --server URL that begins with wss://");
         if (From.Count > 0 && (HasNoServices || Endpoints.Count == 0))
-            yield return ("from", "protects the Services of the endpoints that you list; list at least one, and omit --no-services");
+            yield return ("from", "applies only to the Services of the endpoints that you list; list at least one endpoint, and omit --no-services");
         if (From.Count > 0 && Clients.Count > 0)
-            yield return ("from", "protects Services, but --client creates endpoints without Services; omit one of the two options");
+            yield return ("from", "applies only to Services, but --client creates endpoints without Services; omit one of the two options");
         if (From.Count > PeerSpec.MaxPeers)
-            yield return ("from", $"has {From.Count} peers; the maximum is {PeerSpec.MaxPeers}");
+            yield return ("from", $"has {From.Count} entries; the maximum is {PeerSpec.MaxPeers}");
         if (Out == "-")
             yield return ("out", "standard output is reserved for the PicoCustomer; specify a file");
         if (Public.FirstOrDefault(name => !Endpoints.Any(endpoint => endpoint.Id == name)) is { } stray)
-            yield return ("public", $"'{stray}' is not the NAME of one of the endpoints");
+            yield return ("public", $"'{stray}' does not match the name of any endpoint that you specified");
         if (Form != InvitationForm.Agent && Endpoints.FirstOrDefault(e => e.Tls is { CaFile.Length: > 0 }) is { } trusting)
-            yield return ("endpoints", $"the container would not have {trusting.Id}'s ca file; have the customer mount it and add the setting");
+            yield return ("endpoints", $"the container would not have {trusting.Id}'s CA file; "
+                + "ask the customer to mount the file and add the 'ca' setting themselves");
         if (Form != InvitationForm.Agent && Endpoints.FirstOrDefault(e => e.Tls is { KeyFile.Length: > 0 }) is { } showing)
-            yield return ("endpoints", $"the container would not have {showing.Id}'s client certificate; have the customer mount it and add the settings");
+            yield return ("endpoints", $"the container would not have {showing.Id}'s client certificate; "
+                + "ask the customer to mount it and add the certificate and key settings themselves");
         if (Form == InvitationForm.Kubernetes && Endpoints.FirstOrDefault(e => e.HasAddress && new Uri($"http://{e.Authority}").IsLoopback) is { } local)
-            yield return ("endpoints", $"{local.Target} would be the agent's own pod; specify the name of a Service, such as {local.Id}.shop:{local.Port}");
+            yield return ("endpoints", $"{local.Target} would point to the agent's own pod; "
+                + $"specify the name of a Service, such as {local.Id}.shop:{local.Port}");
     }
 }

@@ -40,8 +40,14 @@ internal sealed class KubernetesSettings
         .Add(
             "kube-config", OptionTypes.ExistingFile, s => s.ConfigFile, (s, v) => s.ConfigFile = v,
             "Kubeconfig file. If unset, only the pod's ServiceAccount is used.")
-        .Rule("cluster.kubernetes.evict-unreachable", s => s is { EvictsUnreachable: true, IsDiscovering: false } ? "needs cluster.kubernetes.selector or cluster.kubernetes.service to find the pods" : null)
-        .Rule("cluster.kubernetes.service", s => s is { Selector.Length: > 0, Service.Length: > 0 } ? "cannot be combined with cluster.kubernetes.selector; specify only one" : null);
+        .Rule(
+            "cluster.kubernetes.evict-unreachable", s => s is { EvictsUnreachable: true, IsDiscovering: false }
+                ? "needs cluster.kubernetes.selector or cluster.kubernetes.service to find the pods"
+                : null)
+        .Rule(
+            "cluster.kubernetes.service", s => s is { Selector.Length: > 0, Service.Length: > 0 }
+                ? "cannot be combined with cluster.kubernetes.selector; specify only one"
+                : null);
 
     public string Selector { get; set; } = "";
 

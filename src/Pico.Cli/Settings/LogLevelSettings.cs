@@ -10,7 +10,8 @@ internal sealed class LogLevelSettings
     public static OptionType<string> Levels { get; } = OptionTypes.Choice<string>(
         [.. ((string[])["trace", "debug", "info", "warn", "error", "none", "default"]).Select(w => (w, w))]);
 
-    public static OptionType<string> Categories { get; } = OptionTypes.Matching("category", "a category prefix, such as Pico.Server.Proxy", t => t.Length > 0 && !t.Any(char.IsControl));
+    public static OptionType<string> Categories { get; } =
+        OptionTypes.Matching("category", "a category prefix, such as Pico.Server.Proxy", t => t.Length > 0 && !t.Any(char.IsControl));
 
     public static OptionSet<LogLevelSettings> Definitions { get; } = new OptionSet<LogLevelSettings>()
         .Include(AdminSettings.OfServer, s => s.Admin)

@@ -50,7 +50,7 @@ internal sealed class StatusSettings
         .Add(
             "output", OptionTypes.Choice<StatusOutput>(("table", StatusOutput.Table), ("wide", StatusOutput.Wide), ("json", StatusOutput.Json), ("yaml", StatusOutput.Yaml)),
             s => s.Output, (s, v) => s.Output = v,
-            "table fits the terminal; wide has all columns; json and yaml have all fields.")
+            "Output format: 'table' fits the terminal; 'wide' shows all columns; 'json' and 'yaml' include all fields.")
         .Add(
             "watch", OptionTypes.Switch, s => s.Watch, (s, v) => s.Watch = v,
             "Refresh on every change until Ctrl-C. With JSON or YAML output, each update is one line or document.")

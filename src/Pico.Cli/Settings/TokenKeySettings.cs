@@ -13,7 +13,8 @@ internal sealed class TokenKeySettings
             "Signing algorithm. HS algorithms create a shared secret; RS and ES create RSA and EC key pairs.")
         .Add("out", TokenTypes.NewFile, s => s.Out, (s, v) => s.Out = v, "Output directory, created if missing.")
         .Add(
-            "name", OptionTypes.Matching("name", "a file name without a directory", t => t.Length > 0 && t == Path.GetFileName(t) && t[0] != '.'), s => s.Name, (s, v) => s.Name = v,
+            "name", OptionTypes.Matching("name", "a file name without a directory", t => t.Length > 0 && t == Path.GetFileName(t) && t[0] != '.'),
+            s => s.Name, (s, v) => s.Name = v,
             "Base name of the files: NAME.key (private), NAME.pub and NAME.jwks, or NAME.secret.")
         .Add("kid", OptionTypes.AnyText, s => s.KeyId, (s, v) => s.KeyId = v, "The key's ID in the JSON Web Key Set.", defaultText: "the thumbprint (RFC 7638)")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Overwrite existing files. Tokens signed by the old key are then refused.")

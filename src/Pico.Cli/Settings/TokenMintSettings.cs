@@ -17,7 +17,7 @@ internal sealed class TokenMintSettings
         .Rule("key", s => s.Key.Length == 0 ? "value is required; specify a private key or a file with a shared secret, as created by 'pico token key'" : null)
         .Add(
             "algorithm", TokenAuthDefinitions.Algorithm, s => s.Algorithm, (s, v) => s.Algorithm = v,
-            "Signing algorithm.", defaultText: "RS256 for RSA, HS256 for a secret, determined by the curve for EC")
+            "Signing algorithm.", defaultText: "RS256 for RSA, HS256 for a secret, or the algorithm matching the EC curve")
         .Add(
             "endpoints", OptionTypes.List(OptionTypes.Matching("pattern", "an endpoint ID, or a prefix such as team-a-*", TokenRequest.IsEndpointPattern)),
             s => s.Endpoints, (s, v) => s.Endpoints = v,

@@ -116,7 +116,7 @@ internal sealed class AdminClient : IDisposable
                 return response;
             response.Dispose();
             throw new AdminException(
-                $"{Show(path)} cannot be watched: the server is older than this pico. Omit --watch, or use the server's own version of pico.");
+                $"{Show(path)} cannot be watched: the server is older than this CLI. Omit --watch, or use the same pico version as the server.");
         }
         catch (Exception e) when (Explain(e, path, deadline) is { } problem)
         {
@@ -199,7 +199,9 @@ internal sealed class AdminClient : IDisposable
             { Code: "unknown_node" } => $"{said} 'pico status nodes' lists the servers.",
             { Code: "unknown_endpoint" } => $"{said} 'pico status endpoints' lists all endpoints, and 'pico status check' diagnoses problems.",
             { Code: "no_cluster" } or { Code.Length: > 0, Status: not 404 } => said,
-            { Status: 404, Code.Length: > 0 } => "the server does not support this path: it is older than this pico. Use the server's own version of pico, for instance in its container.",
+            { Status: 404, Code.Length: > 0 } =>
+                "the server does not support this path because it is older than this CLI. "
+                    + "Use the same pico version as the server, for example by running pico in the server's container.",
             _ => "is it the admin port of a Pico server?",
         };
         return new AdminException($"{Show(path)} returned {problem.Status}: {advice}", problem.Code ?? "", mayPass: problem.Status >= 500);
@@ -208,9 +210,11 @@ internal sealed class AdminClient : IDisposable
     private AdminException? Explain(Exception exception, string path, Deadline deadline) => exception switch
     {
         OperationCanceledException when deadline.HasPassed =>
-            new($"{Show(path)} did not respond within {_settings.Timeout.TotalSeconds} s. Is the server overloaded, or blocked by a firewall? Use --timeout to wait longer.", mayPass: true, inner: exception),
+            new(
+                $"{Show(path)} did not respond within {_settings.Timeout.TotalSeconds} s. Is the server overloaded, or blocked by a firewall? "
+                    + "Use --timeout to wait longer.", mayPass: true, inner: exception),
         HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
-            new($"{Show(path)} cannot be reached: the name {Address.Host} cannot be resolved. Correct --server.", mayPass: true, inner: exception),
+            new($"{Show(path)} cannot be reached: the name {Address.Host} cannot be resolved. Check the --server address.", mayPass: true, inner: exception),
         HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } => new(
             $"{Show(path)} cannot be reached: {(exception.InnerException ?? exception).Message}. "
             + "Is the server running, and is this its admin port (admin.bind-addr)? In Kubernetes: kubectl -n pico port-forward service/pico-admin 8003",

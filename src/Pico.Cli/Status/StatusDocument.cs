@@ -23,7 +23,7 @@ internal static class StatusDocument
     public static JsonNode ObjectOf(StatusSettings settings, JsonNode answer) =>
         settings.Section != StatusSection.Customer ? answer
         : answer["items"] is JsonArray and [{ } customer] ? customer
-        : throw new AdminException($"unknown customer '{ConsoleText.Printable(settings.Id)}'. 'pico status customers' lists them.");
+        : throw new AdminException($"unknown customer '{ConsoleText.Printable(settings.Id)}'. Run 'pico status customers' to list all customers.");
 
     /// <summary>Writes a document; <paramref name="isOneOfMany"/>: others follow, so JSON stands on one line, and YAML after its marker.</summary>
     public static void Write(TextWriter output, StatusOutput format, JsonNode document, bool isOneOfMany)

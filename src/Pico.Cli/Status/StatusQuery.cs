@@ -58,14 +58,15 @@ internal sealed class StatusQuery(StatusSettings settings)
     public string? Problem()
     {
         if (settings.Section == StatusSection.Endpoint && settings.Id.Length == 0)
-            return "<id>: value is required; specify an endpoint. 'pico status endpoints' lists them";
+            return "<id>: value is required; specify an endpoint. Run 'pico status endpoints' to list all endpoints";
         if (settings.Section == StatusSection.Customer && settings.Id.Length == 0)
-            return "<id>: value is required; specify a customer. 'pico status customers' lists them";
+            return "<id>: value is required; specify a customer. Run 'pico status customers' to list all customers";
         if (settings.Section is not (StatusSection.Endpoint or StatusSection.Customer) && settings.Id.Length > 0)
-            return $"<id>: '{ConsoleText.Printable(settings.Id)}' is unexpected; only 'pico status endpoint' and 'customer' accept an ID or name";
+            return $"<id>: '{ConsoleText.Printable(settings.Id)}' is unexpected; only 'pico status endpoint' and 'pico status customer' accept an ID or name";
         var (name, _) = Filters.FirstOrDefault(f => f.Value(settings).Length > 0 && !Allowed.Contains(f.Name));
         return name is null ? null
-            : $"--{name} does not apply to this list, which accepts {(Allowed.Length > 0 ? string.Join(", ", Allowed.Select(a => "--" + a)) : "no filters; try 'pico status endpoints', 'nodes' or 'tunnels'")}";
+            : $"--{name} does not apply to this list, which accepts "
+                + (Allowed.Length > 0 ? string.Join(", ", Allowed.Select(a => "--" + a)) : "no filters; try 'pico status endpoints', 'nodes' or 'tunnels'");
     }
 
     /// <summary>The path with its query.</summary>

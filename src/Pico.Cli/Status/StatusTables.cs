@@ -56,7 +56,9 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
                 Page(FleetColumns.Events, Read(answer, StatusJson.Default.StatusPageServerEvent));
                 break;
             case StatusSection.Connections:
-                Page(ConnectionColumns.At(Now), Read(answer, StatusJson.Default.StatusPageConnectionStatus), " (servers before 0.4.0 have no such list)");
+                Page(
+                    ConnectionColumns.At(Now), Read(answer, StatusJson.Default.StatusPageConnectionStatus),
+                    " (servers older than 0.4.0 do not provide this list)");
                 break;
             default:
                 Overview(Read(answer, StatusJson.Default.ServerStatus));
@@ -72,7 +74,9 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
         }
         catch (JsonException e)
         {
-            throw new AdminException($"cannot parse the server's response: the versions differ. Use the server's own version of pico, or --output json. ({e.Message})", inner: e);
+            throw new AdminException(
+                $"cannot parse the server's response: the versions differ. Use the same pico version as the server, or use --output json. ({e.Message})",
+                inner: e);
         }
     }
 
@@ -102,7 +106,8 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             ("customers", cluster is { Customers: > 0 }
                 ? $"{cluster.Customers}, of which {cluster.CustomersOffline} offline, {cluster.CustomersDegraded} degraded"
                 : ""),
-            ("old agents", cluster is { CustomersWithOldAgents: > 0 and var old } ? $"used by {old} of them: pico status customers --cause old_agent" : ""),
+            ("old agents",
+                cluster is { CustomersWithOldAgents: > 0 and var old } ? $"used by {old} of the customers: pico status customers --cause old_agent" : ""),
             ("endpoints", $"{totals.Endpoints}, of which {totals.EndpointsFailing} failing, {totals.EndpointsDegraded} degraded{offline}"),
             ("ports", totals.PortsFailed > 0 ? $"{totals.PortsFailed} cannot be opened: pico status ports" : ""),
             ("cluster", $"{totals.Nodes} {(totals.Nodes == 1 ? "server" : "servers")}; tunnels on this server: {totals.Tunnels}"));

@@ -29,7 +29,7 @@ internal static class SigningKeyFile
             await using (var file = new FileStream(draft, options))
             {
                 if (!OperatingSystem.IsWindows() && File.Exists(path) && !FileRights.TryCopy(path, file.SafeFileHandle))
-                    warn($"{path} had an owner or a group that only root can preserve; check that the programs that use it can still read it");
+                    warn($"could not preserve the owner or group of {path} (only root can); check that the programs that use the file can still read it");
                 await file.WriteAsync(Encoding.UTF8.GetBytes(text), cancellationToken);
             }
 

@@ -10,13 +10,13 @@ internal static class TokenText
     {
         if (report.Sha256 is { } hash)
         {
-            Line(output, "valid", "if a PicoCustomer has its hash");
+            Line(output, "valid", "only if a PicoCustomer contains this secret's hash");
             Line(output, "sha256", hash);
             Line(output, "fingerprint", report.Fingerprint);
             return;
         }
 
-        Line(output, "valid", report.Valid ? (report.SignatureChecked ? "yes" : "as far as can be determined without a key") : "no");
+        Line(output, "valid", report.Valid ? (report.SignatureChecked ? "yes" : "yes, as far as can be determined without a key") : "no");
         foreach (var problem in report.Problems)
             Line(output, "", problem);
         Line(output, "signature", Signature(report));
@@ -27,7 +27,7 @@ internal static class TokenText
         Line(output, "algorithm", report.Algorithm);
         Line(output, "key ID", report.KeyId);
         Line(output, "expires", report.Expires is { } end ? $"{ConsoleText.Time(end)} ({Distance(end - now)})" : "never");
-        Line(output, "cut-off", report.CutOff ? "a client's open connections are closed when it expires" : null);
+        Line(output, "cut-off", report.CutOff ? "a client's open connections are closed when the token expires" : null);
         Line(output, "valid from", report.NotBefore is { } begin ? ConsoleText.Time(begin) : null);
         Line(output, "issued", report.IssuedAt is { } issued ? ConsoleText.Time(issued) : null);
         Line(output, "issuer", report.Issuer);
@@ -35,7 +35,7 @@ internal static class TokenText
         Line(output, "subject", report.Subject);
         Line(output, "token ID", report.TokenId);
         Line(output, "fingerprint", report.Fingerprint);
-        Line(output, "permits", report.Permits ?? "nothing: its claims cannot be read");
+        Line(output, "permits", report.Permits ?? "nothing: the token's claims cannot be read");
         Line(output, "streams", report.MaxStreams is { } streams ? $"at most {streams} at a time" : null);
         Line(output, "rate", report.RateLimit is { } rate ? $"at most {rate} requests per second to each endpoint" : null);
         Line(output, "other claims", report.OtherClaims.Count > 0 ? $"{string.Join(", ", report.OtherClaims)} (values not shown)" : null);
@@ -46,7 +46,7 @@ internal static class TokenText
     private static string Signature(TokenReport report) =>
         report.VerifiedBy is { } key ? $"verified by {key}"
         : !report.SignatureChecked ? "not checked; use --key to verify it"
-        : "no key verifies it";
+        : "does not match any of the keys";
 
     private static string Distance(TimeSpan left)
     {

@@ -27,7 +27,9 @@ internal static class AccessLogVerb
         },
         () => AccessLogSwitchSettings.Definitions,
         RunAsync)
-        .Argument("switch", AccessLogSwitchSettings.Switches, s => s.Switch, (s, v) => s.Switch = v, "on, off, or default (as configured). Omit it to show the current state.", required: false);
+        .Argument(
+            "switch", AccessLogSwitchSettings.Switches, s => s.Switch, (s, v) => s.Switch = v,
+            "'on', 'off' or 'default' (the configured state). Omit to show the current state.", required: false);
 
     private static async Task<int> RunAsync(AccessLogSwitchSettings settings, VerbContext context)
     {

@@ -25,7 +25,9 @@ internal static class BenchVerb
             [
                 ("Ten connections for ten seconds at full speed, to the local server", "pico bench my-endpoint"),
                 ("Latency at 500 requests per second", "pico bench my-endpoint --rate 500 --connections 50 --duration 1m"),
-                ("Ten thousand POSTs over TLS with a token, with JSON output", "pico bench my-endpoint --server https://pico.example.com --token-file token --requests 10000 --body-file order.json --header 'Content-Type: application/json' --output json"),
+                ("Ten thousand POSTs over TLS with a token, with JSON output",
+                    "pico bench my-endpoint --server https://pico.example.com --token-file token --requests 10000 --body-file order.json "
+                        + "--header 'Content-Type: application/json' --output json"),
             ],
             Docs = StatusVerb.Docs,
         },

@@ -15,8 +15,8 @@ internal static class CheckCustomersVerb
             Name = "check-customers",
             Summary = "Validate a customers file before a server reads it.",
             Details =
-                "Reads the file as upstream.auth.customers-file, and prints every error with its line number, and its effect on the "
-                + "PicoCustomer. It warns if the file has no PicoCustomers, or if all of a customer's secrets have expired. Exit code: 0 if the file is valid, 1 "
+                "Validates a file for upstream.auth.customers-file, and prints each error with its line number and effect on the "
+                + "PicoCustomer. Warns if the file has no PicoCustomers, or if all of a customer's secrets have expired. Exit code: 0 if the file is valid, 1 "
                 + "if a PicoCustomer has an error, 2 if a server would not start with the file.",
             Examples =
             [
@@ -27,7 +27,7 @@ internal static class CheckCustomersVerb
         },
         () => new OptionSet<Settings>(),
         (settings, context) => Task.FromResult(Run(settings.File, context)))
-        .Argument("file", TokenTypes.NewFile, s => s.File, (s, v) => s.File = v, "The customers file, or - for standard input.");
+        .Argument("file", TokenTypes.NewFile, s => s.File, (s, v) => s.File = v, "The customers file, or '-' for standard input.");
 
     private static int Run(string path, VerbContext context)
     {
@@ -45,7 +45,8 @@ internal static class CheckCustomersVerb
             context.Out.WriteLine(ConsoleText.Printable(line));
         var name = path == "-" ? "the input" : path;
         if (!file.NamesAll)
-            return context.Fail($"a server would not start with {name}, and a running server would not delete any PicoCustomer", ExitCode.Usage);
+            return context.Fail(
+                $"a server would not start with {name}, and a running server would keep any PicoCustomers that were removed from the file", ExitCode.Usage);
         var warnings = Warnings(file.List, TimeProvider.System.GetUtcNow());
         foreach (var warning in warnings)
             context.Warn(ConsoleText.Printable(warning));

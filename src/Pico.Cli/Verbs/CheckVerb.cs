@@ -28,7 +28,7 @@ internal static class CheckVerb
         new VerbText
         {
             Name = "check",
-            Summary = "Test a running Pico end to end: register an endpoint and call it.",
+            Summary = "Test a Pico installation end to end: register an endpoint and call it.",
             Details =
                 "Starts a temporary service and agent, then sends requests through the proxy port until enough succeed in a row. Each "
                 + "request uses a new connection, to reach several servers behind a load balancer.",
@@ -66,7 +66,9 @@ internal static class CheckVerb
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
-            return context.Fail($"{proxy} did not complete {settings.Requests} consecutive requests to {settings.Endpoint} within {settings.Timeout.TotalSeconds} s. Last: {last.Text}");
+            return context.Fail(
+                $"{proxy} did not complete {settings.Requests} consecutive requests to {settings.Endpoint} within {settings.Timeout.TotalSeconds} s. "
+                    + $"Last result: {last.Text}");
         }
         catch (Exception e) when (HttpDoor.IsWrongSetting(e))
         {

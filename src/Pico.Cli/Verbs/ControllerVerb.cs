@@ -21,7 +21,7 @@ internal static class ControllerVerb
             Examples =
             [
                 ("In a pod, for all namespaces; agents connect to the servers' Service", "pico controller --agent.server ws://pico-upstream.pico.svc:8001"),
-                ("Two namespaces only, with permissions limited to them", "pico controller --watch-namespaces shop,billing"),
+                ("Watch only two namespaces, with namespaced permissions", "pico controller --watch-namespaces shop,billing"),
                 ("On a developer's machine, without the webhook", "pico controller --kube-config ~/.kube/config --namespace pico --webhook.bind-addr ''"),
             ],
             Docs = "docs/chart.md, docs/configuration.md",

@@ -105,7 +105,7 @@ internal static class InviteVerb
     private static void RefuseServiceName(string service, VerbContext context)
     {
         var problem = $"Kubernetes would reject the PicoCustomer, because the Service name {service} must begin with a letter. "
-            + "Rename the customer, or use --no-services, which has no effect on a customers file";
+            + "Rename the customer, or use --no-services (Services are not needed if you use a customers file)";
         if (context.Out != Console.Out || !StandardStreams.IsOutputAFile())
             throw new FormatException(problem);
         context.Warn(problem);
@@ -139,7 +139,9 @@ internal static class InviteVerb
             if (settings.HasNoServices)
                 context.Warn($"existing endpoints keep their Services; to remove the Service for {endpoint.Id}, delete its port from the PicoCustomer");
             else if (endpoint.Allow is not null)
-                context.Warn($"the Service of {endpoint.Id} exposes its whole allow list; with --no-services, a new endpoint needs a token (docs/door.md)");
+                context.Warn(
+                    $"the Service of {endpoint.Id} exposes every destination in the endpoint's allow list; "
+                        + "to require a token, create the endpoint with --no-services (docs/door.md)");
         }
 
         foreach (var notice in settings.AgentEndpoints.Select(endpoint => LoopbackNotice.For(endpoint)).OfType<string>())
@@ -150,15 +152,15 @@ internal static class InviteVerb
         var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
         if (settings.WritesInvitation && lacking.Length > 0)
             context.Warn($"the new file omits {string.Join(", ", lacking)}, which the PicoCustomer defines; "
-                + "if it will replace the customer's current file, specify all endpoints");
+                + "if the new file will replace the customer's current file, specify all endpoints");
     }
 
     // The text to add is printed last, so that it is easy to copy.
     private static void TellWhatToAdd(FileAddition addition, IReadOnlyList<CustomerEndpoint> known, InviteSettings settings, VerbContext context)
     {
         foreach (var entry in known.Where(entry => settings.Endpoints.Any(endpoint => endpoint.Id == entry.Name)))
-            context.Error.WriteLine($"If its file already has {entry.Id}, {settings.Customer} should change only what differs, and keep its own limits.");
-        context.Error.WriteLine($"Ask {settings.Customer} to add this to its file, {addition.Place}, and to install the file again:");
+            context.Error.WriteLine($"If {settings.Customer}'s file already has {entry.Id}, they should change only what differs and keep their own limits.");
+        context.Error.WriteLine($"Ask {settings.Customer} to add the following to their file, {addition.Place}, and then install the file again:");
         context.Error.Write(addition.Text);
     }
 

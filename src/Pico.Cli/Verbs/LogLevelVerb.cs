@@ -26,8 +26,12 @@ internal static class LogLevelVerb
         },
         () => LogLevelSettings.Definitions,
         RunAsync)
-        .Argument("level", LogLevelSettings.Levels, s => s.Level, (s, v) => s.Level = v, "Minimum log level, or default (as configured). Omit it to show the current levels.", required: false)
-        .Argument("category", LogLevelSettings.Categories, s => s.Category, (s, v) => s.Category = v, "Prefix of the log categories. Defaults to all.", required: false);
+        .Argument(
+            "level", LogLevelSettings.Levels, s => s.Level, (s, v) => s.Level = v,
+            "Minimum log level, or 'default' (the configured level). Omit to show the current levels.", required: false)
+        .Argument(
+            "category", LogLevelSettings.Categories, s => s.Category, (s, v) => s.Category = v, "Log category prefix. Defaults to all categories.",
+            required: false);
 
     private static async Task<int> RunAsync(LogLevelSettings settings, VerbContext context)
     {

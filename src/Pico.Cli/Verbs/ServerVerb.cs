@@ -28,7 +28,7 @@ internal static class ServerVerb
                 + "and status. SIGTERM, Ctrl-C or POST /drain (admin port) stops accepting work and lets in-flight work finish.",
             Examples =
             [
-                ("All ports on their defaults: proxy 8000, upstream 8001, gossip 8002, admin 8003", "pico server"),
+                ("With the default ports: proxy 8000, upstream 8001, gossip 8002, admin 8003", "pico server"),
                 ("Endpoints as subdomains: orders.example.com reaches the endpoint 'orders'", "pico server --proxy.base-domain example.com"),
                 ("A dedicated port for one endpoint: psql -p 15432", "pico server --proxy.ports acme-db=:15432"),
                 ("Behind a load balancer that forwards the client's address", "pico server --proxy.trusted-proxies 10.0.0.0/8"),

@@ -31,7 +31,9 @@ internal static class StatusVerb
                 ("One endpoint with all of its upstreams", "pico status endpoint my-endpoint --server http://pico.example.com:8003"),
                 ("Diagnose an unresponsive endpoint", "pico status check my-endpoint"),
                 ("Watch the agents connected to another server", "pico status tunnels --node pico-1 --watch"),
-                ("Over TLS, with a certificate and a token", "pico status --server https://pico.example.com:8003 --server-tls.ca-file ca.pem --server-tls.certificate-file me.pem --server-tls.key-file me.key --token-file token"),
+                ("Over TLS, with a certificate and a token",
+                    "pico status --server https://pico.example.com:8003 --server-tls.ca-file ca.pem --server-tls.certificate-file me.pem "
+                        + "--server-tls.key-file me.key --token-file token"),
                 ("For scripts", "pico status endpoints --output json | jq '.[].id'"),
             ],
             Docs = Docs,
@@ -40,7 +42,7 @@ internal static class StatusVerb
         RunAsync)
         .Argument(
             "what", StatusSettings.Sections, s => s.Section, (s, v) => s.Section = v,
-            "customers, customer NAME, agents, connections, events, nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, "
+            "One of: customers, customer NAME, agents, connections, events, nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, "
             + "or all (the default overview).",
             required: false)
         .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "The endpoint ID ('status endpoint') "

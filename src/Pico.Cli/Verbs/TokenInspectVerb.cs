@@ -33,12 +33,12 @@ internal static class TokenInspectVerb
         },
         () => TokenInspectSettings.Definitions,
         RunAsync)
-        .Argument("token", TokenInspectSettings.TokenType, s => s.Token, (s, v) => s.Token = v, "The token, or - for standard input.", required: false);
+        .Argument("token", TokenInspectSettings.TokenType, s => s.Token, (s, v) => s.Token = v, "The token, or '-' for standard input.", required: false);
 
     private static async Task<int> RunAsync(TokenInspectSettings settings, VerbContext context)
     {
         if (settings.Token.Length > 0 == settings.File.Length > 0)
-            return context.Fail("specify exactly one of: the token, - for standard input, or --file", ExitCode.Usage);
+            return context.Fail("specify the token in exactly one way: as an argument, on standard input ('-'), or with --file", ExitCode.Usage);
         if (settings.Token != "-" && File.Exists(settings.Token))
             return context.Fail(
                 $"{settings.Token} is a file, but the argument must be the token itself; did you mean --file {settings.Token}?", ExitCode.Usage);

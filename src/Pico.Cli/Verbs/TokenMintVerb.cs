@@ -26,8 +26,10 @@ internal static class TokenMintVerb
                 ("For an agent: one endpoint and a prefix, for a day", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --expires 24h --out agent.token"),
                 ("Renew the token of a running agent", "pico token mint --key keys/pico.key --endpoints 'orders,team-a-*' --out agent.token --force"),
                 ("For a SOCKS5 client", "pico token mint --key keys/clients.key --endpoints acme-net --subject job-42 --expires 1h --short"),
-                ("For an operator, where the admin port requires tokens", "curl -H \"Authorization: Bearer $(pico token mint --key keys/admin.key --expires 5m)\" localhost:8003/status"),
-                ("For servers that require an issuer and an audience", "pico token mint --key keys/pico.key --issuer https://ci.example.com --audience pico --subject ci"),
+                ("For an operator, where the admin port requires tokens",
+                    "curl -H \"Authorization: Bearer $(pico token mint --key keys/admin.key --expires 5m)\" localhost:8003/status"),
+                ("For servers that require an issuer and an audience",
+                    "pico token mint --key keys/pico.key --issuer https://ci.example.com --audience pico --subject ci"),
             ],
             Docs = TokenVerb.Docs,
         },
@@ -74,7 +76,7 @@ internal static class TokenMintVerb
 
     private static string? FindRefusalAtDoor(IReadOnlyList<string> endpoints)
     {
-        const string Rule = "it only allows endpoints that --endpoints lists by their full ID, such as acme-net";
+        const string Rule = "the proxy only allows endpoints whose full ID is listed in --endpoints, such as acme-net";
         var prefixes = endpoints.Where(pattern => pattern.EndsWith('*')).ToArray();
         return prefixes.Length == endpoints.Count ? $"the SOCKS5 and HTTP proxy will reject this token: {Rule}"
             : prefixes.Length > 0 ? $"{string.Join(", ", prefixes)} has no effect on the SOCKS5 and HTTP proxy: {Rule}"
@@ -84,7 +86,7 @@ internal static class TokenMintVerb
     private static string DoesNotFit(MintedToken minted) =>
         $"the token would be {minted.Token.Length} bytes, but a SOCKS5 password is limited to {MaxPasswordLength}. "
         + (minted.Algorithm is "ES256" or "HS256" ? "Shorten its subject or other claims" : "Use an ES256 key, whose signature is shorter")
-        + ", or omit --short and use CONNECT";
+        + ", or omit --short and use HTTP CONNECT instead of SOCKS5";
 
     private static TokenRequest Request(TokenMintSettings settings) => new()
     {

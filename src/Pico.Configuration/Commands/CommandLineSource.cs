@@ -54,7 +54,7 @@ internal sealed class CommandLineSource(Command command)
             if (items.Length > 0 || definition.IsSwitch)
                 values[definition.Name] = new RawValue(items.Length > 0 ? items : ["true"], definition.Flag);
             else
-                problems.Add(new(definition.Name, definition.Flag, "has no value; allowed: " + definition.Allowed));
+                problems.Add(new(definition.Name, definition.Flag, "has no value; expected " + definition.Allowed));
         }
 
         var rest = _arguments.SelectMany(a => parse.GetResult(a)?.Tokens ?? []).Select(t => t.Value).Concat(parse.UnmatchedTokens).ToList();
@@ -110,14 +110,17 @@ internal sealed class CommandLineSource(Command command)
     private ConfigurationProblem? Unexpected(ParseResult parse, string token, bool isCertain)
     {
         if (token.StartsWith("eyJ", StringComparison.Ordinal))
-            return isCertain ? new("a token", Source, "unexpected argument; put it right after its flag, without the word Bearer") : null;
+            return isCertain ? new("a token", Source, "unexpected argument; put the token directly after its flag, without the 'Bearer' prefix") : null;
         if (FollowsSecret(parse, token))
             return isCertain ? AfterSecret : null;
         var before = FindSwitch(Before(parse, token).LastOrDefault()?.Value);
         token = Secrets.LooksRandom(token) ? Secrets.Mask : Secrets.Hide(token);
         return before is { } option
-            ? new(option.Name, option.Flag, $"'{token}' is not allowed; allowed: {option.Allowed}")
-            : isCertain ? new(token, Source, ListArgument is null ? "unexpected argument" : "unexpected argument; an endpoint is ID/ADDRESS, such as my-endpoint/4000") : null;
+            ? new(option.Name, option.Flag, $"'{token}' is not valid; expected {option.Allowed}")
+            : isCertain
+                ? new(token, Source, ListArgument is null ? "unexpected argument" : "unexpected argument; specify an endpoint as ID/ADDRESS, "
+                    + "such as my-endpoint/4000")
+                : null;
     }
 
     // The library gives a switch only true or false, and treats any other value as an argument.

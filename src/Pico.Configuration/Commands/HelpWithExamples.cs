@@ -51,7 +51,7 @@ internal sealed class HelpWithExamples(string program, string description, IRead
         if (verb.Options.Any())
         {
             page.WriteText(
-                "Every option can also be set in the environment (--log.level is PICO_LOG_LEVEL) or in the --config file (level: under log:). "
+                "Every option can also be set in the environment (--log.level is PICO_LOG_LEVEL) or in the --config file (as 'log: {level: debug}'). "
                 + "Flags override the environment, which overrides the file.");
             page.WriteWhole();
         }

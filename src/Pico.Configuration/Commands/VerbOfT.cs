@@ -169,7 +169,7 @@ public sealed class Verb<T> : Verb
             }
             else if (required && !printOnly)
             {
-                problems.Add(new($"<{definition.Name}>", "", "value is required; allowed: " + definition.Allowed));
+                problems.Add(new($"<{definition.Name}>", "", "value is required; expected " + definition.Allowed));
             }
         }
     }

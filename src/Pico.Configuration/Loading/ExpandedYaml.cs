@@ -86,7 +86,7 @@ internal sealed class ExpandedYaml : IParser
             foreach (var source in entry[1].Start is SequenceStart ? entry[1].Children : [entry[1]])
             {
                 if (source.Start is not MappingStart)
-                    throw Mistake(entry[0].Start, "<< accepts a mapping, or a list of mappings, such as <<: *defaults");
+                    throw Mistake(entry[0].Start, "the merge key (<<) accepts a mapping or a list of mappings, such as <<: *defaults");
                 merged.AddRange(source.Children.Chunk(2).Where(other => keys.Add(KeyOf(other[0]))).SelectMany(other => other));
             }
         }

@@ -21,9 +21,9 @@ internal static class MistakenValues
     public static string? FindDoubt(OptionDefinition option, string text, IEnumerable<OptionDefinition> all)
     {
         if (PastedText.IsInCurlyQuotes(text))
-            return "its curly quotes are treated as part of the value; type ' or \" instead";
+            return "curly quotes are treated as part of the value; use straight quotes (' or \") instead";
         return LooksLikePath(text) && FindFileOption(option, all) is { } twin
-            ? $"it looks like a path, but is used as the secret itself; for a file, use {twin}"
+            ? $"the value looks like a path, but is used as the secret itself; to read the secret from a file, use {twin}"
             : null;
     }
 

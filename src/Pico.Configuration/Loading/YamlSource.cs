@@ -84,14 +84,14 @@ internal sealed class YamlSource
             if (YamlToJson.Read(parser) is { HasPlainKeys: true } json)
                 _values[path] = new RawValue([json.Text], Position(map));
             else
-                Refuse(path, map, "keys must be unique; allowed: " + option.Allowed);
+                Refuse(path, map, "keys must be unique; expected " + option.Allowed);
             return;
         }
 
         if (parser.TryConsume<MappingStart>(out var mapping))
         {
             if (option is not null)
-                Refuse(path, mapping, "expected a value, not a mapping; allowed: " + option.Allowed);
+                Refuse(path, mapping, "a mapping is not allowed here; expected " + option.Allowed);
             else if (depth == MaxDepth)
                 Refuse(path, mapping, "nested too deeply");
             if (option is not null || depth == MaxDepth)
@@ -150,7 +150,7 @@ internal sealed class YamlSource
     {
         if (option is not { IsList: true })
         {
-            Refuse(path, sequence, option is null ? "keys and values are expected here" : "a list is not allowed here; allowed: " + option.Allowed);
+            Refuse(path, sequence, option is null ? "expected a mapping ('key: value'), not a list" : "a list is not allowed here; expected " + option.Allowed);
             SkipToEnd<SequenceEnd>(parser);
             return;
         }
@@ -176,11 +176,11 @@ internal sealed class YamlSource
                 if (YamlToJson.Read(parser) is { HasPlainKeys: true } json)
                     items.Add(json.Text);
                 else
-                    Refuse(path, start, "a list item has a duplicate or non-string key; allowed: " + option.Allowed);
+                    Refuse(path, start, "a list item has a duplicate or non-string key; expected " + option.Allowed);
                 continue;
             }
 
-            Refuse(path, parser.Current!, "a list item is not a plain value; allowed: " + option.Allowed);
+            Refuse(path, parser.Current!, "a list item is not a plain value; expected " + option.Allowed);
             parser.SkipThisAndNestedEvents();
         }
 
@@ -200,7 +200,7 @@ internal sealed class YamlSource
             var at = parser.Current!;
             if (parser.TryConsume<Scalar>(out var key) && YamlText.ReadValue(parser) is { } value && values.TryAdd(key.Value, value.Value))
                 continue;
-            var mistake = key is not null && values.ContainsKey(key.Value) ? "is specified twice" : "must be a single value, or a list of them";
+            var mistake = key is not null && values.ContainsKey(key.Value) ? "is specified twice" : "must be a single value or a list of values";
             Refuse(path, at, key is null ? "a key must be a string" : $"{ConfigurationProblem.QuoteKey(key.Value)} {mistake}");
             SkipToEnd<MappingEnd>(parser);
             return null;
@@ -216,9 +216,9 @@ internal sealed class YamlSource
     private void ReadScalar(string path, Scalar scalar, OptionDefinition? option)
     {
         if (option is null && !IsNull(scalar))
-            Refuse(path, scalar, YamlText.LacksSpace(scalar.Value) ? YamlText.NoSpace : "keys are expected here, not a value");
+            Refuse(path, scalar, YamlText.LacksSpace(scalar.Value) ? YamlText.NoSpace : "expected a mapping ('key: value'), not a single value");
         else if (option is not null && IsNull(scalar))
-            Refuse(path, scalar, "has no value (use '' for an empty one); allowed: " + option.Allowed);
+            Refuse(path, scalar, "has no value (use '' for an empty value); expected " + option.Allowed);
         else if (option is not null)
             _values[path] = new RawValue([scalar.Value], Position(scalar));
     }

@@ -98,7 +98,9 @@ public static class YamlText
             }
 
             // The scanner takes a zero for the end of the text.
-            return text.TrimEnd('\0').IndexOf('\0', StringComparison.Ordinal) is >= 0 and var zero ? (InputFile.LineOf(text, zero), "found a NUL byte; save the file as UTF-8") : null;
+            return text.TrimEnd('\0').IndexOf('\0', StringComparison.Ordinal) is >= 0 and var zero
+                ? (InputFile.LineOf(text, zero), "found a NUL byte; save the file as UTF-8")
+                : null;
         }
         catch (YamlException e)
         {

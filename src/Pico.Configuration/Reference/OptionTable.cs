@@ -16,7 +16,7 @@ internal static class OptionTable
         ("a whole number from 0 to 2147483647", "number"),
         ("0 to 9223372036854775807", "size"),
         ("a whole number from ", ""),
-        ("a list, each item ", "list: "),
+        ("a list in which each item is ", "list: "),
         ("the path to an existing file", "existing file"),
         ("the path to a file", "file"),
         ("one of ", ""),

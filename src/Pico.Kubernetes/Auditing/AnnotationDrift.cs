@@ -8,7 +8,7 @@ namespace Pico.Kubernetes.Auditing;
 /// <summary>Compares a pod's annotations with what its sidecars got when the pod was created. Later edits do not reach them.</summary>
 internal static class AnnotationDrift
 {
-    private const string Remedy = "Recreate the pod to apply the change. If a workload owns the pod, change its pod template.";
+    private const string Remedy = "Recreate the pod to apply the change. If a workload owns the pod, change the workload's pod template.";
 
     /// <summary>The endpoints that the pod's agent was started with, in the annotation's syntax; empty if there are none.</summary>
     public static string EndpointsOf(V1Pod pod) => OptionOf(SidecarLayout.Agent.Find(pod.Spec), "endpoints");

@@ -38,7 +38,7 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
             ?? $"If new pods also get no sidecar, the API server cannot reach the webhook at {options.Webhook.BindAddress} on the controller's pods: "
                 + "open this port to the control plane, or run the controller on the host network (docs/kubernetes.md).";
         return pods.Where(p => p.Created > worked && auditor.IsMissed(p))
-            .Select(p => $"The pod {p.Key} was created without the sidecar it requests, and no pod has been injected since. {advice}")
+            .Select(p => $"The pod {p.Key} was created without the sidecar it requests, and no sidecar has been injected into any pod since. {advice}")
             .Select(text => new Problem(ProblemKind.WebhookNotCalled, text));
     }
 
@@ -47,12 +47,13 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
         foreach (var (target, misplaced, told, lacksPods) in view.Workloads.SelectMany(s => s.All()).Where(w => view.Releases.Serves(w.Target.Key.Namespace)))
         {
             if (misplaced.Length > 0)
-                events.Warning(target, "MisplacedAnnotation", $"Pico reads annotations on pods, not on a {target.Kind}. Move these to spec.template.metadata.annotations: {misplaced}");
+                events.Warning(target, "MisplacedAnnotation", $"Pico reads annotations on pods, not on a {target.Kind}. "
+                    + $"Move the following annotations to spec.template.metadata.annotations: {misplaced}");
             var refusal = lacksPods ? view.FailedCreates.In(target.Key.Namespace).Where(f => f.WorkloadUid == target.Uid).MaxBy(f => f.At)?.Message : told;
             if (refusal is null)
                 continue;
             var text = $"The API server rejects the pods of {target.Kind} {target.Key}, which have a Pico sidecar. If the sidecar is the cause, change "
-                + $"injector.agent or annotations such as {PicoNames.Prefix}cpu-limit and {PicoNames.Prefix}run-as-user. Error: {refusal}";
+                + $"the injector.agent chart values or annotations such as {PicoNames.Prefix}cpu-limit and {PicoNames.Prefix}run-as-user. Error: {refusal}";
             events.Warning(target, nameof(ProblemKind.AdmissionRefused), text);
             yield return new(ProblemKind.AdmissionRefused, text);
         }
@@ -69,8 +70,8 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
             var isAtWork = releases.IsAtWork(owner, @namespace);
             if (isAtWork && releases.ChosenBy(@namespace) is not null)
                 continue;
-            var text = $"The release {releases.Own} ignores namespace {@namespace}, owned by the release {owner}{(isAtWork ? "" : " (not found)")}. "
-                + $"To change that, run: kubectl label namespace {@namespace} {PicoNames.Release}={releases.Own} --overwrite";
+            var text = $"The release {releases.Own} ignores namespace {@namespace}, which belongs to the release {owner}{(isAtWork ? "" : " (not found)")}. "
+                + $"To reassign the namespace, run: kubectl label namespace {@namespace} {PicoNames.Release}={releases.Own} --overwrite";
             if (!isAtWork)
                 events.Warning(target, nameof(ProblemKind.OtherRelease), text);
             yield return new(ProblemKind.OtherRelease, text);

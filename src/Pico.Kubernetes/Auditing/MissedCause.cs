@@ -10,7 +10,7 @@ internal sealed record MissedCause(WebhookOptions Options, bool IsMissing, DateT
 {
     /// <summary>Why no pod at all can get a sidecar now, with the remedy; null if pods can.</summary>
     public string? Lasting => Options.BindAddress.Length == 0
-        ? "The webhook is disabled: set injector.enabled."
+        ? "The webhook is disabled: set injector.enabled to true."
         : IsMissing ? $"There is no MutatingWebhookConfiguration {Options.ConfigurationName}: install or upgrade the chart, or restore that object." : null;
 
     /// <summary>The cause and the remedy for a pod that was made at <paramref name="created"/>.</summary>
@@ -19,7 +19,9 @@ internal sealed record MissedCause(WebhookOptions Options, bool IsMissing, DateT
         if (Lasting is { } lasting)
             return $"{lasting} Then recreate the pod.";
         return created < Configured
-            ? $"The MutatingWebhookConfiguration {Options.ConfigurationName} did not exist yet, as can happen in a restore: recreate the pod."
-            : "The webhook was unreachable, or the pod was annotated after creation: recreate it. If that does not help, see the Events of Pico's controller.";
+            ? $"The MutatingWebhookConfiguration {Options.ConfigurationName} did not exist yet when the pod was created, which can happen during a restore: "
+                + "recreate the pod."
+            : "The webhook was unreachable, or the pod was annotated after creation: recreate the pod. "
+                + "If that does not help, see the Events of Pico's controller.";
     }
 }

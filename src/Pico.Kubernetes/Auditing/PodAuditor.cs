@@ -32,8 +32,8 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         var what = $"The agent image {pod.UnpulledImage} for pod {pod.Key} cannot be pulled.";
         return pod.Agent == PicoNames.Gateway
             ? $"{what} Correct images.agent or images.agentPullSecrets."
-            : $"{what} New pods get {options.Agent.Image}, unless they set {PicoNames.Prefix}image. A pod keeps its image and pull secrets, so once images.agent and "
-                + $"images.agentPullSecrets are correct, run: kubectl delete pod {pod.Key.Name} --namespace {pod.Key.Namespace}";
+            : $"{what} New pods get {options.Agent.Image}, unless they set {PicoNames.Prefix}image. An existing pod keeps its image and pull secrets. "
+                + $"Once images.agent and images.agentPullSecrets are correct, run: kubectl delete pod {pod.Key.Name} --namespace {pod.Key.Namespace}";
     }
 
     /// <summary>A message for each of the pod's sidecars that was made before TLS was switched on or off.</summary>
@@ -51,8 +51,8 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         var target = EventTarget.Of(pod);
         if (pod.Problems.Length > 0)
         {
-            var effect = ForwardAnnotation.IsIn(pod.Problems) ? "Ignored" : "Ignored, using defaults";
-            events.Warning(target, "InvalidAnnotation", $"{effect}: {pod.Problems}. Fix it in the pod template.");
+            var effect = ForwardAnnotation.IsIn(pod.Problems) ? "Ignored invalid annotations" : "Ignored invalid annotations and used the defaults";
+            events.Warning(target, "InvalidAnnotation", $"{effect}: {pod.Problems}. Fix the annotations in the pod template.");
         }
 
         if (pod.UnpulledImage.Length > 0)

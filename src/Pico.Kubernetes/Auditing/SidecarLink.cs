@@ -30,7 +30,7 @@ internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string 
             return null;
         var (url, wanted) = ours[0];
         var change = HasTls(wanted) ? "without TLS, but the servers now require TLS" : "with TLS, but the servers no longer use TLS";
-        var remedy = isAnnotated ? $"Set its pico.dev/server annotation to {wanted.OriginalString}, or remove the annotation" : Anew;
+        var remedy = isAnnotated ? $"Set the pod's pico.dev/server annotation to {wanted.OriginalString}, or remove the annotation" : Anew;
         return $"The container {Layout.Container} connects to {url.OriginalString} {change} on that port. {remedy}.";
     }
 
@@ -43,7 +43,8 @@ internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string 
         var text = $"The container {Layout.Container} cannot connect to a server: {failure.TrimEnd('.')}.";
         var isAboutCa = failure.Contains("CA file", StringComparison.Ordinal) || failure.Contains("not trusted", StringComparison.Ordinal);
         if (isAboutCa && Ca.Length > 0)
-            return $"{text} Its CA is in the key {ServerAuthorities.Key} of {Ca} in the namespace {@namespace}: create or correct it. No restart is needed.";
+            return $"{text} The container reads its CA from the key {ServerAuthorities.Key} of {Ca} in the namespace {@namespace}: "
+                + "create or correct that object. No restart is needed.";
         return isAboutCa && caOfNewPods.Length > 0 ? $"{text} New pods get the CA from {caOfNewPods}. {Anew}." : text;
     }
 

@@ -16,9 +16,9 @@ internal static class AgentAdvice
     private static readonly (string Advice, string Replacement)[] OfResource =
     [
         (TrustService, "a PicoEndpoint cannot specify a CA, so use a publicly trusted certificate or set spec.tls.insecureSkipVerify"),
-        (ClientCertificate, "a PicoEndpoint cannot present one"),
+        (ClientCertificate, "a PicoEndpoint cannot specify a client certificate"),
         ("add ?server-name=NAME", "set spec.tls.serverName"),
-        ("add ?ciphers=legacy", "a PicoEndpoint supports neither"),
+        ("add ?ciphers=legacy", "a PicoEndpoint supports neither client certificates nor older cipher suites"),
         ("use https:// for HTTP/1.1", "set spec.protocol to HTTPS"),
         ("use http://", "set spec.protocol to HTTP or H2C"),
     ];
@@ -30,7 +30,7 @@ internal static class AgentAdvice
             return OfResource.Aggregate(Normalize(fault.Text), static (text, each) => text.Replace(each.Advice, each.Replacement, StringComparison.Ordinal));
         if (!endpoint.IsForService)
             return ForSidecar(fault.Text);
-        var remedy = endpoint.Spec.Server is null ? $"set {ChartCa}" : "note that spec.server needs a publicly trusted certificate";
+        var remedy = endpoint.Spec.Server is null ? $"set {ChartCa}" : "the server in spec.server must have a publicly trusted certificate";
         return Normalize(fault.Text).Replace(TrustServer, remedy, StringComparison.Ordinal);
     }
 
@@ -38,7 +38,7 @@ internal static class AgentAdvice
     public static string ForSidecar(string error) => Normalize(error)
         .Replace(TrustServer, $"set the annotation {PicoNames.Prefix}server-ca or {ChartCa}", StringComparison.Ordinal)
         .Replace(TrustService, "add ?insecure=true to skip verification", StringComparison.Ordinal)
-        .Replace(ClientCertificate, "an injected sidecar cannot present one", StringComparison.Ordinal);
+        .Replace(ClientCertificate, "an injected sidecar cannot present a client certificate", StringComparison.Ordinal);
 
     // Agents before 0.9.0 word the same advice differently.
     private static string Normalize(string error) => error

@@ -141,7 +141,8 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
         {
             LogSilent(pod.Key, e.Message);
             return new(
-                pod.Uid, null, $"its agent is not responding: NetworkPolicies and any mesh must allow the controller to reach port {pod.Address!.Port}");
+                pod.Uid, null,
+                $"its agent is not responding: NetworkPolicies and any service mesh must allow the controller to reach port {pod.Address!.Port}");
         }
 
         async Task<AgentReport> ReadAsync(string path, string doubt)

@@ -97,7 +97,7 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
     private static bool IsOfTls(string cause) => Array.Exists(TlsWords, word => cause.Contains(word, StringComparison.Ordinal));
 
     private static string Advise(string? target) => Uri.TryCreate(target, UriKind.Absolute, out var url) && url.IsLoopback
-        ? "check that the service listens on this port of localhost. If it listens only on the pod's IP address, use a PicoEndpoint with serviceRef"
+        ? "check that the service listens on this port on localhost. If it listens only on the pod's IP address, use a PicoEndpoint with serviceRef"
         : "check that the service listens on this port";
 
     private static string? Text(JsonElement item, string name) =>

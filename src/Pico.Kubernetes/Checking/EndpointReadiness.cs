@@ -39,7 +39,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         var failing = agents.Find(a => a.Fault?.Reason == Checking) ?? agents.Find(a => a.Fault is not null);
         var why = failing is null ? "" : $" Pod {failing.Pod.Key.Name}: {failing.Fault!.Text}.";
         if (serving.Count == 0)
-            return new(failing!.Fault!.Reason, $"None of {agents.Count} {(agents.Count == 1 ? "agent" : "agents")} is ready.{why}", 0, agents.Count);
+            return new(failing!.Fault!.Reason, $"0 of {agents.Count} {(agents.Count == 1 ? "agent is" : "agents are")} ready.{why}", 0, agents.Count);
 
         var awaited = agents.Find(a => serving.Exists(old => IsWaitingToReplace(a.Pod, old.Pod)));
         if (awaited is not null)

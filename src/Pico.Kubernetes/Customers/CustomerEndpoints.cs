@@ -46,7 +46,8 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
     {
         var (key, owner) = (customer.Key with { Name = entry.Id }, OwnerOf(customer, entry.Id));
         if (owner is { IsRemote: false })
-            return new(false, "Conflict", $"The PicoEndpoint {owner.Key} has this ID and is not remote: rename the entry, or delete that resource.");
+            return new(false, "Conflict", $"The PicoEndpoint {owner.Key} already uses this ID and is not remote: "
+                + "rename the entry in spec.endpoints, or delete that PicoEndpoint.");
         if (entry.Port is null)
             return null;
 
@@ -55,8 +56,9 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
         if (stranger is not null)
         {
             var canHandOver = stranger is { IsRemote: true } && stranger.Key == key;
-            var advice = canHandOver ? $"transfer it with the label {PicoNames.Customer}={customer.Key.Name}" : "delete it";
-            return new(false, Programming.NameTaken, $"The PicoEndpoint {stranger.Key.Name} does not belong to this customer: {advice}, or remove the port.");
+            var advice = canHandOver ? $"transfer it by adding the label {PicoNames.Customer}={customer.Key.Name}" : "delete it";
+            return new(false, Programming.NameTaken, $"The PicoEndpoint {stranger.Key.Name} does not belong to this customer: "
+                + $"{advice}, or remove 'port' from the entry in spec.endpoints.");
         }
 
         return await writer.WriteAsync(ResourceTypes.PicoEndpoints, existing, Build(customer, entry, key), RemoteObjects.Patch, stop);

@@ -124,7 +124,7 @@ internal sealed record CustomerFindings(
             return Later(Customer.Status?.LastSeen, reported);
         var since = Customer.Status.Conditions?.FirstOrDefault(c => c is { Type: RemoteStatus.Connected, Status: not "Unknown" })?.LastTransitionTime;
         var isOfEarlierTime = reported is not null && reported.At.UtcDateTime < since;
-        return reported is null || isOfEarlierTime ? Incident(now, "No server reports it any more.", agent.Address) : reported;
+        return reported is null || isOfEarlierTime ? Incident(now, "The agent is no longer reported by any server.", agent.Address) : reported;
     }
 
     // Returns the refusal to show in the status.
@@ -152,7 +152,8 @@ internal sealed record CustomerFindings(
     // A server that cannot watch PicoCustomers misses a suspension and keeps the customer's tunnels. Report that case as Suspended, with a hint.
     private static (string Status, string Reason, string Message) Admission(CustomerHealth health, (string Status, string Reason, string Message) connected) =>
         health.Cause == HealthCause.StillConnected && connected.Status == "True"
-            ? ("False", Suspended, "spec.suspended is true, but an agent is still connected. If it persists, a server cannot watch PicoCustomers: see its log.")
+            ? ("False", Suspended, "spec.suspended is true, but an agent is still connected. If this persists, one of the servers cannot watch PicoCustomers: "
+                + "check the server logs.")
             : connected;
 
     private (string Status, string Reason, string Message) Connection(CustomerHealth health, Incident? lastSeen, Incident? lastRefusal)
@@ -168,15 +169,17 @@ internal sealed record CustomerFindings(
         {
             HealthCause.Suspended => (Suspended, "The servers reject this customer's agents while spec.suspended is true."),
             HealthCause.Registering when !Entries.Any(found => WasMissing(found.Entry.Id)) => (Pending, "The customer's agent has just connected."),
-            HealthCause.Registering or HealthCause.NotRegistered => (NotRegistered, "An agent is connected, but has registered none of this customer's endpoints."),
+            HealthCause.Registering or HealthCause.NotRegistered =>
+                (NotRegistered, "An agent is connected, but has registered none of this customer's endpoints."),
             HealthCause.RecordsNotRead =>
-                ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it rejects their agents: check its permissions."),
-            HealthCause.NoCredential => ("NoCredential", "spec.credentials has no currently valid secret: add one with pico invite."),
+                ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it rejects their agents: "
+                    + "check the server's permissions."),
+            HealthCause.NoCredential => ("NoCredential", "spec.credentials has no currently valid secret: add one with 'pico invite'."),
             HealthCause.Refused => (Refused, $"A server refused the agent from {lastRefusal!.Address}: {lastRefusal.Reason}"),
             HealthCause.RecordChanged => (NotConnected, health.Reason!),
             HealthCause.Departed =>
                 (NotConnected, string.Create(CultureInfo.InvariantCulture, $"The last agent disconnected at {lastSeen!.At.UtcDateTime:s}Z: {lastSeen.Reason}")),
-            _ => (NotConnected, "No agent has connected with this customer's secret. Run pico-agent check on the customer's machine to find the cause."),
+            _ => (NotConnected, "No agent has connected with this customer's secret. Run 'pico-agent check' on the customer's machine to find the cause."),
         };
         return ("False", reason, message);
     }

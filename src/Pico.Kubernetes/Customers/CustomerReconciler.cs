@@ -71,7 +71,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
         if (!view.Remote.HasServers)
             return Verdict.NoServers;
         if (key.Namespace != view.Claims.Home)
-            return new(false, "WrongNamespace", $"A PicoCustomer takes effect only in Pico's own namespace, {view.Claims.Home}: create it there.");
+            return new(false, "WrongNamespace", $"A PicoCustomer takes effect only in Pico's own namespace ({view.Claims.Home}): create it there.");
         return view.Remote.Obstacle is { } obstacle ? new(false, obstacle.Reason, obstacle.Message) : null;
     }
 

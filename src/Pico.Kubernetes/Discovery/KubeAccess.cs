@@ -47,7 +47,8 @@ public sealed class KubeAccess : IDisposable
         }
         catch (KubeApiException e) when (e.IsForbidden)
         {
-            throw new IOException($"it needs permission to get the nonResourceURL /openid/v1/jwks (ClusterRole system:service-account-issuer-discovery): {e.Message}", e);
+            throw new IOException(
+                $"it needs permission to get the nonResourceURL /openid/v1/jwks (ClusterRole system:service-account-issuer-discovery): {e.Message}", e);
         }
     }
 

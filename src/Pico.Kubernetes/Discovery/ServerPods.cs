@@ -82,7 +82,8 @@ public sealed partial class ServerPods
         return await asking.ExecuteAsync(
             async token =>
             {
-                var service = await _client.GetAsync(ResourceTypes.Services, _query.Namespace, _query.Service, token) ?? throw new InvalidDataException("not found");
+                var service = await _client.GetAsync(ResourceTypes.Services, _query.Namespace, _query.Service, token)
+                    ?? throw new InvalidDataException("not found");
                 return service.Spec?.Selector is { Count: > 0 } selector
                     ? string.Join(',', selector.OrderBy(s => s.Key, StringComparer.Ordinal).Select(s => $"{s.Key}={s.Value}"))
                     : throw new InvalidDataException("it has no selector");

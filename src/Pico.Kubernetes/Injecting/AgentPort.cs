@@ -30,7 +30,7 @@ internal static partial class AgentPort
             if (served.Count == 0 && wanted != usual && annotations.ContainsKey(ShortAnnotation) && !annotations.ContainsKey(Annotation))
             {
                 problems.Add($"{ShortAnnotation}: sets the agent's own port to {wanted} "
-                    + $"(use {Annotation} to confirm, or set the service's port with {PicoNames.Endpoints}: \"NAME/{wanted}\")");
+                    + $"(if that is intended, use {Annotation}, and if you meant the service's port, use {PicoNames.Endpoints}: \"NAME/{wanted}\")");
             }
 
             return wanted;
@@ -39,7 +39,7 @@ internal static partial class AgentPort
         var port = Enumerable.Range(usual, ushort.MaxValue - usual + 1).Concat(Enumerable.Range(FirstUnprivileged, usual - FirstUnprivileged)).First(p => !taken.Contains(Text(p)));
         if (Array.Find([Annotation, ShortAnnotation], annotations.ContainsKey) is { } key)
         {
-            problems.Add($"{key}: it sets the agent's own port, but {wanted} is used by the application, so the agent listens on {port} "
+            problems.Add($"{key}: this annotation sets the agent's own port, but {wanted} is used by the application, so the agent listens on {port} "
                 + $"(the service's port belongs in {PicoNames.Endpoints}: \"NAME/{wanted}\")");
         }
 

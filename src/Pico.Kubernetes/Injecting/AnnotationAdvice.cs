@@ -37,7 +37,8 @@ internal static partial class AnnotationAdvice
             : null;
         return found is null
             ? null
-            : $"{found} does not enable injection: add the annotation {RightLine(annotations ?? new Dictionary<string, string>())}, or {PicoNames.Inject}: \"true\" for a PicoEndpoint";
+            : $"{found} does not enable injection: add the annotation {RightLine(annotations ?? new Dictionary<string, string>())}, or {PicoNames.Inject}: "
+                + "\"true\" if a PicoEndpoint selects the pod";
     }
 
     /// <summary>As <see cref="FailedAttempt"/>, for a pod without <see cref="ForwardAnnotation.Name"/>.</summary>

@@ -68,7 +68,7 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
     private static string Advice(string key, string value, IDictionary<string, string> annotations) => key switch
     {
         _ when PastedText.Explain(value).FirstOrDefault() is { } pasted => $" ({pasted})",
-        AgentPort.ShortAnnotation => $" (it is the agent's own port: for the service's port, use {AnnotationAdvice.RightLine(annotations)})",
+        AgentPort.ShortAnnotation => $" (this annotation sets the agent's own port: for the service's port, use {AnnotationAdvice.RightLine(annotations)})",
         AnnotationAdvice.Endpoint => $" (use {AnnotationAdvice.RightLine(annotations)})",
         PicoNames.Endpoints when !value.Contains('/', StringComparison.Ordinal) => $" (use {AnnotationAdvice.RightLine(annotations)})",
         _ => "",
@@ -113,7 +113,7 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
         string? Set(bool isValid, string allowed, ref SidecarSettings current, Func<SidecarSettings, SidecarSettings> change)
         {
             if (!isValid)
-                return $"\"{value}\" is not allowed: expected {allowed}";
+                return $"\"{value}\" is not valid: expected {allowed}";
             current = change(current);
             return null;
         }
@@ -143,13 +143,14 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
 
         if (Quantity.IsMore(settings.CpuRequest, settings.CpuLimit))
         {
-            problems.Add($"{PicoNames.Prefix}cpu-request: {settings.CpuRequest} exceeds the limit, {settings.CpuLimit}: set both");
+            problems.Add($"{PicoNames.Prefix}cpu-request: {settings.CpuRequest} exceeds the limit of {settings.CpuLimit}: set both the request and the limit");
             settings = settings with { CpuRequest = template.CpuRequest, CpuLimit = template.CpuLimit };
         }
 
         if (Quantity.IsMore(settings.MemoryRequest, settings.MemoryLimit))
         {
-            problems.Add($"{PicoNames.Prefix}memory-request: {settings.MemoryRequest} exceeds the limit, {settings.MemoryLimit}: set both");
+            problems.Add(
+                $"{PicoNames.Prefix}memory-request: {settings.MemoryRequest} exceeds the limit of {settings.MemoryLimit}: set both the request and the limit");
             settings = settings with { MemoryRequest = template.MemoryRequest, MemoryLimit = template.MemoryLimit };
         }
 

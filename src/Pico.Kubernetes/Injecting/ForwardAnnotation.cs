@@ -37,7 +37,8 @@ internal static class ForwardAnnotation
             errors.Add($"no port specified: expected {ForwardedPort.Form}");
         if (template.ClientAudience.Length == 0)
         {
-            errors.Insert(0, "this release accepts no ServiceAccount clients: set auth.serviceAccounts.enabled, or the controller's agent.client-audience");
+            errors.Insert(0, "this release does not accept ServiceAccount clients: set auth.serviceAccounts.enabled to true, "
+                + "or set the controller's agent.client-audience option");
             ports.Clear();
         }
 

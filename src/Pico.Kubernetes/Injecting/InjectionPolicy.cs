@@ -23,9 +23,11 @@ internal sealed class InjectionPolicy(IReadOnlyList<string> excludedNamespaces, 
             return obstacle;
         if (!(isOfJob || wish.RunsToItsEnd) || version.HasNativeSidecars)
             return null;
-        var cause = version == ApiVersion.Oldest ? "native sidecars are not in use" : $"Kubernetes {version} lacks sidecar containers (added in {ServerVersion.NativeSidecars})";
+        var cause = version == ApiVersion.Oldest
+            ? "native sidecars are not in use"
+            : $"Kubernetes {version} does not support native sidecar containers (added in {ServerVersion.NativeSidecars})";
         var effect = isOfJob ? "it belongs to a Job, and a sidecar would prevent the Job" : "it runs to completion, and a sidecar would prevent it";
-        return new(SkipReason.Job, $"{effect} from completing: {cause}");
+        return new(SkipReason.Job, $"{effect} from completing because {cause}");
     }
 
     /// <summary>True if the pod is one of Pico's own, or has its agent already.</summary>

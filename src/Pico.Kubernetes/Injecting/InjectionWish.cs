@@ -64,7 +64,8 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
         if (inject is not (null or "true" or "false"))
             return new(SkipReason.UnclearWish, $"{PicoNames.Inject} is \"{inject}\": expected \"true\" or \"false\"");
         if (pod.Spec.HostNetwork == true)
-            return new(SkipReason.HostNetwork, "it uses the host network, where its agent could be mistaken for another pod's: expose it through a PicoEndpoint with serviceRef");
+            return new(SkipReason.HostNetwork, "it uses the host network, where its agent could be mistaken for another pod's: "
+                + "expose it through a PicoEndpoint with serviceRef");
         if (IsForWindows(pod.Spec))
             return new(SkipReason.Windows, "it runs on Windows, and the agent's image is for Linux: expose it through a PicoEndpoint with serviceRef");
         if (pod.Spec.Volumes?.FirstOrDefault(v => PodInjector.IsAgentVolume(v.Name)) is { } volume)

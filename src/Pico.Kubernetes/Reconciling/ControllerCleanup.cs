@@ -61,7 +61,8 @@ public sealed partial class ControllerCleanup : IDisposable
             await TryAsync($"stop the Deployment {_deployment}", () => StopControllersAsync(new ObjectKey(_options.Namespace, _deployment), cancellationToken)); // 1.
         await TryAsync("read the Lease", () => UntilNobodyLeadsAsync(cancellationToken));
         if (_failures.Count > 0)
-            throw new IOException($"nothing was removed at {_client.Address}, since a controller may still be running: {string.Join("; ", _failures)}");
+            throw new IOException(
+                $"nothing was removed from the cluster at {_client.Address}, because a controller may still be running: {string.Join("; ", _failures)}");
         var own = Release.NameOf(_options);
         var others = new List<Release?>();
         await TryAsync("look for other releases", FindOthersAsync, isOptional: true);
@@ -89,7 +90,8 @@ public sealed partial class ControllerCleanup : IDisposable
         await RemoveAsync(ResourceTypes.Services, ofRemotes, s => RemoteObjects.OwnerOf(s) is not null && IsOurs(s), isOptional: true);
         await RemoveAsync(ResourceTypes.NetworkPolicies, ofRemotes, p => RemoteObjects.IsManagedPolicy(p) && IsOurs(p), isOptional: true);
         return _failures.Count == 0 ? removed.Count
-            : throw new IOException($"{removed.Count} objects removed at {_client.Address}, but some steps failed: {string.Join("; ", _failures)}");
+            : throw new IOException(
+                $"{removed.Count} objects removed from the cluster at {_client.Address}, but some steps failed: {string.Join("; ", _failures)}");
 
         async Task FindOthersAsync()
         {
@@ -153,7 +155,8 @@ public sealed partial class ControllerCleanup : IDisposable
         while (await _client.ListAllAsync(ResourceTypes.Leases, query, cancellationToken) is [{ Spec.HolderIdentity.Length: > 0 } lease] && lease.Metadata.ResourceVersion != seen)
         {
             if (_time.GetElapsedTime(start) >= StopTime)
-                throw new IOException($"the controller {lease.Spec.HolderIdentity} is still running, so nothing was removed; stop it first, or specify --controller-deployment");
+                throw new IOException(
+                    $"the controller {lease.Spec.HolderIdentity} is still running, so nothing was removed; stop it first, or specify --controller-deployment");
             seen = lease.Metadata.ResourceVersion;
             await Task.Delay(RenewTime, _time, cancellationToken);
         }

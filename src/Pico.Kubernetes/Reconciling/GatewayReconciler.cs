@@ -25,7 +25,8 @@ internal sealed record Programming(bool IsDone, string Reason, string Message)
     public const string Pending = "Pending";
 
     /// <summary>The controller runs no agents for Services.</summary>
-    public static readonly Programming Disabled = new(false, "ServiceRefDisabled", "This installation does not run agents for Services: use spec.selector, or set controller.serviceRefs.");
+    public static readonly Programming Disabled = new(false, "ServiceRefDisabled", "This installation does not run agents for Services: "
+        + "use spec.selector, or set the chart value controller.serviceRefs to true.");
 
     /// <summary>Nothing is done for a resource that is not accepted. The message repeats why, so that each condition names the cause.</summary>
     public static Programming Of(Verdict refusal) => new(false, NotAccepted, refusal.Message);
@@ -54,11 +55,14 @@ internal sealed partial class GatewayReconciler(
         var reference = endpoint.Spec.ServiceRef!;
         var service = view.Services.Get(new ObjectKey(endpoint.Key.Namespace, reference.Name!));
         if (service is null)
-            return new Programming(false, "ServiceNotFound", $"There is no Service {reference.Name} in this namespace: create it, or change spec.serviceRef.name.");
+            return new Programming(
+                false, "ServiceNotFound", $"There is no Service {reference.Name} in this namespace: create it, or change spec.serviceRef.name.");
         if (service.Find(reference.Port!.Value) is not { } found)
-            return new Programming(false, "PortNotFound", $"The Service {reference.Name} has no port {reference.Port.Value} (available: {service}): change spec.serviceRef.port.");
+            return new Programming(
+                false, "PortNotFound", $"The Service {reference.Name} has no port {reference.Port.Value} (available: {service}): change spec.serviceRef.port.");
         if (service.Dialed(found, view.BackendsOf(endpoint)) is not { } port)
-            return new Programming(false, "PortNotFound", $"No pod of the headless Service {reference.Name} has a port named {found.Target}: start one, or use a numeric targetPort.");
+            return new Programming(false, "PortNotFound", $"No pod of the headless Service {reference.Name} has a port named {found.Target}: "
+                + "start a pod with that port, or use a numeric targetPort.");
 
         var key = new ObjectKey(endpoint.Key.Namespace, Gateway.NameFor(endpoint.Key.Name));
         var existing = view.Gateways.Get(key);
@@ -113,7 +117,8 @@ internal sealed partial class GatewayReconciler(
     {
         var taken = new Programming(
             false, Programming.NameTaken,
-            $"A Deployment or ServiceAccount {key.Name} already exists and is not owned by this resource: remove it, or rename this resource.");
+            $"A Deployment or ServiceAccount {key.Name} already exists and is not owned by this resource: "
+                + "delete the existing object, or rename this resource.");
         var existing = cached ?? (await client.GetAsync(ResourceTypes.Deployments, key.Namespace, key.Name, stop) is { } found ? GatewayState.Of(found) : null);
         if (existing is not null && existing.OwnerUid != uid)
         {

@@ -27,7 +27,7 @@ internal sealed record ServicePorts(IReadOnlyList<ServicePort> Ports, bool IsHea
         : backends?.Ports.Where(p => p.Name == port.Name).Min(p => (int?)p.Number);
 
     public override string ToString() => Ports.Count == 0
-        ? "none, so only a number works"
+        ? "none, so the port must be specified by number"
         : string.Join(", ", Ports.Select(p => p.Name.Length > 0 ? $"{p.Name} ({p.Number})" : $"{p.Number}"));
 }
 

@@ -13,7 +13,8 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
     public static Verdict Of(PicoEndpoint endpoint, EndpointIndex index)
     {
         if (endpoint.IsRemote && endpoint.Key.Namespace != index.Home)
-            return new Verdict(false, "WrongNamespace", $"spec.remote gives access to another network, so it is allowed only in Pico's own namespace, {index.Home}: ask your Pico administrator to create it there.");
+            return new Verdict(false, "WrongNamespace", "spec.remote gives access to another network, so it is allowed only in Pico's own namespace "
+                + $"({index.Home}): ask your Pico administrator to create this resource there.");
         var problems = PicoEndpointRules.Problems(endpoint.Spec);
         if (problems.Count > 0)
             return new Verdict(false, "Invalid", string.Join("; ", problems) + ".");
@@ -24,7 +25,9 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
             return new Verdict(true, "Accepted", "The spec is valid and the endpoint ID has no conflicts.");
         // Another namespace's names are nobody's business here.
         return owner.Key.Namespace == endpoint.Key.Namespace
-            ? new Verdict(false, "Conflict", $"The PicoEndpoint {owner.Key.Name} already has the endpoint ID \"{endpoint.Spec.EndpointId}\": use a different spec.endpointId, or delete that PicoEndpoint.")
-            : new Verdict(false, "Conflict", $"A PicoEndpoint in another namespace claimed the endpoint ID \"{endpoint.Spec.EndpointId}\" first: use a different spec.endpointId.");
+            ? new Verdict(false, "Conflict", $"The PicoEndpoint {owner.Key.Name} already has the endpoint ID \"{endpoint.Spec.EndpointId}\": "
+                + "use a different spec.endpointId, or delete that PicoEndpoint.")
+            : new Verdict(false, "Conflict", $"A PicoEndpoint in another namespace claimed the endpoint ID \"{endpoint.Spec.EndpointId}\" first: "
+                + "use a different spec.endpointId.");
     }
 }

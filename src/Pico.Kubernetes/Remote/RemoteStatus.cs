@@ -24,7 +24,7 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
     public const string NoAnswer = "Its agents are not responding: their machine, their network or your load balancer is down.";
 
     /// <summary>The message for <see cref="ServiceUnreachable"/>. Once a service has been reached, only a client shows that it is back.</summary>
-    public static string DescribeService(string error) => $"{error.TrimEnd('.')}. This is reported until a connection succeeds.";
+    public static string DescribeService(string error) => $"{error.TrimEnd('.')}. This error is reported until a connection succeeds.";
 
     /// <summary>The status that the resource should have.</summary>
     public PicoEndpointStatus Write(PicoEndpoint endpoint, Verdict verdict, string urlTemplate, DateTimeOffset now)

@@ -102,7 +102,8 @@ internal sealed class ServerSurvey(TimeProvider time)
         if (ready.Count == 0)
             return Blocked("No server is ready.");
         if (ready.Find(r => r.Answer is { ServicePorts: null }) is { } old)
-            return Blocked($"The server {old.Server.Name} does not open ports for Services: finish the upgrade, and check that it can list PicoEndpoints.");
+            return Blocked(
+                $"The server {old.Server.Name} does not open ports for Services: finish the upgrade, and check that the server can list PicoEndpoints.");
         if (ready.Find(r => r.Answer is null) is { } silent)
             return Blocked($"The controller cannot query the server {silent.Server.Name} ({silent.Failure}): allow the controller to reach its admin port.");
         var ranges = ready.Select(r => r.Answer!.ServicePorts!).Distinct().ToList();

@@ -29,13 +29,15 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
         var (name, service, isolation) = (endpoint.Key.Name, view.Services.Get(endpoint.Key), view.ServersPolicy); // 1.
         var policy = view.Policies.Get(PolicyKey(endpoint.Key));
         if (name.Length > MaxServiceName || !char.IsAsciiLetter(name[0]) || name.Contains('.', StringComparison.Ordinal))
-            return (new(false, "InvalidName", $"A Service name must start with a letter, contain no dots and have at most {MaxServiceName} characters: rename this resource."), null);
+            return (new(false, "InvalidName", $"A Service name must start with a letter, contain no dots and have at most {MaxServiceName} characters: "
+                + "rename this resource."), null);
         if (service?.Metadata is { } found && RemoteObjects.OwnerOf(found) != endpoint.Metadata.Uid && !(RemoteObjects.IsOrphan(found) && Release.MarkOf(found) == release))
             return (Taken($"Service {name}"), null);
         if (isolation is not null && policy is not null && !IsOf(endpoint, policy))
             return (Taken($"NetworkPolicy {policy.Metadata.Name}"), null);
         if (isolation is null && wish.From is not null)
-            return (new(false, "NetworkPoliciesOff", "Nothing would enforce spec.service.from, so the port stays closed: set networkPolicy.enabled in the chart, or remove the field."), null);
+            return (new(false, "NetworkPoliciesOff", "The port stays closed because spec.service.from cannot be enforced without a NetworkPolicy: "
+                + "set networkPolicy.enabled to true in the chart, or remove the field."), null);
 
         if (view.Ports.Assign(name, servers.Range, view.Survey.BoundPorts) is not { } port) // 2.
             return (servers.Range is null ? waiting : NoFreePort(servers), null);
@@ -51,7 +53,9 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
         if (await _writer.WriteAsync(ResourceTypes.Services, service, _objects.Service(endpoint, port), RemoteObjects.Patch, stop) is { } refused) // 4.
             return (refused, open);
         var peers = wish.From is null ? "the chart's networkPolicy.remoteFrom" : "spec.service.from";
-        var who = isRestricted ? $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} allows only {peers}" : "Every pod in the cluster can connect";
+        var who = isRestricted
+            ? $"The NetworkPolicy {RemoteObjects.PolicyPrefix}{name} allows only the peers in {peers} to connect"
+            : "Every pod in the cluster can connect";
         var rule = endpoint.Spec.Setting("access") is null ? "without a token" : "subject to spec.access";
         var caveat = !isRestricted ? "" : " The endpoint is also reachable through the proxy port: restrict it with networkPolicy.proxyFrom or auth.clients.";
         return (new(true, "ServiceCreated", $"The Service {name} routes to port {port} on the servers. {who}, {rule}.{caveat}"), port);
@@ -120,7 +124,8 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
         new(false, Programming.NameTaken, $"The {what} exists and is not owned by this resource: rename the resource or its PicoCustomer entry.");
 
     private static Programming NoFreePort(ServersState servers) => new(
-        false, Programming.NoFreePort, $"Every port in {servers.Range} is in use, or was freed within the last {PortLedger.Quarantine.TotalMinutes} minutes: widen server.servicePorts.");
+        false, Programming.NoFreePort, $"Every port in {servers.Range} is in use, or was freed within the last {PortLedger.Quarantine.TotalMinutes} minutes: "
+            + "widen server.servicePorts.");
 
     [LoggerMessage(6594, LogLevel.Warning, "The Service {Key} led to the port of another endpoint. It selects no server until its PicoEndpoint has a port.")]
     private partial void LogDisconnected(ObjectKey key);

@@ -31,9 +31,11 @@ internal static class LabelSelectors
             if (string.IsNullOrEmpty(expression.Key))
                 yield return "an expression in spec.selector.matchExpressions has no key: specify the label's name";
             else if (expression.OperatorProperty is not ("In" or "NotIn" or "Exists" or "DoesNotExist"))
-                yield return $"spec.selector's operator for {expression.Key} is \"{expression.OperatorProperty}\": expected In, NotIn, Exists or DoesNotExist";
+                yield return $"the operator for {expression.Key} in spec.selector is \"{expression.OperatorProperty}\": "
+                    + "expected In, NotIn, Exists or DoesNotExist";
             else if (expression.OperatorProperty is "In" or "NotIn" != hasValues)
-                yield return $"spec.selector's operator {expression.OperatorProperty} for {expression.Key} {(hasValues ? "does not accept values: remove them" : "has no values: add at least one")}";
+                yield return $"the operator {expression.OperatorProperty} for {expression.Key} in spec.selector "
+                    + $"{(hasValues ? "does not accept values: remove them" : "has no values: add at least one")}";
         }
     }
 

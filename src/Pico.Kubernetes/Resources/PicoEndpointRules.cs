@@ -19,7 +19,7 @@ internal static partial class PicoEndpointRules
     {
         var problems = new List<string>();
         if (spec.EndpointId is null || !DnsLabel().IsMatch(spec.EndpointId))
-            problems.Add($"spec.endpointId is \"{spec.EndpointId}\": use 1 to 63 characters: a-z, 0-9 and '-', starting and ending with an alphanumeric");
+            problems.Add($"spec.endpointId is \"{spec.EndpointId}\": use 1 to 63 characters (a-z, 0-9 and '-'), starting and ending with a letter or digit");
         if (spec.Protocol is not (null or "HTTP" or "H2C" or "HTTPS" or "H2" or "TCP"))
             problems.Add($"spec.protocol is \"{spec.Protocol}\": expected HTTP, H2C, HTTPS, H2 or TCP");
         if (spec.Tls is not null && !spec.UsesTls)
@@ -33,16 +33,16 @@ internal static partial class PicoEndpointRules
     private static void Target(PicoEndpointSpec spec, List<string> problems)
     {
         if (spec.Service is not null && spec.Remote is null)
-            problems.Add("spec.service requires spec.remote: remove it, or name an existing Service in spec.serviceRef");
+            problems.Add("spec.service requires spec.remote: remove spec.service, or name an existing Service in spec.serviceRef");
         if (spec.Remote is not null)
             Remote(spec, problems);
         else if (spec.Selector is not null == spec.ServiceRef is not null)
-            problems.Add("specify exactly one of spec.selector with spec.port, spec.serviceRef, or spec.remote");
+            problems.Add("specify exactly one of spec.selector (together with spec.port), spec.serviceRef, or spec.remote");
         else if (spec.Selector is not null)
         {
             problems.AddRange(LabelSelectors.Problems(spec.Selector));
             if (spec.Port is not (>= 1 and <= 65535))
-                problems.Add($"spec.port is {spec.Port?.ToString() ?? "missing"}: specify the port that the pods listen on, 1 to 65535");
+                problems.Add($"spec.port is {spec.Port?.ToString() ?? "missing"}: specify the port that the pods listen on (1 to 65535)");
             if (spec.Server is not null || spec.TokenSecretRef is not null || spec.Replicas is not null)
                 problems.Add("spec.server, spec.tokenSecretRef and spec.replicas require spec.serviceRef: for pods with a sidecar, use annotations instead");
         }
@@ -59,7 +59,8 @@ internal static partial class PicoEndpointRules
             if (spec.Server is not null && !(Uri.TryCreate(spec.Server, UriKind.Absolute, out var server)
                 && server.Scheme is "ws" or "wss" or "http" or "https" && server.Host.Length > 0 && server.UserInfo.Length + server.Query.Length + server.Fragment.Length == 0))
             {
-                problems.Add($"spec.server is \"{UrlText.HideSecrets(spec.Server)}\": specify the upstream port of a server, such as wss://pico.example.com");
+                problems.Add(
+                    $"spec.server is \"{UrlText.HideSecrets(spec.Server)}\": specify the URL of a server's upstream port, such as wss://pico.example.com");
             }
 
             if (spec.TokenSecretRef is { } secret && (secret.Name is null || !DnsName().IsMatch(secret.Name)))
@@ -75,12 +76,12 @@ internal static partial class PicoEndpointRules
             ("tokenSecretRef", spec.TokenSecretRef), ("replicas", spec.Replicas), ("tls", spec.Tls), ("healthCheck", spec.HealthCheck),
         ];
         foreach (var (name, _) in ofAgents.Where(f => f.Value is not null))
-            problems.Add($"spec.{name} cannot be used with spec.remote: remove it, as it applies only to agents in this cluster");
+            problems.Add($"spec.{name} cannot be used with spec.remote: remove spec.{name}, which applies only to agents in this cluster");
         if (PicoEndpointPolicy.Of(spec) is { Host: EndpointPolicy.Local } or { Origin: EndpointPolicy.Local })
             problems.Add("spec.hostHeader and spec.origin cannot be 'local' when spec.remote is set, since only the agent knows its service's address: "
                 + "specify an explicit value, or set 'local' on the agent");
         if (spec.Service is { Port: not (>= 1 and <= 65535) } service)
-            problems.Add($"spec.service.port is {service.Port?.ToString() ?? "missing"}: specify the port that clients connect to, 1 to 65535");
+            problems.Add($"spec.service.port is {service.Port?.ToString() ?? "missing"}: specify the port that clients connect to (1 to 65535)");
         if (spec.Service?.From is { Count: 0 })
             problems.Add("spec.service.from is empty: specify peers as in a NetworkPolicy, or omit it to allow all clients");
     }
@@ -92,7 +93,7 @@ internal static partial class PicoEndpointRules
         if (health.Path is not null && !HealthPath().IsMatch(health.Path))
             problems.Add($"spec.healthCheck.path is \"{health.Path}\": specify an HTTP path that begins with /, or omit it to use a TCP check");
         if (health.Path is not null && spec.Protocol is "TCP" or "H2C" or "H2")
-            problems.Add($"spec.healthCheck.path requires HTTP or HTTPS: with {spec.Protocol}, omit it to use a TCP check");
+            problems.Add($"spec.healthCheck.path requires HTTP or HTTPS, but spec.protocol is {spec.Protocol}: omit the path to use a TCP check");
         foreach (var (name, value) in new[] { ("interval", health.Interval), ("timeout", health.Timeout) })
         {
             if (value is not null && !(Duration.TryParse(value, out var duration) && duration >= ShortestCheck && duration <= LongestCheck))

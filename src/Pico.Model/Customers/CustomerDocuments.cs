@@ -131,7 +131,7 @@ public static class CustomerDocuments
     // If a customer's two documents differ, the intent is unclear, so suspend the customer.
     private static CustomerRecord Join(CustomerRecord? first, CustomerRecord second)
     {
-        const string Twice = "it is defined twice: use one document per customer";
+        const string Twice = "the customer is defined twice: use one document per customer";
         if (first is null)
             return second;
         var joined = second with { Problems = [.. first.Problems.Union(second.Problems).Union([Twice])] };

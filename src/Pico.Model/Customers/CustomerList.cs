@@ -68,7 +68,8 @@ public sealed class CustomerList
             from credential in record.Credentials
             let other = HoldersOf(credential.Sha256).FirstOrDefault(holder => holder.Name != record.Name)
             where other is not null
-            select $"spec.credentials shares {credential.Fingerprint} with customer {other.Name}, so it is rejected for both: give each its own secret");
+            select $"spec.credentials shares {credential.Fingerprint} with customer {other.Name}, so that secret is rejected for both: "
+                + "give each customer its own secret");
     }
 
     private static IEnumerable<string> DigestLines(CustomerRecord record) =>

@@ -165,7 +165,8 @@ public static class CustomerRules
     {
         var policy = PolicyFields.Read(fields.Raw, fields.Path, isTcp, problems);
         if (policy.Host == EndpointPolicy.Local || policy.Origin == EndpointPolicy.Local)
-            problems.Add($"{fields.Path}: only the agent can resolve 'local': set explicit hostHeader and origin values, or set them in the agent's file");
+            problems.Add(
+                $"{fields.Path}: only the agent can resolve 'local': set explicit hostHeader and origin values, or set them in the agent's config file");
         if (policy.Check(isHttp: true) is { } problem)
             problems.Add($"{fields.Path}: {problem}");
         return policy;

@@ -19,7 +19,7 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
     public const string TargetForm = "ENDPOINT or ENDPOINT/HOST:PORT, such as acme-db or acme-net/db.corp:5432";
 
     /// <summary>The error message for a second <c>PORT=*</c>.</summary>
-    public const string OneForAll = "one port with * serves all targets, so specify * only once";
+    public const string OneForAll = "only one wildcard port (PORT=*) can be specified, because it already serves all targets";
 
     /// <summary>The URL path at which a forwarder with <c>PORT=*</c> returns a target's loopback address. <c>KEY/TARGET</c> follows it.</summary>
     public const string PagePath = "/ports/";
@@ -89,9 +89,9 @@ public sealed record ForwardedPort(IPEndPoint Listen, string EndpointId, string?
         if (IsForAll)
             return Listen is LocalhostEndPoint { Port: > 0 }
                 ? null
-                : "with *, addresses are assigned automatically; specify only a port from 1 to 65535, as in 15432=*";
+                : "for a wildcard port, addresses are assigned automatically; specify only a port from 1 to 65535, as in 15432=*";
         if (EndpointId.Contains('*', StringComparison.Ordinal))
-            return "* must be used alone, as in 15432=*; each request then names its endpoint and destination";
+            return "the wildcard '*' must be used alone, as in 15432=*; each request then names its endpoint and destination";
         if (!IsLabel(EndpointId))
             return "an endpoint ID has 1 to 63 characters from a-z, 0-9 and '-', beginning and ending with a letter or digit; a destination goes after a slash";
         return Destination is null || IsDestination(Destination) ? null : $"a destination must be {DestinationForm}";

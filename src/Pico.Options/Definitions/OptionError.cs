@@ -7,5 +7,5 @@ namespace Pico.Options.Definitions;
 public sealed record OptionError(string Key, string Value, string Allowed)
 {
     /// <inheritdoc/>
-    public override string ToString() => $"{Key}: '{Secrets.Hide(Value)}' is not allowed; {Allowed}";
+    public override string ToString() => $"{Key}: '{Secrets.Hide(Value)}' is not valid; expected {Allowed}";
 }

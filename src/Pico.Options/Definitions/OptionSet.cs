@@ -107,7 +107,7 @@ public sealed class OptionSet<T>
 
     /// <summary>Adds rules over the whole that give errors such as those of <see cref="Check(T)"/>.</summary>
     public OptionSet<T> Rules(Func<T, IEnumerable<OptionError>> errors) =>
-        Rules(target => errors(target).Select(e => (e.Key, $"'{Secrets.Hide(e.Value)}' is not allowed; allowed: {e.Allowed}")));
+        Rules(target => errors(target).Select(e => (e.Key, $"'{Secrets.Hide(e.Value)}' is not valid; expected {e.Allowed}")));
 
     /// <summary>
     /// Everything that is wrong with the values of <paramref name="target"/>, whoever has set them: each is looked at by itself. Rules over the whole are not asked, and no file is opened.

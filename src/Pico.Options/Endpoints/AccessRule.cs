@@ -8,7 +8,8 @@ namespace Pico.Options.Endpoints;
 public sealed record AccessRule
 {
     /// <summary>What is accepted, for messages.</summary>
-    public const string Expected = "token, basic, preflight and networks, joined by +, such as token+10.0.0.0/8; or a single value: open or nobody";
+    public const string Expected =
+        "'open', 'nobody', or any combination of 'token', 'basic', 'preflight' and IP networks joined by '+', such as token+10.0.0.0/8";
 
     // With host bits, a shorter prefix can only be a slip, such as /3 for /32.
     private const int ShortestIpv4Prefix = 8;

@@ -6,7 +6,7 @@ namespace Pico.Options.Endpoints;
 /// <summary>Reads the fields that make an <see cref="EndpointPolicy"/>, in a PicoEndpoint and in an entry of a customer's record.</summary>
 public static class PolicyFields
 {
-    private const string AccessKeys = "token, basic, preflight or networks";
+    private const string AccessKeys = "'token', 'basic', 'preflight' or 'networks'";
 
     private static readonly string[] SessionKeys = ["type", "sessionName"];
 
@@ -33,7 +33,7 @@ public static class PolicyFields
                 if (!policy.TrySet(setting.Name, value, out var changed, out var error))
                     found.Add($"{place}{error[setting.Name.Length..]}"); // replace the setting's name, which begins the error, with the field's path
                 else if (isTcp && setting.RefuseForTcp(changed) is not null)
-                    found.Add($"{place} applies only to HTTP, H2C and HTTPS: omit it with protocol TCP");
+                    found.Add($"{place} applies only to HTTP, H2C and HTTPS: omit it when the protocol is TCP");
                 else
                     policy = changed;
             }
@@ -66,7 +66,7 @@ public static class PolicyFields
         if (type is not (null or "Cookie" or "Header" or "Address"))
             problems.Add($"{path}.type is \"{type}\": expected Cookie, Header or Address");
         else if (type == "Address" && name is not null)
-            problems.Add($"{path}.sessionName applies only to Cookie and Header: omit it with Address");
+            problems.Add($"{path}.sessionName applies only to the Cookie and Header types: omit it when the type is Address");
         else if (!SessionRule.TryParse(text, out _))
             problems.Add($"{path}.sessionName is \"{name}\": expected "
                 + (type == "Header" ? "a header defined by the service, such as mcp-session-id" : "1 to 128 letters, digits, '-', '_' and '.'"));
@@ -80,7 +80,7 @@ public static class PolicyFields
     {
         if (access.ValueKind != JsonValueKind.Object || access.GetPropertyCount() == 0)
         {
-            problems.Add($"{path} has no rules: set {AccessKeys} in it, or omit it");
+            problems.Add($"{path} has no rules: set {AccessKeys}, or remove the field");
             return [];
         }
 

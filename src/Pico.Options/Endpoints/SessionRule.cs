@@ -9,7 +9,7 @@ namespace Pico.Options.Endpoints;
 public sealed record SessionRule(bool IsHeader, string Name)
 {
     /// <summary>What is accepted, for messages.</summary>
-    public const string Expected = "address, cookie, cookie:NAME, or header:NAME with a header defined by the service, such as header:mcp-session-id";
+    public const string Expected = "'address', 'cookie', 'cookie:NAME' or 'header:NAME' (for a header defined by the service, such as header:mcp-session-id)";
 
     private const int MaxName = 128;
 

@@ -48,7 +48,7 @@ internal static class SettingTable
     /// <summary>The rows, in the order in which a policy is written.</summary>
     public static SettingRow[] All { get; } =
     [
-        new("host", "hostHeader", "local, or a host with or without a port, such as localhost:5173")
+        new("host", "hostHeader", "'local' or a host with an optional port, such as localhost:5173")
         {
             Get = p => p.Host,
             Set = (p, v) => IsHost(v) ? p with { Host = v.ToLowerInvariant() } : null,
@@ -57,7 +57,7 @@ internal static class SettingTable
             Effect = ChangeRule.Widens, // a different Host header can reach a different site at the same address
             RefuseForTcp = p => p.Host is null ? null : ForHttp("host"),
         },
-        new("origin", "origin", "local, or a scheme and a host, such as http://localhost:5173")
+        new("origin", "origin", "'local' or a scheme and host, such as http://localhost:5173")
         {
             Get = p => p.Origin,
             Set = (p, v) => v.TrimEnd('/').ToLowerInvariant() is var origin && IsOrigin(origin) ? p with { Origin = origin } : null,
@@ -66,7 +66,7 @@ internal static class SettingTable
             Effect = ChangeRule.Widens, // the service may grant more to the new origin
             RefuseForTcp = p => p.Origin is null ? null : ForHttp("origin"),
         },
-        new("forwarded", "forwarded", "address")
+        new("forwarded", "forwarded", "'address'")
         {
             Get = p => p.ForwardsOnlyAddress ? "address" : null,
             Set = (p, v) => v.Equals("address", StringComparison.OrdinalIgnoreCase) ? p with { ForwardsOnlyAddress = true } : null,
@@ -82,7 +82,7 @@ internal static class SettingTable
             Merge = (a, b, _) => a with { Session = Either(a.Session, b.Session) },
             Override = (agents, declared) => agents with { Session = declared.Session ?? agents.Session },
             Effect = ChangeRule.Harmless("it only affects which of the endpoint's agents is chosen"),
-            RefuseForTcp = p => p.Session is { IsAddress: false } ? $"{ForHttp("this kind of session")}: use session=address" : null,
+            RefuseForTcp = p => p.Session is { IsAddress: false } ? $"{ForHttp("session persistence by cookie or header")}: use session=address" : null,
             Read = PolicyFields.ReadSession,
         },
         new("response-timeout", "responseTimeout", ExpectedTimeout)

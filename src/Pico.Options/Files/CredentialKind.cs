@@ -69,13 +69,16 @@ public sealed record CredentialKind(string Name, string Advice, bool IsPrivate =
             return new("an SSH private key", "convert a copy with 'ssh-keygen -p -m PKCS8 -f COPY', or create a key with 'pico token key'", IsPrivate: true);
         // The base64 of an SSH key begins with the name of its kind.
         if (Has("AAAAB3NzaC1") || Has("AAAAC3NzaC1") || Has("AAAAE2VjZHNh") || Has("@openssh.com AAAA"))
-            return new("an SSH public key", $"convert it with 'ssh-keygen -e -m PKCS8 -f FILE' for {PublicKeyFiles}");
+            return new("an SSH public key", $"convert it with 'ssh-keygen -e -m PKCS8 -f FILE' and pass the result to {PublicKeyFiles}");
         if (Has("{") && (Has("\"kty\"") || Has("\"keys\"")))
             return Jwk;
         if (Has("{") && Has("\"jwks_uri\""))
             return new("an issuer's discovery document", $"pass its jwks_uri value to {AnyPort}.jwks-url");
         if (Has("PRIVATE KEY-----"))
-            return new("a PEM private key", $"pass it to 'pico token mint --key' or a key-file option, and its public key ('openssl pkey -pubout -in FILE') to {PublicKeyFiles}", IsPrivate: true);
+            return new(
+                "a PEM private key",
+                $"pass it to 'pico token mint --key' or a key-file option, and its public key ('openssl pkey -pubout -in FILE') to {PublicKeyFiles}",
+                IsPrivate: true);
         if (Has("BEGIN CERTIFICATE REQUEST"))
             return new("a certificate signing request", "use the certificate that the CA issued for it");
         if (Has("BEGIN CERTIFICATE") || Has("END CERTIFICATE"))
@@ -92,7 +95,8 @@ public sealed record CredentialKind(string Name, string Advice, bool IsPrivate =
     // The members' tags tell the structures apart. Random bytes have one of these shapes less than once in a billion.
     private static CredentialKind? OfDer(ReadOnlySpan<byte> file) => Members(file) switch
     {
-        [Sequence, Bits] or [Integer, Integer] => new("a DER public key", $"convert it with 'openssl pkey -pubin -inform DER -in FILE' for {PublicKeyFiles}"),
+        [Sequence, Bits] or [Integer, Integer] =>
+            new("a DER public key", $"convert it with 'openssl pkey -pubin -inform DER -in FILE' and pass the result to {PublicKeyFiles}"),
         [Sequence, Sequence, Bits] => new("a DER certificate", "convert it with 'openssl x509 -inform DER -in FILE'"),
         [Identifier, Explicit] => new("a PKCS #7 certificate bundle", "convert it with 'openssl pkcs7 -inform DER -print_certs -in FILE'"),
         [Integer, Sequence] or [Integer, Sequence, Sequence] => new("a PFX (PKCS #12) file", "convert it with 'openssl pkcs12 -nodes -in FILE'", IsPrivate: true),

@@ -21,14 +21,14 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
     {
         if (value.ValueKind != JsonValueKind.Object)
         {
-            problems.Add($"{path} is {Show(value)}: expected an object with {string.Join(", ", known)}");
+            problems.Add($"{path} is {Show(value)}: expected an object with the fields {string.Join(", ", known)}");
             return false;
         }
 
         foreach (var field in value.EnumerateObject())
         {
             if (!known.Contains(field.Name))
-                problems.Add($"{path}.{Hide(field.Name)} is unknown: expected {string.Join(", ", known)}");
+                problems.Add($"{path}.{Hide(field.Name)} is unknown: expected one of {string.Join(", ", known)}");
         }
 
         return true;

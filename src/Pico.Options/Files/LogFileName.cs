@@ -11,10 +11,10 @@ public static class LogFileName
         {
             _ when name == LogOutput.StandardOutput => null,
             "off" or "none" or "false" or "no" or "disabled" or "null" or "0" => $"To disable the log, {toSwitchOff}",
-            "on" or "true" or "yes" or "enabled" or "1" or "-" or "console" or "stderr" or "stdout" => "For standard output, use stdout",
+            "on" or "true" or "yes" or "enabled" or "1" or "-" or "console" or "stderr" or "stdout" => "For standard output, use 'stdout'",
             _ => null,
         };
-        return advice is null ? null : $"the log goes to a file named '{name}'. {advice}. If you mean that file, use ./{name}";
+        return advice is null ? null : $"the log goes to a file named '{name}'. {advice}. If you intended that file name, use ./{name}";
     }
 
     // East Asian keyboards type full-width letters, so convert those to ASCII.

@@ -37,7 +37,7 @@ public static class PemCertificates
             return Read(file);
         throw new FormatException(InputFile.Decode(keyFile).Contains(Certificate, StringComparison.Ordinal)
             ? "the certificate and its key are swapped; exchange the two files"
-            : "it contains no PEM certificate: it is a PEM private key; specify the matching certificate");
+            : "it contains no PEM certificate, only a PEM private key; specify the matching certificate");
     }
 
     /// <summary>

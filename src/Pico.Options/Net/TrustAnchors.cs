@@ -85,7 +85,8 @@ public static class TrustAnchors
         (CertificateFault.Expired, _) => RefusedCertificateException.Expired,
         (CertificateFault.OtherName, _) => "its certificate is for a different name",
         (CertificateFault.Invalid, { ChainPolicy.ApplicationPolicy: [var usage] }) when (Flags(chain.ChainStatus) & ~NoRoot) == WrongUsage =>
-            $"its certificate is not valid for this use: it or its issuer lacks the {(usage.Value == ClientUsage ? "clientAuth" : "serverAuth")} usage",
+            "its certificate is not valid for this use: "
+                + $"the certificate or its issuer lacks the {(usage.Value == ClientUsage ? "clientAuth" : "serverAuth")} usage",
         (CertificateFault.Invalid, not null) => $"its certificate is not valid: {Flags(chain.ChainStatus) & ~NoRoot}",
         _ => "it presented no certificate",
     };

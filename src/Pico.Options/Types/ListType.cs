@@ -7,7 +7,7 @@ internal sealed class ListType<TItem>(OptionType<TItem> item) : OptionType<IRead
 {
     public override string Name => item.Name + ",…";
 
-    public override string Allowed => "a list, each item " + item.Allowed;
+    public override string Allowed => "a list in which each item is " + item.Allowed;
 
     public override bool IsList => true;
 

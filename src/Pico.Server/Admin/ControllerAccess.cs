@@ -26,7 +26,8 @@ internal static class ControllerAccess
         }
         else
         {
-            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", $"ServiceAccount {result.Token.Subject} does not match admin.controller-account.");
+            await Problem.WriteAsync(
+                context, StatusCodes.Status403Forbidden, "forbidden", $"ServiceAccount {result.Token.Subject} does not match admin.controller-account.");
         }
 
         return true;

@@ -18,7 +18,8 @@ internal static class OperatorGuard
     {
         if (IsFromAPage(context.Request))
         {
-            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", "This request is not allowed from a browser: use pico or curl.");
+            await Problem.WriteAsync(
+                context, StatusCodes.Status403Forbidden, "forbidden", "This request is not allowed from a browser: use the pico CLI or curl.");
             return;
         }
 

@@ -28,7 +28,11 @@ internal static class AuthProblems
         if (refused.Failure == TokenFailure.CustomersNotKnown)
             return Problem.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, "customers_not_known", refused.Reason);
         if (refused.LacksKeys)
-            return Problem.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, "not_ready", "This server cannot fetch its keys. Check its log.");
+        {
+            return Problem.WriteAsync(
+                context, StatusCodes.Status503ServiceUnavailable, "not_ready", "This server cannot fetch its token verification keys. Check the server's log.");
+        }
+
         context.Response.Headers.WWWAuthenticate = Challenge(refused);
         return Problem.WriteAsync(context, StatusCodes.Status401Unauthorized, Code(refused.Failure), refused.Reason);
     }

@@ -149,7 +149,7 @@ internal static class ClaimReader
         {
             (null, TokenClaims.Endpoints) => (reading with { Endpoints = EndpointPatterns.None }, "is invalid, so the token permits no endpoints"),
             (null, _) => (reading, "is invalid, so it restricts nothing"),
-            (_, TokenClaims.Endpoints) => (narrowed, "is a nonstandard spelling, so it can only restrict access and cannot grant private endpoints"),
+            (_, TokenClaims.Endpoints) => (narrowed, "is a nonstandard spelling, so it can only restrict access and cannot grant access to private endpoints"),
             _ => (narrowed, "is a nonstandard spelling"),
         };
         return Warn(result, $"{written} {effect}: use {Example(meant)}");
@@ -196,7 +196,7 @@ internal static class ClaimReader
             TokenClaims.CutOff => !reading.CutsOff,
             _ => false,
         };
-        return isLacking ? $"{Quote(claim.Name)} restricts nothing outside 'pico': use {Example(meant!)}" : null;
+        return isLacking ? $"{Quote(claim.Name)} restricts nothing outside the 'pico' claim: use {Example(meant!)}" : null;
     }
 
     // JSON may have a key twice, and a look-up by name finds the last one.
@@ -261,7 +261,7 @@ internal static class ClaimReader
         reading.Warnings.Count < MaxWarnings ? reading with { Warnings = [.. reading.Warnings, warning] } : reading;
 
     private static string Unknown(string written) =>
-        $"{written} is unknown, so it restricts nothing: the keys of 'pico' are {string.Join(", ", TokenClaims.All)}";
+        $"{written} is unknown, so it restricts nothing: the valid keys in 'pico' are {string.Join(", ", TokenClaims.All)}";
 
     private static string Example(string claim) =>
         $"{{\"pico\": {{\"{claim}\": " + claim switch { TokenClaims.Endpoints => "[\"ID\"]", TokenClaims.CutOff => "true", _ => "NUMBER" } + "}}";

@@ -32,7 +32,7 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Cus
     /// </summary>
     public string? ExplainAudience(string authorization) =>
         Says(authorization, token => token.Claim("sub")?.StartsWith("system:serviceaccount:", StringComparison.Ordinal) == true)
-            ? $"This ServiceAccount token is not accepted, because its audience is not '{settings.ClientAudience}'. Project a token with that audience."
+            ? $"This ServiceAccount token is not accepted, because its audience is not '{settings.ClientAudience}'. Use a projected token with that audience."
             : null;
 
     /// <summary>Verifies an <c>Authorization</c> value for which <see cref="Judges"/> is true.</summary>
@@ -57,8 +57,8 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Cus
 
     /// <summary>Why <paramref name="token"/> does not reach <paramref name="endpointId"/>. The text is the same whether or not that exists.</summary>
     public static string ExplainUnlisted(VerifiedToken token, string endpointId) =>
-        $"no PicoCustomer with endpoint '{endpointId}' lists {token.Account}. Check the ID's spelling, and that its PicoCustomer still exists. "
-        + $"If it does, add the account to its spec: clients: [{token.Account}]";
+        $"no PicoCustomer with endpoint '{endpointId}' lists {token.Account}. Check that the ID is spelled correctly and that its PicoCustomer still exists. "
+        + $"If it does, add 'clients: [{token.Account}]' to the PicoCustomer's spec";
 
     private static bool Says(string authorization, Func<DecodedToken, bool> condition)
     {

@@ -44,7 +44,9 @@ internal sealed class EndpointPatterns
             // What stands before the star must be able to begin an endpoint ID.
             if (!(isPrefix ? text.Length == 0 || EndpointId.IsValid(text + "a") : EndpointId.IsValid(text)))
             {
-                wrong = $"pico.endpoints contains '{(value.Length > 80 ? value[..80] : value)}', which is neither an endpoint ID ({EndpointId.Rule}) nor a prefix such as 'team-a-*'";
+                wrong =
+                    $"pico.endpoints contains '{(value.Length > 80 ? value[..80] : value)}', "
+                    + $"which is neither an endpoint ID ({EndpointId.Rule}) nor a prefix such as 'team-a-*'";
                 return false;
             }
 

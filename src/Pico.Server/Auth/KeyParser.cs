@@ -69,7 +69,7 @@ internal static class KeyParser
         catch (Exception e) when (e is ArgumentException or JsonException)
         {
             var cause = CredentialKind.Of(Encoding.UTF8.GetBytes(json)) is { } kind && kind != CredentialKind.Jwk ? $"it is {kind.Name}; {kind.Advice}"
-                : e is JsonException at ? $"invalid JSON at line {at.LineNumber + 1}, column {at.BytePositionInLine + 1}; check the commas and quotes before it"
+                : e is JsonException at ? $"invalid JSON at line {at.LineNumber + 1}, column {at.BytePositionInLine + 1}; check the preceding commas and quotes"
                 : "expected an object with a 'keys' array";
             throw new FormatException($"this is not a valid JSON Web Key Set (RFC 7517): {cause}", e);
         }
@@ -124,7 +124,12 @@ internal static class KeyParser
         // The library would take the key from a certificate beside it, as another kind. The members of the key itself are there in any case (RFC 7518 section 6.3.1).
         key.X5c.Clear();
         if (!JsonWebKeyConverter.TryConvertToSecurityKey(key, out var converted) || converted is not (RsaSecurityKey or ECDsaSecurityKey or SymmetricSecurityKey))
-            throw new FormatException($"its key type is not supported (kty '{key.Kty}'{(string.IsNullOrEmpty(key.Crv) ? "" : $", crv '{key.Crv}'")}); expected RSA, EC on P-256, P-384 or P-521, or oct");
+        {
+            throw new FormatException(
+                $"its key type is not supported (kty '{key.Kty}'{(string.IsNullOrEmpty(key.Crv) ? "" : $", crv '{key.Crv}'")}); expected 'RSA', "
+                + "'EC' (P-256, P-384 or P-521) or 'oct'");
+        }
+
         converted.KeyId = key.KeyId;
         return Problem(converted) is { } problem ? throw new FormatException(problem) : converted;
     }
@@ -194,7 +199,8 @@ internal static class KeyParser
         null => "a public key or certificate is neither RSA nor EC",
         RsaSecurityKey { KeySize: < MinRsaBits } => $"an RSA key has {key.KeySize} bits; at least {MinRsaBits} are required",
         ECDsaSecurityKey when key.KeySize is not (256 or 384 or 521) => $"an EC key uses a {key.KeySize}-bit curve; P-256, P-384 or P-521 is required",
-        SymmetricSecurityKey { KeySize: < SharedSecret.MinBytes * 8 } => $"a shared secret has {key.KeySize / 8} bytes; at least {SharedSecret.MinBytes} are required",
+        SymmetricSecurityKey { KeySize: < SharedSecret.MinBytes * 8 } =>
+            $"a shared secret has {key.KeySize / 8} bytes; at least {SharedSecret.MinBytes} are required",
         _ => null,
     };
 }

@@ -108,7 +108,7 @@ internal sealed partial class RevokedList : IDisposable
             _ofFile = ofFile ?? _ofFile;
             _lines = [.. _ofFile, .. RevokedReader.Read(_feed.Text ?? "")];
             _undecodable = Array.Find(_lines, line => line.IsUndecodable) is { } first
-                ? $"line {first.Number} may not revoke its token, because {first.Doubt}"
+                ? $"line {first.Number} might not revoke the intended token, because {first.Doubt}"
                 : null;
             WarnOfDoubts();
             var digest = ListDigest.Of(_lines.SelectMany(line => line.DigestNames).Distinct());

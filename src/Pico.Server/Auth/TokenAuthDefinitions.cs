@@ -36,7 +36,7 @@ public static class TokenAuthDefinitions
             "JSON Web Key Set URL. Refetched when a token's key is unknown. Cached keys are used during outages.")
         .Add(
             $"{prefix}.algorithms", OptionTypes.List(Algorithm), o => o.Algorithms, (o, v) => o.Algorithms = v,
-            "Accepted signature algorithms.", defaultText: "any matching the keys")
+            "Accepted signature algorithms.", defaultText: "all that the keys support")
         .Add(
             $"{prefix}.issuer", OptionTypes.AnyText, o => o.Issuer, (o, v) => o.Issuer = v,
             "Required issuer (iss), if set.")

@@ -11,7 +11,11 @@ internal static class TokenAuthRules
         Try($"{prefix}.secret", "(not shown)", () => options.Secret.Length == 0 ? null : SharedSecret.OfOption(options.Secret, []));
         Try($"{prefix}.public-key", "(PEM text)", () => options.PublicKey.Length == 0 ? null : KeyParser.Pem(options.PublicKey));
         if (!options.HasKeys && !hasOtherKeys && (options.Issuer.Length > 0 || options.Audience.Length > 0 || options.RequireEndpoints))
-            errors.Add(new($"{prefix}.issuer", options.Issuer, $"only with a key ({prefix}.secret, .public-key or similar); otherwise no token is required"));
+        {
+            errors.Add(new(
+                $"{prefix}.issuer", options.Issuer,
+                $"a verification key to go with this option ({prefix}.secret, {prefix}.public-key or similar); without a key, no token is required"));
+        }
 
         void Try(string key, string shown, Func<object?> parse)
         {

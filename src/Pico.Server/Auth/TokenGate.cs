@@ -176,7 +176,7 @@ internal sealed class TokenGate : IAsyncDisposable
 
     private async ValueTask<TokenResult> VerifySecretAsync(string secret, CancellationToken cancellationToken) => Customers.IsEnabled
         ? await Customers.VerifyAsync(secret, cancellationToken)
-        : TokenResult.Refused(TokenFailure.UnknownSecret, "the token is a customer's secret, but this port has no PicoCustomers");
+        : TokenResult.Refused(TokenFailure.UnknownSecret, "the token is a customer's secret, but no PicoCustomers are configured for this port");
 
     private async ValueTask<TokenResult> VerifyJwtAsync(string token, CancellationToken cancellationToken)
     {

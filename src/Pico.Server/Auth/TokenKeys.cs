@@ -218,7 +218,9 @@ internal sealed class TokenKeys : IAsyncDisposable
         var text = Cause.Of(cause).TrimEnd('.');
         if (failure.HttpRequestError != HttpRequestError.SecureConnectionError)
             return failure.Message.Contains(text, StringComparison.Ordinal) ? failure.Message : text;
-        var advice = cause is AuthenticationException ? " If the issuer uses a private CA, set the variable SSL_CERT_FILE to a PEM file with that CA." : "";
+        var advice = cause is AuthenticationException
+            ? " If the issuer uses a private CA, set the environment variable SSL_CERT_FILE to a PEM file that contains the CA certificate."
+            : "";
         return $"the TLS handshake failed: {text}.{advice}";
     }
 

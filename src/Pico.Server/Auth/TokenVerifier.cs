@@ -77,7 +77,10 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
 
         // Compared with case, as RFC 7515 says: 'Rs256' is another algorithm, and so is 'RSA256'.
         if (!_algorithms.Contains(parsed.Alg))
-            return Refused(TokenFailure.Algorithm, $"the token's algorithm '{Cut(parsed.Alg ?? "")}' is not accepted; expected one of {string.Join(", ", _algorithms)}");
+        {
+            return Refused(
+                TokenFailure.Algorithm, $"the token's algorithm '{Cut(parsed.Alg ?? "")}' is not accepted; expected one of {string.Join(", ", _algorithms)}");
+        }
 
         return VerifyAsync(parsed);
 

@@ -12,9 +12,11 @@ internal static class ClusterDefinitions
 
     public static OptionSet<ClusterOptions> All { get; } = new OptionSet<ClusterOptions>()
         .Add(
-            "cluster.join", OptionTypes.List(OptionTypes.MatchingInForce("host[:port]", "a hostname or IP address, with an optional port", t => DialAddress.TryParse(t, out _))), o => o.Join, (o, v) => o.Join = v,
+            "cluster.join",
+            OptionTypes.List(OptionTypes.MatchingInForce(
+                "host[:port]", "a hostname or IP address, with an optional port", t => DialAddress.TryParse(t, out _))), o => o.Join, (o, v) => o.Join = v,
             "Addresses or DNS names of servers to join; may include this server. All addresses are tried repeatedly. The default port comes from "
-            + "cluster.bind-addr. Set this on every server.")
+            + "cluster.bind-addr. Set this option on every server.")
         .Add(
             "cluster.join-timeout", OptionTypes.Duration(TimeSpan.Zero), o => o.JoinTimeout, (o, v) => o.JoinTimeout = v,
             "How long to wait for peers before becoming ready; discovery continues afterward. The server stays unready if it finds a peer "
@@ -23,12 +25,15 @@ internal static class ClusterDefinitions
             "cluster.bind-addr", OptionTypes.OptionalAddress, o => o.BindAddress, (o, v) => o.BindAddress = v,
             "Gossip address (UDP and TCP), for servers only. If the port is taken, a server without cluster.join or cluster.kubernetes runs alone.")
         .Add(
-            "cluster.advertise-addr", OptionTypes.MatchingInForce("address[:port]", "an IP address that other servers can reach, with an optional port (IPv6 in brackets if a port follows)", AdvertiseOption.IsValid), o => o.AdvertiseAddress, (o, v) => o.AdvertiseAddress = v,
-            "Address advertised to other servers.", defaultText: "the bound address, or else the local address on the route to the first peer")
+            "cluster.advertise-addr",
+            OptionTypes.MatchingInForce(
+                "address[:port]", "an IP address that other servers can reach, with an optional port (IPv6 in brackets if a port follows)",
+                AdvertiseOption.IsValid), o => o.AdvertiseAddress, (o, v) => o.AdvertiseAddress = v,
+            "Address advertised to other servers.", defaultText: "the bound address, or else the local address used to reach the first peer")
         .Add(
             "cluster.key", OptionTypes.AnyText, o => o.Key, (o, v) => o.Key = v,
             "Shared key that encrypts and authenticates gossip: 32 bytes in base64 (openssl rand -base64 32). Without a key, anyone who can reach the port "
-            + "can join. If cluster.join and cluster.kubernetes are also unset, only private networks can join (or only this host, if tokens are "
+            + "can join. If cluster.join and cluster.kubernetes are also unset, only hosts on private networks can join (or only this host, if tokens are "
             + "required).", secret: true)
         .Add(
             "cluster.key-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.KeyFiles, (o, v) => o.KeyFiles = v,

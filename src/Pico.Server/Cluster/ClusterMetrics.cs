@@ -52,14 +52,18 @@ internal sealed class ClusterMetrics
         meter.CreateObservableCounter("pico.relays.opened", () => Volatile.Read(ref _relays), "{stream}", "Streams relayed for other servers.");
         _relaysRefused = meter.CreateCounter<long>("pico.relays.refused", "{stream}", "Streams that this server refused to relay.");
 
-        meter.CreateObservableCounter("pico.relay.bytes", () => Both(Traffic.Received, Traffic.Sent), "By", "Bytes relayed for other servers, sent to or received from services.");
+        meter.CreateObservableCounter(
+            "pico.relay.bytes", () => Both(Traffic.Received, Traffic.Sent), "By", "Bytes relayed to or from services for other servers.");
 
         meter.CreateObservableGauge("pico.gossip.members", MeasureMembers, "{node}", "Known servers, including this one.");
         meter.CreateObservableCounter("pico.gossip.packets", () => Both(_gossip?.Counters.PacketsReceived, _gossip?.Counters.PacketsSent), "{packet}", "Gossip packets.");
         meter.CreateObservableCounter("pico.gossip.bytes", () => Both(_gossip?.Counters.BytesReceived, _gossip?.Counters.BytesSent), "By", "Gossip bytes.");
         meter.CreateObservableCounter("pico.gossip.syncs", MeasureSyncs, "{sync}", "State syncs over TCP.");
-        meter.CreateObservableCounter("pico.gossip.suspicions", () => _gossip?.Counters.Suspicions ?? 0, "{suspicion}", "Times this server suspected a member after a failed probe.");
-        meter.CreateObservableCounter("pico.gossip.refutations", () => _gossip?.Counters.Refutations ?? 0, "{refutation}", "Times this server refuted a report of its failure.");
+        meter.CreateObservableCounter(
+            "pico.gossip.suspicions", () => _gossip?.Counters.Suspicions ?? 0, "{suspicion}",
+            "Times this server marked a member as suspect after a failed probe.");
+        meter.CreateObservableCounter(
+            "pico.gossip.refutations", () => _gossip?.Counters.Refutations ?? 0, "{refutation}", "Times this server refuted a report of its failure.");
         meter.CreateObservableCounter("pico.gossip.dropped", MeasureDropped, "{packet}", "Gossip packets and connections dropped unread.");
     }
 

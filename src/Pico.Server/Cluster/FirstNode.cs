@@ -64,7 +64,10 @@ internal sealed partial class FirstNode(
             _greetings = new GreetingReader(keys.Read()); // if keys that are wanted are missing, nobody is to join without them
             var door = GossipDoor.Open(GossipStarter.Wanted(options)); // 1
             _address = door.Address;
-            LogOpen(_address, guard.Scope == JoinScope.ThisMachine ? "from this host only, or from any host if all servers share a gossip key (cluster.key-files)" : "start them with --cluster.join and this machine's name or address");
+            LogOpen(
+                _address, guard.Scope == JoinScope.ThisMachine
+                    ? "from this host only, or from any host if all servers share a gossip key (cluster.key-files)"
+                    : "start them with --cluster.join and this machine's name or address");
             _waiting = WaitAsync(door, _address);
         }
         catch (SocketException exception)

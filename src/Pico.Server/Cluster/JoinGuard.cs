@@ -56,7 +56,13 @@ internal sealed partial class JoinGuard
         var told = Volatile.Read(ref _toldAt);
         var now = _time.GetTimestamp();
         if ((told == 0 || _time.GetElapsedTime(told, now) >= Quiet) && Interlocked.CompareExchange(ref _toldAt, now, told) == told)
-            LogRefused(plain, Scope == JoinScope.ThisMachine ? "only servers on this host can join, because this server requires credentials or serves only localhost" : "only loopback and private networks can join this server");
+        {
+            LogRefused(
+                plain, Scope == JoinScope.ThisMachine
+                    ? "only servers on this host can join, because this server requires credentials or serves only localhost"
+                    : "only loopback and private networks can join this server");
+        }
+
         return false;
     }
 

@@ -64,7 +64,8 @@ public sealed partial class PicoServer : IAsyncDisposable
     public IPEndPoint ClusterAddress => _app?.Services.GetRequiredService<ICluster>().Address ?? throw new InvalidOperationException("The gossip port is closed.");
 
     /// <summary>Completes when an operator has asked on the admin port for the node's end: the owner then calls <see cref="StopAsync"/>.</summary>
-    public Task DrainRequested => _app?.Services.GetRequiredService<NodeLifecycle>().DrainRequested ?? throw new InvalidOperationException("The server has not been started.");
+    public Task DrainRequested => _app?.Services.GetRequiredService<NodeLifecycle>().DrainRequested
+        ?? throw new InvalidOperationException("The server has not been started.");
 
     /// <summary>Why the node itself has asked for its end (<see cref="DrainRequested"/>); null if it has not.</summary>
     public string? Failure => _app?.Services.GetRequiredService<NodeLifecycle>().Failure;

@@ -24,7 +24,8 @@ internal sealed partial class PortAdmission(
 
     private readonly List<Socket> _adminInReserve = []; // only the admin port's accept loop uses it
     private readonly string _noMemory = $"all connections combined: the process is near its memory limit of {MemoryReserve.Limit >> 20} MiB";
-    private readonly string _noDescriptors = $"all connections combined: the process is near its limit of {FileDescriptors.Limit} file descriptors (ulimit -n, LimitNOFILE)";
+    private readonly string _noDescriptors =
+        $"all connections combined: the process is near its limit of {FileDescriptors.Limit} file descriptors (ulimit -n, LimitNOFILE)";
 
     /// <summary>Completes when <paramref name="port"/> may accept. Until then connections wait in the kernel's queue.</summary>
     public Task WhenOpen(ServerPort port) => port.IsForClients ? lifecycle.TakesClients : Task.CompletedTask;

@@ -33,7 +33,7 @@ public static class ServerDefinitions
             + "closes connections idle for three minutes, and exits when none remain.")
         .Add(
             "drain-delay", OptionTypes.Duration(TimeSpan.Zero), o => o.DrainDelay, (o, v) => o.DrainDelay = v,
-            "How long a stopping server accepts connections after /ready fails, so that load balancers notice (HAProxy's default checks need 6 s). "
+            "How long a stopping server accepts connections after /ready fails, giving load balancers time to notice (HAProxy's default checks need 6 s). "
             + "The delay can triple if clients keep arriving, and counts toward the grace period.")
         .Rules(ServerOptionsValidator.Validate);
 }

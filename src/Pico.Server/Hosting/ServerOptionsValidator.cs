@@ -32,7 +32,8 @@ public static class ServerOptionsValidator
         {
             errors.Add(new(
                 "proxy.tls-passthrough-bind-addr", proxy.TlsPassthroughBindAddress,
-                "no value if proxy.auth is set: passthrough clients cannot send a token; to allow them, set proxy.allow-unauthenticated-tls-passthrough"));
+                "an empty value when proxy.auth is set, because passthrough clients cannot send a token. To allow them anyway, "
+                + "set proxy.allow-unauthenticated-tls-passthrough"));
         }
 
         TokenAuthRules.Check(upstream.Auth, "upstream.auth", errors);
@@ -40,7 +41,12 @@ public static class ServerOptionsValidator
         TokenAuthRules.Check(options.Admin.Auth, "admin.auth", errors);
         CheckClientAudience(options, errors);
         if (proxy.ProxyProtocolFromHttpProxy && (!(proxy.ProxyProtocol || proxy.PortsFile.Length > 0 || proxy.Ports.Any(p => p.ProxyProtocol)) || proxy.TrustedProxies.Count == 0))
-            errors.Add(new("proxy.proxy-protocol-from-http-proxy", "true", "true only with proxy.proxy-protocol and proxy.trusted-proxies, which identify the proxy"));
+        {
+            errors.Add(new(
+                "proxy.proxy-protocol-from-http-proxy", "true",
+                "'false', unless both proxy.proxy-protocol and proxy.trusted-proxies are set to identify the proxy"));
+        }
+
         ClusterRules.Check(options.Cluster, errors);
 
         // One that is named already is not named again.
@@ -59,7 +65,10 @@ public static class ServerOptionsValidator
             .. upstream.Issuers.Select(issuer => issuer.Tokens.Audience),
         ];
         if (audience.Length > 0 && others.Any(other => other.TrimEnd('/') == audience.TrimEnd('/')))
-            errors.Add(new("proxy.client-audience", audience, "a unique audience: this one is used by other clients, agents, operators or the controller"));
+        {
+            errors.Add(new(
+                "proxy.client-audience", audience, "a unique audience (this audience is already used by other clients, agents, operators or the controller)"));
+        }
     }
 
     private static void CheckAddresses(ServerOptions options, List<OptionError> errors)
@@ -80,13 +89,13 @@ public static class ServerOptionsValidator
             if (!BindAddress.TryParse(value, out var address))
                 errors.Add(new(key, value, BindAddress.Rule));
             else if (address.EndPoint.Port != 0 && !taken.TryAdd(address.EndPoint, key))
-                errors.Add(new(key, value, $"a unique address: {taken[address.EndPoint]} already uses this one"));
+                errors.Add(new(key, value, $"a unique address ({taken[address.EndPoint]} already uses this address)"));
         }
 
         foreach (var port in options.Proxy.Ports)
         {
             if (BindAddress.TryParse(port.Listen, out var address) && taken.TryGetValue(address.EndPoint, out var key))
-                errors.Add(new("proxy.ports", PortSpecs.Format(port), $"a unique address: {key} already uses this one"));
+                errors.Add(new("proxy.ports", PortSpecs.Format(port), $"a unique address ({key} already uses this address)"));
         }
     }
 }

@@ -36,7 +36,7 @@ internal static class LimitDefinitions
             "Maximum tunnels per token (identified by jti, otherwise iss and sub). 0: no limit.")
         .Add(
             "upstream.max-endpoints-per-tunnel", OptionTypes.Number(0, int.MaxValue), o => o.EndpointsPerTunnel, (o, v) => o.EndpointsPerTunnel = v,
-            "Maximum endpoints per tunnel. Only excess registrations are refused. 0: no limit.")
+            "Maximum endpoints per tunnel. Excess registrations are refused; the tunnel stays open. 0: no limit.")
         .Add(
             "upstream.max-streams-per-tunnel", OptionTypes.Number(0, int.MaxValue), o => o.StreamsPerTunnel, (o, v) => o.StreamsPerTunnel = v,
             "Maximum streams per tunnel. Excess streams use another tunnel or get 503. 0: no limit.")

@@ -30,7 +30,7 @@ internal static class ProxyDefinitions
         .Add(
             "proxy.service-ports", OptionTypes.Matching("range", "a range of ports such as 20000-29999, or '' for none", text => text.Length == 0 || PortRange.TryParse(text, out _)),
             o => o.ServicePorts, (o, v) => o.ServicePorts = v,
-            "Ports that remote PicoEndpoints in the servers' namespace may open. Requires permission to list and watch picoendpoints there.")
+            "Ports that remote PicoEndpoints in the servers' namespace may open. Requires permission to list and watch those PicoEndpoints.")
         .Add(
             "proxy.tls-passthrough-bind-addr", OptionTypes.OptionalAddress, o => o.TlsPassthroughBindAddress, (o, v) => o.TlsPassthroughBindAddress = v,
             "Address that routes TLS connections to TCP endpoints by SNI, without decrypting them. Disabled if unset.")
@@ -43,7 +43,7 @@ internal static class ProxyDefinitions
             "Route the host ID.DOMAIN to endpoint ID. If unset, the host's first label is used. The x-pico-endpoint header takes precedence.")
         .Add(
             "proxy.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
-            "Networks whose X-Forwarded-* and Forwarded headers are trusted and passed on. Other senders' headers are replaced.")
+            "Networks whose X-Forwarded-* and Forwarded headers are trusted and passed on. From other senders, these headers are replaced.")
         .Add(
             "proxy.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,
             "Require a PROXY protocol header (v1 or v2). Applies to proxy.trusted-proxies if set, otherwise to all connections.")
@@ -55,7 +55,8 @@ internal static class ProxyDefinitions
             "Total timeout for opening a stream to the service. If an upstream is silent for a third of this time, another is tried in parallel.")
         .Add(
             "proxy.restart-wait", OptionTypes.Duration(TimeSpan.Zero, TimeSpan.FromMinutes(5), zero: "no wait"), o => o.RestartWait, (o, v) => o.RestartWait = v,
-            "How long a request waits for an endpoint that has just lost its last agent, or whose service refuses connections. Once an outage lasts twice this long, requests fail immediately.")
+            "How long a request waits for an endpoint that has just lost its last agent, or whose service refuses connections. "
+            + "Once an outage lasts twice this long, requests fail immediately.")
         .Add(
             "proxy.request-head-timeout", OptionTypes.Duration(TimeSpan.Zero, zero: "no limit"), o => o.RequestHeadTimeout, (o, v) => o.RequestHeadTimeout = v,
             "Timeout for receiving request headers.")
@@ -96,7 +97,7 @@ internal static class ProxyDefinitions
             "Let CORS preflight requests bypass proxy.auth if the endpoint sets access=preflight, even on ports that require tokens.")
         .Add(
             "proxy.send-subject", OptionTypes.Switch, o => o.SendSubject, (o, v) => o.SendSubject = v,
-            "Send each TCP client's token subject to the agent for connection logging. Subjects can be personal data.")
+            "Send each TCP client's token subject to the agent's connection log. Subjects may contain personal data.")
         .Include(AccessLogDefinitions.All, o => o.AccessLog)
         .Include(LimitDefinitions.OfProxy, o => o.Limits);
 

@@ -83,12 +83,12 @@ internal sealed partial class TcpAdmission(
     {
         ProxyError.EndpointNotPermitted when facts.Admitted.IsAccount =>
             $"endpoint_not_permitted: {ClientAccounts.ExplainUnlisted(facts.Token.Token!, PrintableText.Of(endpointId))}",
-        ProxyError.NoAvailableUpstreams when facts.Admitted.IsAccount => $"No agent with the customer's secret serves endpoint '{endpointId}'.",
+        ProxyError.NoAvailableUpstreams when facts.Admitted.IsAccount => $"No agent that uses the customer's secret serves endpoint '{endpointId}'.",
         ProxyError.Unauthorized when facts.PortNeedsToken => $"unauthorized: a token is required for '{endpointId}'.",
         ProxyError.EndpointNotPermitted when facts.PortNeedsToken =>
             $"endpoint_not_permitted: the token does not permit '{endpointId}'; it permits {facts.Token.Token!.Endpoints}.",
-        ProxyError.Unauthorized or ProxyError.EndpointNotPermitted => $"unauthorized: the endpoint '{endpointId}' requires a token that permits it.",
-        ProxyError.AddressNotPermitted => $"address_not_permitted: the endpoint '{endpointId}' does not allow {facts.Client}.",
+        ProxyError.Unauthorized or ProxyError.EndpointNotPermitted => $"unauthorized: the endpoint '{endpointId}' requires a token that grants access to it.",
+        ProxyError.AddressNotPermitted => $"address_not_permitted: the endpoint '{endpointId}' does not allow connections from {facts.Client}.",
         ProxyError.InvalidEndpoint => $"'{endpointId}' is not a valid endpoint ID: expected {EndpointId.Rule}.",
         ProxyError.ProtocolMismatch => $"The endpoint '{endpointId}' uses HTTP, not TCP. Connecting to it requires a token that lists its exact ID. "
             + "For a database, use a tcp:// address in the agent.",
@@ -118,7 +118,11 @@ internal sealed partial class TcpAdmission(
         // Door clients are exempt, because SOCKS5 and CONNECT always require a destination.
         var hasChosen = caller is { Entrance: TcpEntrance.Forward, Destination: not null };
         if (hasChosen && (verdict.Error == ProxyError.ProtocolMismatch || (verdict.Error == ProxyError.None && endpoint!.IgnoresDestinations)))
-            return new(default, default, ProxyError.ProtocolMismatch, $"'{endpointId}' is not a proxy:// endpoint, so it accepts no destination.", endpoint);
+        {
+            return new(
+                default, default, ProxyError.ProtocolMismatch, $"'{endpointId}' is not a proxy:// endpoint, so a destination cannot be specified.", endpoint);
+        }
+
         if (verdict.Error != ProxyError.None)
         {
             var note = access.Explain(facts, verdict);

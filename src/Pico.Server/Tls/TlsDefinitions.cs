@@ -20,5 +20,6 @@ internal static class TlsDefinitions
             $"{prefix}.client-auth",
             OptionTypes.Choice(("auto", TlsClientAuth.Auto), ("off", TlsClientAuth.Off), ("request", TlsClientAuth.Request), ("require", TlsClientAuth.Require)),
             o => o.ClientAuth, (o, v) => o.ClientAuth = v,
-            "Client certificates (mTLS): 'require', 'request' (verified if sent) or 'off'. 'auto' means 'require' if client-ca-file is set, otherwise 'off'." + aboutClientAuth);
+            "Client certificates (mTLS): 'require', 'request' (verified if sent) or 'off'. 'auto' means 'require' if client-ca-file is set, "
+            + "otherwise 'off'." + aboutClientAuth);
 }

@@ -13,12 +13,17 @@ internal static class TlsRules
         if (options.CertificateFile.Length > 0 && options.KeyFile.Length == 0)
             errors.Add(new($"{prefix}.key-file", options.KeyFile, "the certificate's private key file (PEM)"));
         if (options.KeyFile.Length > 0 && options.CertificateFile.Length == 0)
-            errors.Add(new($"{prefix}.certificate-file", options.CertificateFile, "the key's certificate chain file (PEM)"));
+            errors.Add(new($"{prefix}.certificate-file", options.CertificateFile, "the certificate chain file (PEM) that matches the private key"));
         if (options.ClientCaFile.Length > 0 && !options.IsEnabled)
-            errors.Add(new($"{prefix}.client-ca-file", options.ClientCaFile, $"a file only if {prefix}.certificate-file is set: client certificates require TLS"));
+        {
+            errors.Add(new(
+                $"{prefix}.client-ca-file", options.ClientCaFile,
+                $"an empty value unless {prefix}.certificate-file is set, because client certificates require TLS"));
+        }
+
         if (options.ClientAuth is TlsClientAuth.Request or TlsClientAuth.Require && options.ClientCaFile.Length == 0)
             errors.Add(new($"{prefix}.client-auth", options.ClientAuth.ToString().ToLowerInvariant(),
-                $"'request' or 'require' only with {prefix}.client-ca-file"));
+                $"'auto' or 'off', because 'request' and 'require' need {prefix}.client-ca-file"));
         if (errors.Count > before || !options.IsEnabled)
             return;
 

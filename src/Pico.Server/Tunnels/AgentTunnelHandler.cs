@@ -165,7 +165,7 @@ internal sealed partial class AgentTunnelHandler(
         Task ended = tunnel.Connection.Completion;
         await ended.WaitAsync(LongestCheck, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!ended.IsCompleted)
-            tunnel.End(TunnelError.HandshakeTimeout, $"A tunnel opened for a check is limited to {LongestCheck.TotalSeconds} s.");
+            tunnel.End(TunnelError.HandshakeTimeout, $"A tunnel opened by the 'check' command is closed after {LongestCheck.TotalSeconds} s.");
     }
 
     // So an agent that stops learns whether anybody waits for its end.

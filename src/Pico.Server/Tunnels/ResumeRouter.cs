@@ -89,18 +89,18 @@ internal sealed partial class ResumeRouter
         if (nodeId == _node.Id)
             return (null, ResumeTable.Unknown);
         if (_draining.IsCancellationRequested)
-            return Unreachable("it is draining");
+            return Unreachable("the relaying server is draining");
         try
         {
             // Readiness is read first, because a search that began before the node was ready may have missed members.
             var isReady = _lifecycle.IsReady;
             if (await _others.OpenResumeAsync(nodeId, address, timeout) is { } stream)
                 return (stream, null);
-            return isReady ? (null, new TunnelEnd(ReportMissing(agent), $"Server {nodeId} is gone.")) : Unreachable("it is not ready");
+            return isReady ? (null, new TunnelEnd(ReportMissing(agent), $"Server {nodeId} is gone.")) : Unreachable("the relaying server is not ready");
         }
         catch (Exception exception) when (exception is StreamException or OperationCanceledException)
         {
-            return Unreachable(exception is StreamException ? exception.Message : "there is no response");
+            return Unreachable(exception is StreamException ? exception.Message : "no response was received");
         }
 
         (TunnelStream?, TunnelEnd) Unreachable(string why) =>

@@ -55,7 +55,7 @@ internal sealed class TunnelAdmission(
     public TunnelEnd? Judge(TunnelHello agent, VerifiedToken token)
     {
         var refusal = Find(agent, token, out var displaced);
-        displaced?.End(TunnelError.TooManyTunnels, "The tunnel was disconnected and had no streams, so it was evicted for a new one.");
+        displaced?.End(TunnelError.TooManyTunnels, "The tunnel was disconnected and had no streams, so it was closed to make room for a new tunnel.");
         if (refusal is not null)
             Interlocked.Increment(ref _refusals[(int)refusal.Error]);
         return refusal;
@@ -89,7 +89,7 @@ internal sealed class TunnelAdmission(
             if (most != 0 && renewed.Identity != tunnel.Token.Identity && all - dry >= most)
             {
                 metrics.Hit(Limit.TunnelsPerToken, agent.Name);
-                return $"the new token has reached upstream.max-tunnels-per-token ({most})";
+                return $"the number of tunnels using the new token has reached upstream.max-tunnels-per-token ({most})";
             }
 
             if (isDry)

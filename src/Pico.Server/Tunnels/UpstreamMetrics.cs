@@ -17,8 +17,10 @@ internal sealed class UpstreamMetrics
         (_tunnels, _admission) = (tunnels, admission);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge("pico.endpoints", () => routes.Count, "{endpoint}", "Endpoints with an upstream on any server.");
-        meter.CreateObservableGauge("pico.registrations", () => _tunnels.All.Sum(t => t.Upstreams.Count), "{registration}", "Upstreams registered on this server.");
-        meter.CreateObservableGauge("pico.streams", () => _tunnels.All.Sum(t => t.Connection.StreamCount), "{stream}", "Open streams in all tunnels, including idle ones.");
+        meter.CreateObservableGauge(
+            "pico.registrations", () => _tunnels.All.Sum(t => t.Upstreams.Count), "{registration}", "Upstreams registered on this server.");
+        meter.CreateObservableGauge(
+            "pico.streams", () => _tunnels.All.Sum(t => t.Connection.StreamCount), "{stream}", "Open streams in all tunnels, including idle ones.");
         meter.CreateObservableGauge("pico.tunnels", () => _tunnels.Count, "{tunnel}", "Open agent tunnels on this server.");
         meter.CreateObservableCounter("pico.tunnels.opened", () => _tunnels.Opened, "{tunnel}", "Agent tunnels accepted, including reconnects.");
         meter.CreateObservableCounter("pico.tunnels.refused", MeasureRefusals, "{tunnel}", "Agent tunnels refused.");
@@ -27,7 +29,7 @@ internal sealed class UpstreamMetrics
             "pico.tunnel.window.waits", () => _tunnels.Totals.WindowWaits, "{wait}", "Times flow control blocked a stream to an agent.");
         meter.CreateObservableGauge(
             "pico.tunnel.window.free", () => _tunnels.All.Min(static t => (long?)t.Connection.FreeWindow) ?? TunnelOptions.Default.ReceiveBudget, "By",
-            "Lowest remaining receive budget of any agent tunnel. Near 0, its transfers slow down.");
+            "Lowest remaining receive budget of any agent tunnel. Transfers slow down as it nears 0.");
         meter.CreateObservableGauge("pico.tunnels.resuming", () => resumes.Waiting, "{tunnel}", "Agent tunnels waiting for a new connection.");
         meter.CreateObservableCounter("pico.tunnel.breaks", () => resumes.Breaks, "{break}", "Times a resumable tunnel lost its connection.");
         meter.CreateObservableCounter("pico.tunnels.resumed", () => resumes.Resumes, "{tunnel}", "Times a tunnel resumed on a new connection.");

@@ -13,15 +13,17 @@ internal static class IssuerDefinitions
     private const string Keys = "name, issuer, audience, jwks-file, jwks-url, public-key-files, kubernetes-keys, local, namespaces";
 
     private static readonly OptionType<IReadOnlyList<IssuerOptions>> Issuers = OptionTypes.Objects(
-        "issuer,…", $"a list of mappings in the file, or elsewhere JSON objects such as {{\"name\":\"eu\",\"jwks-file\":\"eu.jwks\",\"namespaces\":{{\"shop\":[\"shop-*\"]}}}}, with the keys {Keys}",
+        "issuer,…",
+        $"a list of mappings (in a file) or JSON objects such as {{\"name\":\"eu\",\"jwks-file\":\"eu.jwks\",\"namespaces\":{{\"shop\":[\"shop-*\"]}}}}, "
+        + $"with the keys {Keys}",
         Read, Write);
 
     public static OptionSet<UpstreamOptions> All { get; } = new OptionSet<UpstreamOptions>()
         .Add(
             "upstream.auth.issuers", Issuers, o => o.Issuers, (o, v) => o.Issuers = v,
             "Additional issuers of agent tokens. Each has a name, keys, an audience (default pico) and optionally an issuer (iss). Keys "
-            + "come from jwks-file, jwks-url, public-key-files or kubernetes-keys: true (this cluster's keys). The signing key determines a "
-            + "token's issuer. With kubernetes-keys or local: true, tokens belong to this cluster's ServiceAccounts, and PicoEndpoints decide "
+            + "come from jwks-file, jwks-url, public-key-files or 'kubernetes-keys: true' (this cluster's keys). The signing key determines a "
+            + "token's issuer. With kubernetes-keys or 'local: true', tokens belong to this cluster's ServiceAccounts, and PicoEndpoints decide "
             + "ownership. For another cluster's ServiceAccounts, 'namespaces' lists the permitted endpoints: {shop: [orders, \"shop-*\"], "
             + "\"*\": [\"eu-*\"]}. Otherwise the pico.endpoints claim applies.")
         .Add(
@@ -73,7 +75,7 @@ internal static class IssuerDefinitions
                 return [];
             if (given.ValueKind == JsonValueKind.Object)
                 return given.EnumerateObject().DistinctBy(n => n.Name).ToDictionary(n => n.Name, n => List(given, n.Name));
-            errors.Add($"issuer '{name}': namespaces must be an object, such as {{\"shop\": [\"orders\", \"shop-*\"]}}");
+            errors.Add($"issuer '{name}': 'namespaces' must be an object, such as {{\"shop\": [\"orders\", \"shop-*\"]}}");
             return [];
         }
     }

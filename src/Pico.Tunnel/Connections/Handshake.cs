@@ -165,7 +165,8 @@ public sealed class Handshake(TunnelTransport transport, TunnelOptions options, 
 
             var hello = HelloCodec.ReadHello(payload, out var versionFits);
             if (!versionFits)
-                throw new TunnelException(TunnelError.VersionMismatch, $"the peer ({hello.Software}) does not support version {MessageCodec.Version} of the tunnel protocol");
+                throw new TunnelException(
+                    TunnelError.VersionMismatch, $"the peer ({hello.Software}) does not support version {MessageCodec.Version} of the tunnel protocol");
             return hello;
         }
         catch (ProtocolViolationException e)

@@ -61,10 +61,10 @@ public static class SessionRules
     /// <summary>Returns null for an unlisted code. A test ensures that all are listed.</summary>
     internal static SessionRule? Find(StreamError code) => code switch
     {
-        StreamError.ServiceReset => new(SessionEnd.Reset, "it was reset by its service or its agent. The agent's connection log shows which"),
+        StreamError.ServiceReset => new(SessionEnd.Reset, "it was reset by the service or the agent. See the agent's connection log for details"),
         StreamError.AccessWithdrawn => new(SessionEnd.Withdrawn, "the server revoked access. See its log for the reason", IsNodesWord: true),
         StreamError.CustomerSuspended => new(SessionEnd.Withdrawn, "the customer is suspended", IsNodesWord: true),
-        StreamError.UnknownSession => new(SessionEnd.Unknown, "its agent no longer recognizes it"),
+        StreamError.UnknownSession => new(SessionEnd.Unknown, "the agent no longer recognizes the connection"),
         StreamError.ProtocolError or StreamError.FlowControl => new(SessionEnd.Protocol, "a peer on its path violated the protocol"),
         StreamError.IdleTimeout => new(SessionEnd.Limit, "the endpoint's idle timeout expired", IsNodesWord: true),
 

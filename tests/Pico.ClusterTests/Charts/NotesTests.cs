@@ -78,7 +78,7 @@ public sealed class NotesTests
             """);
 
         Assert.StartsWith("Pico ", notes, StringComparison.Ordinal);
-        Assert.Contains("pico.dev/forward: 5432=acme-db.\nnetworkPolicy.proxyFrom must allow them.", notes, StringComparison.Ordinal);
+        Assert.Contains("pico.dev/forward: 5432=acme-db.\nnetworkPolicy.proxyFrom must allow those pods.", notes, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -146,7 +146,7 @@ public sealed partial class RemoteServiceTests
             ("1st", "endpoints: [{name: db, port: 1}]", "must begin with a letter"),
             ("a", "endpoints: [{name: my-db}]", "without hyphens"),
             ("b", "endpoints: [{name: db}, {name: db}]", "Duplicate value"),
-            ("c", "endpoints: [{name: db, from: [{podSelector: {}}]}]", "set port too"),
+            ("c", "endpoints: [{name: db, from: [{podSelector: {}}]}]", "set 'port' too"),
             ("d", "endpoints: [{name: db, protocol: TCP, hostHeader: a}]", "apply only to HTTP"),
             ("e", "endpoints: [{name: web, origin: local}]", "only the agent can resolve"),
             ("f", "endpoints: [{name: web, idleTimeout: 2d}]", "must be a duration up to 24h"),

@@ -90,9 +90,9 @@ public sealed class ChartGuardTests(PicoRelease pico)
         Assert.Matches("^WARNING: The proxy port now uses TLS", await NotesAsync(["server.tls.proxySecret=tls"], "--dry-run=server"));
         Assert.Matches("^WARNING: The upstream port now uses TLS, so running sidecars go offline.*needs configmap/pico-ca", await NotesAsync(tls));
         Assert.DoesNotContain("offline", await NotesAsync(tls, "--dry-run=server"), StringComparison.Ordinal);
-        Assert.Matches("^WARNING: The upstream port drops TLS", await NotesAsync([], "--dry-run=server"));
+        Assert.Matches("^WARNING: The upstream port no longer uses TLS", await NotesAsync([], "--dry-run=server"));
         foreach (var change in (string[])["server.tls.upstreamServerName=a.example.com", "injector.agent.serverCa=configmap/other"])
-            Assert.Matches("^WARNING: The upstream port has a new name or CA", await NotesAsync([.. tls, change], "--dry-run=server"));
+            Assert.Matches("^WARNING: The upstream port has a new TLS name or CA", await NotesAsync([.. tls, change], "--dry-run=server"));
 
         async Task<string> NotesAsync(string[] values, params string[] options) =>
             Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync([.. NoPods, .. values], options)));

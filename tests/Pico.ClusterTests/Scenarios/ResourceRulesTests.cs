@@ -13,10 +13,10 @@ public sealed class ResourceRulesTests(PicoRelease pico)
     {
         (string Spec, string Message)[] cases =
         [
-            ("protocol: HTTP", "specify exactly one of selector with port, serviceRef, or remote"),
-            (Pods + Service, "specify exactly one of selector with port"),
-            ("remote: {}, healthCheck: {path: /}", "omit them with remote"),
-            (Service + "service: {port: 80}", "service requires remote"),
+            ("protocol: HTTP", "specify exactly one of 'selector' (together with 'port'), 'serviceRef', or 'remote'"),
+            (Pods + Service, "specify exactly one of 'selector' (together with 'port')"),
+            ("remote: {}, healthCheck: {path: /}", "omit them when 'remote' is set"),
+            (Service + "service: {port: 80}", "the 'service' field requires 'remote'"),
             ("remote: {}, port: 80", "selector and port must be set together"),
             (Pods + "replicas: 2", "require serviceRef"),
             (Pods + "tls: {serverName: a}", "tls requires protocol HTTPS"),
@@ -29,7 +29,7 @@ public sealed class ResourceRulesTests(PicoRelease pico)
             (Pods + "idleTimeout: soon", "must be a duration up to 24h"),
             (Pods + "healthCheck: {interval: 50ms}", "must be a duration from 100ms to 24h"),
             ("serviceRef: {name: web, port: 0}", "(1 to 65535) or port name"),
-            (Pods + "access: {tokn: true}", "specify token, basic, preflight or networks"),
+            (Pods + "access: {tokn: true}", "specify at least one of 'token', 'basic', 'preflight' or 'networks'"),
             (Pods + "access: {networks: [10.0.0.0/33]}", "at most 32, or 128"),
             (Pods + "access: {networks: ['::/129']}", "at most 32, or 128"),
         ];

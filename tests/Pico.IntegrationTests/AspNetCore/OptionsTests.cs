@@ -25,7 +25,7 @@ public sealed class OptionsTests(SharedServer shared)
     [InlineData("Pico:CongestionControl", "very fast", "\"very fast\" is not a valid congestion control")]
     [InlineData("Pico:OpenPorts", "no", "Pico:OpenPorts: \"no\" is not a boolean")]
     [InlineData("Pico:Token", "Bearer secret", "Token must be printable ASCII")]
-    [InlineData("Pico:Token", "/bin/sh", "Token is a file path")]
+    [InlineData("Pico:Token", "/bin/sh", "Token is set to a file path")]
     [InlineData("Pico:CaFile", "ca.pem", "No server URL begins with wss://")]
     [InlineData("Pico:Settings:host", "local", "\"host\" is not a known setting")]
     [InlineData("Pico:Settings:idle-timeout", "long", "idle-timeout is \"long\"")]

@@ -48,7 +48,7 @@ public sealed class CheckTests(SharedServer shared)
         var bench = await PicoProgram.RunAsync("bench", ["nobody", "--server", ports[3], .. login, .. ofProxy, "--duration", "1s"]);
 
         Assert.Equal(1, oneName.ExitCode);
-        Assert.Contains("Last: its certificate does not match agents.example.com", oneName.Error, StringComparison.Ordinal);
+        Assert.Contains("Last result: its certificate does not match agents.example.com", oneName.Error, StringComparison.Ordinal);
         Assert.Contains("no_available_upstreams", bench.Text + bench.Error, StringComparison.Ordinal);
 
         string[] Tls(string port, CertificateFiles files) =>

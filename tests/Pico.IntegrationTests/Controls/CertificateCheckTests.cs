@@ -39,7 +39,7 @@ public sealed class CertificateCheckTests : IAsyncLifetime
         foreach (var (shown, reason) in new (CertificateFiles?, string)[]
         {
             (null, "requires a client certificate, but the client did not present one"),
-            (forServers, "CN=acme, but its certificate is not valid for this use: it or its issuer lacks the clientAuth usage"),
+            (forServers, "CN=acme, but its certificate is not valid for this use: the certificate or its issuer lacks the clientAuth usage"),
             (stranger, "CN=globex, but its certificate is not trusted"),
         })
         {
@@ -58,7 +58,7 @@ public sealed class CertificateCheckTests : IAsyncLifetime
 
         var text = await CheckAsync(server.Proxy.Port, _root.File, "--server-tls.certificate-file", shown.Certificate, "--server-tls.key-file", shown.Key);
 
-        AssertFails(text, "acme.pem lacks the clientAuth usage", "Get a valid client certificate");
+        AssertFails(text, "acme.pem lacks the clientAuth extended key usage", "Get a valid client certificate");
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class CertificateCheckTests : IAsyncLifetime
 
         var text = await CheckAsync(server.Upstream.Port, _root.File, "--server-connect-timeout", "12s");
 
-        AssertFails(text, "chain is incomplete: it did not send the certificate of \"CN=issuing\"", "send the full chain");
+        AssertFails(text, "chain is incomplete: it did not send the certificate of \"CN=issuing\"", "configure the full chain");
         await server.Process.WaitForLogAsync("the chain is incomplete");
     }
 

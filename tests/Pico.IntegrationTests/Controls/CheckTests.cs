@@ -29,7 +29,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
 
     [Theory]
     [InlineData("n", 1, "nothing was checked")]
-    [InlineData("y", 0, "the server accepts it")]
+    [InlineData("y", 0, "accepted by the server")]
     public async Task Check_OfAFileThatNamesATokenFile_AsksAtATerminal_BeforeItConnects(string answer, int exitCode, string outcome)
     {
         using var folder = new TempFolder();

@@ -234,6 +234,22 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     }
 
     [Fact]
+    public async Task Agent_OfTheLastRelease_IsUpgradedAndRolledBack_WithItsFileUnchanged()
+    {
+        const string Installed = "/etc/pico-agent/acme.yaml";
+        File.Copy((await ReleasedPrograms.GetAsync(ReleasedPrograms.Ninth)).Programs!.Agent!, _root.File("/root/released"));
+        WriteFile($"token: {_secret}");
+        await RunAsync($"./released install acme.yaml; cp {Installed} first.yaml");
+
+        foreach (var program in (string[])["./pico-agent", "./released"])
+        {
+            await RunAsync($"{program} install {Installed}; {program} status; cmp first.yaml {Installed}");
+            await RunAsync($"cmp {program} /proc/$(systemctl show --value --property MainPID pico-agent@acme)/exe");
+            await RequestAsync();
+        }
+    }
+
+    [Fact]
     public async Task Journal_WithALowLimit_KeepsEveryLineOfABurst_AndKnowsWarnings()
     {
         const int Burst = 2000;

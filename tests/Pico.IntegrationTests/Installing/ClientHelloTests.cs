@@ -96,7 +96,7 @@ public sealed class ClientHelloTests : IDisposable
 
         var check = await CheckBehindTheFirewallAsync(HeldOpenSsl.With(file));
 
-        var advice = $"some firewalls read only one packet. Remove Groups from {file}";
+        var advice = $"some firewalls read only one packet. Remove the 'Groups' setting from {file}";
         Assert.Equal(2, check.Split('\n').Count(line => line.Contains(advice, StringComparison.Ordinal)));
         await agent.Process.WaitForLogAsync(advice);
     }

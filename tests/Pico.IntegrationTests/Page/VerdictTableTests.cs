@@ -44,7 +44,8 @@ public sealed class VerdictTableTests(Browser browser)
     [
         new("certificate", "proxy.tls", "warning", "proxy port on pico-1 expires at", """pico_certificate_remaining_seconds\{[^}]*port="proxy"\} 8\d{5}\s"""),
         new("file", "proxy.auth.revoked-file", "failed", "At pico-1: ", """pico_list_broken\{[^}]*list="proxy.auth.revoked-file"\} 1\s"""),
-        new("file", "upstream.auth.revoked-file", "differs", "one on pico-0; another on pico-1", """pico_list_digest\{[^}]*list="upstream[^}]*\} [1-9]"""),
+        new("file", "upstream.auth.revoked-file", "differs", "one version on pico-0; another on pico-1",
+            """pico_list_digest\{[^}]*list="upstream[^}]*\} [1-9]"""),
     ];
 
     [Fact]
@@ -127,7 +128,8 @@ public sealed class VerdictTableTests(Browser browser)
     {
         var lines = Customers.Select(row => $@"(?=(?s:.*)\n{row.Name} +{row.State} +\S+ +\d+ +{row.Endpoints} )");
         await UntilAsync($@"\A{string.Concat(lines)}", () => StatusAsync(scene, "customers"));
-        await UntilAsync(@"\ACUSTOMER[^\n]*\nold [^\n]*It lacks: [^\n]*\n\z", () => StatusAsync(scene, "customers", "--cause", "old_agent"));
+        await UntilAsync(
+            @"\ACUSTOMER[^\n]*\nold [^\n]*The agent lacks these features: [^\n]*\n\z", () => StatusAsync(scene, "customers", "--cause", "old_agent"));
         var metrics = await Readiness.GetAsync(new(scene.Nodes[0].Admin, "/metrics"));
         foreach (var row in Customers)
         {

@@ -40,9 +40,9 @@ public sealed class MixedForwardTests
         Assert.Equal(("hello", "hello"), (await first.ReadTextAsync(5), await second.ReadTextAsync(5)));
 
         var listed = (await PicoProgram.RunAsync("status", "connections", "--server", $"{today.Admin}")).Succeeded().Text;
-        Assert.Matches($@"\nnet +{target} .* forward +today .*\nincomplete: +no response from then \(servers before 0.4.0", listed);
+        Assert.Matches($@"\nnet +{target} .* forward +today .*\nincomplete: +no response from then \(servers older than 0.4.0", listed);
         var unknown = await PicoProgram.RunAsync("status", "connections", "--server", $"{then.Admin}");
-        Assert.Contains("older than this pico", unknown.Error, StringComparison.Ordinal);
+        Assert.Contains("older than this CLI", unknown.Error, StringComparison.Ordinal);
     }
 
     private static async Task<BackgroundProcess> ForwardAsync(ServerProcess server, params string[] ports)

@@ -74,7 +74,7 @@ public sealed class StoredCustomersTests
 
         Assert.Equal("407", await ConnectAsync("acme-db"));
         var report = (await PicoProgram.RunAsync("token", "inspect", token)).Succeeded();
-        Assert.Contains("open connections are closed when it expires", report.Text, StringComparison.Ordinal);
+        Assert.Contains("open connections are closed when the token expires", report.Text, StringComparison.Ordinal);
 
         async Task<string> ConnectAsync(string endpoint)
         {

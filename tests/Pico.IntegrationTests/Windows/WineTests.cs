@@ -86,7 +86,8 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
     {
         await File.WriteAllTextAsync(Path.Combine(wine.Drive, "globex.yaml"), $"server: ws://127.0.0.1:{Ports.Free()}\nendpoints: [globex-web/{_ports.Web}]\n");
 
-        await RunAsync([Agent, "install", "globex.yaml", "--force"], exitCode: 1, @"C:\ProgramData\pico-agent-globex is not safe for a secret or a program");
+        await RunAsync(
+            [Agent, "install", "globex.yaml", "--force"], exitCode: 1, @"C:\ProgramData\pico-agent-globex is not a safe location for a secret or a program");
 
         await AssertNothingIsLeftAsync("globex");
     }

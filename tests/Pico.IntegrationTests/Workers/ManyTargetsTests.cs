@@ -45,14 +45,15 @@ public sealed class ManyTargetsTests : IAsyncDisposable
         Assert.Distinct(addresses);
         Assert.Equal(addresses[^1], await PostAsync("c4999"));
         Assert.Contains("5000 are known", sidecar.Log, StringComparison.Ordinal);
-        Assert.StartsWith("429 a forwarder supports at most 5000 targets. DELETE", await AskAsync(HttpMethod.Post, "more"), StringComparison.Ordinal);
+        Assert.StartsWith("429 a forwarder supports at most 5000 targets. Send a DELETE", await AskAsync(HttpMethod.Post, "more"), StringComparison.Ordinal);
         await AskAsync(HttpMethod.Delete, "c0");
         Assert.DoesNotContain(await PostAsync("more"), addresses);
     }
 
     [Theory(Timeout = 600_000)]
-    [InlineData("1800000", null, "its limit of 32 MiB of memory. DELETE the targets that you no longer need, or raise the limit")]
-    [InlineData(HeapOf128MiB, 512, "its limit of 512 file descriptors. DELETE the targets that you no longer need, or raise the limit (ulimit -n)")]
+    [InlineData("1800000", null, "its limit of 32 MiB of memory. Send a DELETE request for the targets that you no longer need, or raise the limit")]
+    [InlineData(HeapOf128MiB, 512,
+        "its limit of 512 file descriptors. Send a DELETE request for the targets that you no longer need, or raise the limit (ulimit -n)")]
     public async Task Sidecar_WithTooLittleRoom_RefusesFurtherTargets_AndStillCarriesConnections(string heap, int? openFiles, string advice)
     {
         var server = Own(await ServerProcess.StartAsync());

@@ -77,15 +77,15 @@ public sealed class EndpointSpecParserTests
     [InlineData("a/tcp://host", "has no port")]
     [InlineData("a/http://host:80/path", "has a path")]
     [InlineData("a/me@host", "has a username")]
-    [InlineData("a/https://h?ciphers=old", "use modern or legacy")]
+    [InlineData("a/https://h?ciphers=old", "use 'modern' or 'legacy'")]
     [InlineData("a/h2c://h:1?ciphers=legacy", "h2:// for HTTP/2")]
     [InlineData("a/http://ho st:80", "is not a valid host")]
     [InlineData("a/4000?ca=/x.pem", "applies only to https services")]
     [InlineData("a/https://h?insecure=perhaps", "use true or false")]
     [InlineData("a/4000?health=ready", "begins with /")]
-    [InlineData("a/4000?health-interval=1s", "without health")]
+    [InlineData("a/4000?health-interval=1s", "requires a health check")]
     [InlineData("a/4000?health=tcp&health-interval=1", "specify a duration")]
-    [InlineData("a/tcp://h:1?health=/x", "use tcp")]
+    [InlineData("a/tcp://h:1?health=/x", "use health=tcp")]
     [InlineData("a/4000?health=tcp&healthy-threshold=0", "from 1 to 100")]
     public void WrongEndpoint_IsRefusedWithWhatWouldBeRight(string text, string expected)
     {

@@ -12,7 +12,7 @@ public sealed class LoginPageTests
 
     [Theory(Timeout = 120_000)]
     [InlineData("login.hotel.test", false, "Otherwise check the server's address")]
-    [InlineData("login.hotel.test", true, "If it is the server's own certificate, add --server-tls.server-name NAME")]
+    [InlineData("login.hotel.test", true, "If the certificate is the server's, add --server-tls.server-name NAME")]
     [InlineData(Host, false, "If the CA belongs to the operator or to your own firewall, add its certificate to the CA file")]
     public async Task Advice_IsToLogIn_AndNotToTrustThePage(string name, bool isTrusted, string otherwise)
     {

@@ -9,7 +9,7 @@ public sealed class MissingTokenTests
         using var log = new RecordingLogger();
         await using var agent = new RunningAgent(new() { Servers = [node.Url] }, log);
 
-        await log.WaitForAsync("requires a token, but none was provided: use --token-file", TimeSpan.FromSeconds(30));
+        await log.WaitForAsync("requires a token (HTTP 401), but none was provided: use --token-file", TimeSpan.FromSeconds(30));
 
         Assert.DoesNotContain(log.Messages, m => m.Message.Contains("rejected", StringComparison.Ordinal));
     }

@@ -31,7 +31,7 @@ public sealed class TunnelDialerTests
     [InlineData(
         "HTTP/1.1 400 Bad Request\r\nX-Pico-Error: bad_request\r\nContent-Type: application/problem+json\r\n\r\n14\r\n{\"detail\":\"Do this\"}\r\n0\r\n\r\n",
         TunnelError.TransportLost, "(HTTP 400, bad_request): Do this")]
-    [InlineData("HTTP/1.1 404 Not Found\r\n\r\n", TunnelError.ProtocolError, "the right port of a Pico server?")]
+    [InlineData("HTTP/1.1 404 Not Found\r\n\r\n", TunnelError.ProtocolError, "points to a Pico server and the correct port.")]
     [InlineData("HTTP/1.1 302 Found\r\nLocation: https://login.example/\r\n\r\n", TunnelError.ProtocolError, "https://login.example/")]
     [InlineData("HTTP/1.1 503 Service Unavailable\r\n\r\n", TunnelError.Draining, "HTTP 503")]
     [InlineData("HTTP/1.1 500 Oops\r\n\r\n", TunnelError.TransportLost, "HTTP 500")]

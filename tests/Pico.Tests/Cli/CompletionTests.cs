@@ -88,7 +88,7 @@ public sealed class CompletionTests
     {
         var (_, output, _) = await CommandLine.RunAsync("[complete]", "pico status --outp");
 
-        Assert.StartsWith("--output\ttable fits the terminal", output, StringComparison.Ordinal);
+        Assert.StartsWith("--output\tOutput format: 'table' fits the terminal", output, StringComparison.Ordinal);
     }
 
     private static async Task<string[]> CompleteAsync(string line, Dictionary<string, string>? environment = null)

@@ -107,7 +107,7 @@ public sealed class HelpTests
 
         BenchText.WriteJson(json, new(), new());
 
-        var named = help[help.IndexOf("json prints", StringComparison.Ordinal)..];
+        var named = help[help.IndexOf("JSON fields", StringComparison.Ordinal)..];
         Assert.All(Regex.Matches($"{json}", "\"(.+?)\":").Select(member => member.Groups[1].Value), name => Assert.Matches($@"[ (]{name}\b", named));
     }
 }

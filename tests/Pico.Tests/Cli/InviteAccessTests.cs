@@ -25,7 +25,7 @@ public sealed class InviteAccessTests : IDisposable
     [InlineData("db/tcp://10.0.0.5:5432 --client jobs/sync,etl/*", "pods with the ServiceAccount jobs/sync, every pod in namespace etl.")]
     [InlineData("db/tcp://10.0.0.5:5432 --client jobs/sync", "the annotation pico.dev/forward: 5432=acme-db")]
     [InlineData("db/tcp://localhost:5432", "acme-db: the service at localhost:5432 will treat the vendor as a local user")]
-    [InlineData(Proxy, "the Service of acme-net exposes its whole allow list")]
+    [InlineData(Proxy, "the Service of acme-net exposes every destination in the endpoint's allow list")]
     public async Task NewRecord_IsDescribed(string arguments, string expected)
     {
         var (_, error) = await InviteAsync([.. arguments.Split(' '), Server, "--out", Out]);
@@ -43,7 +43,7 @@ public sealed class InviteAccessTests : IDisposable
         var (fourth, _) = await InviteAsync(["api/4001", "--record", _folder.Write("3.yaml", third), "--keep-secret", "--client", "jobs/sync"]);
 
         Assert.Contains("clients list does not protect the Service of acme-db", warning, StringComparison.Ordinal);
-        Assert.DoesNotContain("add this to its file", warning, StringComparison.Ordinal);
+        Assert.DoesNotContain("add the following to their file", warning, StringComparison.Ordinal);
         Assert.Equal(["jobs/sync", "etl/*"], Read(fourth).Clients);
         Assert.Equal(Read(first).Credentials, Read(fourth).Credentials);
         Assert.Equal([5432, null, null], Read(fourth).Endpoints.Select(entry => entry.Port));
@@ -123,16 +123,16 @@ public sealed class InviteAccessTests : IDisposable
         var (yaml, error) = await InviteAsync("web/4000", "--record", record, "--keep-secret", "--from", "shop");
 
         Assert.True(Read(yaml) is { Credentials: [], Endpoints: [{ HasFrom: true }] });
-        Assert.Contains("If its file already has acme-web", error, StringComparison.Ordinal);
+        Assert.Contains("If acme's file already has acme-web", error, StringComparison.Ordinal);
         Assert.Contains("acme has no valid secret", error, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("web/80", "add --record")]
+    [InlineData("web/80", "requires --record")]
     [InlineData("--record r.yaml", "list the customer's services")]
-    [InlineData("web/80 --record r.yaml --new-secret", "leaves the existing secrets unchanged")]
-    [InlineData("web/80 --record r.yaml --expires 1d", "leaves the existing secrets unchanged")]
-    [InlineData("web/80 --record r.yaml --out acme.yaml --force", "writes no file")]
+    [InlineData("web/80 --record r.yaml --new-secret", "leaves the secrets unchanged")]
+    [InlineData("web/80 --record r.yaml --expires 1d", "leaves the secrets unchanged")]
+    [InlineData("web/80 --record r.yaml --out acme.yaml --force", "no file is written")]
     public async Task KeepSecret_WithWhatContradictsIt_IsRefused(string arguments, string problem)
     {
         var (exitCode, output, error) = await CommandLine.RunAsync(["invite", "acme", "--keep-secret", .. arguments.Split(' ')]);

@@ -57,7 +57,7 @@ public sealed class InviteSecretsTests : IDisposable
         Assert.True(exitCode == 0, error);
         var secret = NewSecret.Find(File.ReadAllBytes(_folder.File("next")))!;
         Assert.Equal(CustomerSecret.Hash(secret), CustomerDocuments.Read(YamlDocuments.Read(yaml)).Single().Credentials[^1].Sha256);
-        Assert.Contains("saves it as acme.token", error, StringComparison.Ordinal);
+        Assert.Contains("save the file as acme.token", error, StringComparison.Ordinal);
         Assert.Contains(step, error, StringComparison.Ordinal);
         Assert.Equal(form == "agent", error.Contains("sudo", StringComparison.Ordinal));
         Assert.DoesNotContain("--image", error, StringComparison.Ordinal);

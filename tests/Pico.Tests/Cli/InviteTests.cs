@@ -112,10 +112,10 @@ public sealed class InviteTests : IDisposable
 
     [Theory]
     [InlineData("agent", 1, 2, null)]
-    [InlineData("agent", 2, 4, "4 tunnels, two to each of the 2 servers")]
-    [InlineData("compose", 3, 6, "6 tunnels, two to each of the 3 servers")]
-    [InlineData("kubernetes", 8, 16, "16 tunnels, two to each of the 8 servers")]
-    [InlineData("agent", 9, 16, "16 tunnels, which is its limit")]
+    [InlineData("agent", 2, 4, "4 tunnels open, two to each of the 2 servers")]
+    [InlineData("compose", 3, 6, "6 tunnels open, two to each of the 3 servers")]
+    [InlineData("kubernetes", 8, 16, "16 tunnels open, two to each of the 8 servers")]
+    [InlineData("agent", 9, 16, "16 tunnels open, which is its limit")]
     public async Task Servers_GetTwoTunnelsEach_UpToTheLimit(string form, int servers, int connections, string? said)
     {
         var list = string.Join(',', Enumerable.Range(1, servers).Select(number => $"wss://region-{number}.example"));
@@ -145,7 +145,7 @@ public sealed class InviteTests : IDisposable
     [InlineData("acme web/4000", "specify the upstream port")]
     [InlineData("Acme web/4000 --server wss://a.example", "lowercase letters")]
     [InlineData("acme my-web/4000 --server wss://a.example", "without hyphens")]
-    [InlineData("acme web/4000 --server wss://a.example --public db", "'db' is not the NAME")]
+    [InlineData("acme web/4000 --server wss://a.example --public db", "'db' does not match the name of any endpoint")]
     [InlineData("acme web/4000 --server wss://a.example --for kubernetes", "the agent's own pod")]
     [InlineData("acme web/4000 --server wss://a.example --record /dev/null", "has no PicoCustomer named acme")]
     [InlineData("acme web/4000 --server wss://a.example pico_secret_0123456789abcdef", "unexpected argument")]

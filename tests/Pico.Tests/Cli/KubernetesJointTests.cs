@@ -123,10 +123,10 @@ public sealed class KubernetesJointTests : IDisposable
     }
 
     [Theory]
-    [InlineData("- name: eu", "keys for each issuer")]
+    [InlineData("- name: eu", "an issuer with verification keys")]
     [InlineData("- {name: eu, kubernetes-keys: true}\n      - {name: eu, kubernetes-keys: true}", "a unique name for each issuer")]
     [InlineData("- {name: eu, kubernetes-key: true}", "unknown key 'kubernetes-key'")]
-    [InlineData("- {name: eu, kubernetes-keys: true, namespaces: {shop: [orders]}}", "'local' or 'kubernetes-keys' for this cluster")]
+    [InlineData("- {name: eu, kubernetes-keys: true, namespaces: {shop: [orders]}}", "either this cluster ('local' or 'kubernetes-keys'")]
     [InlineData("- {name: eu, jwks-url: 'https://x.example/', namespaces: {shop: ['*-x']}}", "'*-x'")]
     [InlineData("- {name: eu, name: us}", "has a duplicate")]
     [InlineData("- {name: eu, kubernetes-keys: true, issuer: [https://eu.example]}", "issuer is [\"https://eu.example\"]; it must be a string")]

@@ -6,10 +6,10 @@ public sealed class UsageTests
     [InlineData("--proxy.bind-adr :1", "--proxy.bind-adr: no such option; did you mean --proxy.bind-addr?")]
     [InlineData("--proxy.bind-addr", "proxy.bind-addr (--proxy.bind-addr): has no value")]
     [InlineData("--proxy.bind-addr :1 --proxy.bind-addr :2", "specified 2 times; only one value is allowed")]
-    [InlineData("--proxy.proxy-protocol=maybe", "proxy.proxy-protocol (--proxy.proxy-protocol): 'maybe' is not allowed; allowed: true or false")]
+    [InlineData("--proxy.proxy-protocol=maybe", "proxy.proxy-protocol (--proxy.proxy-protocol): 'maybe' is not valid; expected true or false")]
     [InlineData("surplus", "surplus (command line): unexpected argument")]
-    [InlineData("--admin.bind-addr :8000", "admin.bind-addr (--admin.bind-addr): ':8000' is not allowed; allowed: a unique address")]
-    [InlineData("--proxy.tls.key-file /nowhere", "allowed: the path to an existing file")]
+    [InlineData("--admin.bind-addr :8000", "admin.bind-addr (--admin.bind-addr): ':8000' is not valid; expected a unique address")]
+    [InlineData("--proxy.tls.key-file /nowhere", "expected the path to an existing file")]
     public async Task Server_WithAMistake_IsRefusedWithExitCode2(string commandLine, string expected)
     {
         var (exitCode, output, error) = await CommandLine.RunAsync(["server", .. commandLine.Split(' ')]);
@@ -36,29 +36,29 @@ public sealed class UsageTests
     [InlineData("agent --endpoints a/1,a/2,b", "Endpoint \"a\" is defined twice")]
     [InlineData("agent --endpoints a/1,a/2,b", "\"b\" is not a valid endpoint")]
     [InlineData("agent --endpoints a/1 --server tcp://host",
-        "server (--server): 'tcp://host' is not allowed; allowed: a list, each item a URL like ws://host:port")]
+        "server (--server): 'tcp://host' is not valid; expected a list in which each item is a URL like ws://host:port")]
     [InlineData("agent --endpoints a/1 --reconnect.min-delay 1m", "reconnect.max-delay: must not be less than reconnect.min-delay")]
     [InlineData("forward 5432", "<endpoint>: value is required")]
-    [InlineData("forward port DB-", "<port>: 'port' is not allowed")]
-    [InlineData("forward port DB-", "<endpoint>: 'DB-' is not allowed")]
+    [InlineData("forward port DB-", "<port>: 'port' is not valid")]
+    [InlineData("forward port DB-", "<endpoint>: 'DB-' is not valid")]
     [InlineData(
         "status somewhere",
-        "<what>: 'somewhere' is not allowed; allowed: one of "
+        "<what>: 'somewhere' is not valid; expected one of "
         + "customers, customer, agents, events, nodes, endpoints, endpoint, upstreams, tunnels, ports, gossip, connections, all")]
     [InlineData("status check", "<id>: value is required")]
-    [InlineData("status check DB-", "<id>: 'DB-' is not allowed")]
+    [InlineData("status check DB-", "<id>: 'DB-' is not valid")]
     [InlineData("status endpoint", "<id>: value is required")]
     [InlineData("status nodes web", "<id>: 'web' is unexpected")]
     [InlineData("status nodes --state failing", "--state does not apply to this list, which accepts --search, --zone")]
     [InlineData("status --search x", "--search does not apply to this list, which accepts no filter")]
     [InlineData("token", "pico token: missing command")]
     [InlineData("token mnt", "pico token: no such command: mnt; did you mean mint?")]
-    [InlineData("token key --algorithm none", "algorithm (--algorithm): 'none' is not allowed; allowed: HS256")]
-    [InlineData("token key --name ../x", "name (--name): '../x' is not allowed")]
+    [InlineData("token key --algorithm none", "algorithm (--algorithm): 'none' is not valid; expected HS256")]
+    [InlineData("token key --name ../x", "name (--name): '../x' is not valid")]
     [InlineData("token mint", "key: value is required")]
-    [InlineData("token mint --endpoints -bad", "endpoints (--endpoints): '-bad' is not allowed")]
-    [InlineData("token inspect", "specify exactly one of: the token, - for standard input, or --file")]
-    [InlineData("token inspect a.b.c --file /etc/hostname", "specify exactly one of")]
+    [InlineData("token mint --endpoints -bad", "endpoints (--endpoints): '-bad' is not valid")]
+    [InlineData("token inspect", "specify the token in exactly one way: as an argument, on standard input ('-'), or with --file")]
+    [InlineData("token inspect a.b.c --file /etc/hostname", "specify the token in exactly one way")]
     [InlineData("sevrer", "no such command: sevrer; did you mean server?")]
     [InlineData("", "missing command")]
     public async Task Verb_WithAMistake_IsRefusedWithExitCode2(string commandLine, string expected)

@@ -22,18 +22,18 @@ public sealed class EndpointPolicyTests
     }
 
     [Theory]
-    [InlineData("80?host=a%0D%0AX:%20y", "expected local, or a host")]
-    [InlineData("80?host=http://localhost", "expected local, or a host")]
-    [InlineData("80?host=", "expected local, or a host")]
-    [InlineData("80?origin=localhost:3000", "a scheme and a host")]
+    [InlineData("80?host=a%0D%0AX:%20y", "expected 'local' or a host")]
+    [InlineData("80?host=http://localhost", "expected 'local' or a host")]
+    [InlineData("80?host=", "expected 'local' or a host")]
+    [InlineData("80?origin=localhost:3000", "a scheme and host")]
     [InlineData("80?session=header", "header:NAME")]
     [InlineData("80?session=header:Content-Length", "defined by the service")]
     [InlineData("80?max-streams=0", "a number from 1")]
-    [InlineData("80?access=", "joined by +")]
-    [InlineData("80?access=tokens", "joined by +")]
-    [InlineData("80?access=open+token", "joined by +")]
-    [InlineData("80?access=10.1", "joined by +")]
-    [InlineData("80?access=010.0.0.0/8", "joined by +")]
+    [InlineData("80?access=", "joined by '+'")]
+    [InlineData("80?access=tokens", "joined by '+'")]
+    [InlineData("80?access=open+token", "joined by '+'")]
+    [InlineData("80?access=10.1", "joined by '+'")]
+    [InlineData("80?access=010.0.0.0/8", "joined by '+'")]
     [InlineData("tcp://db:1?session=cookie", "session applies only to HTTP services")]
     public void Spec_ThatIsWrong_SaysWhatWouldBeRight(string address, string expected)
     {

@@ -60,7 +60,7 @@ public sealed class OrdinaryYamlTests : IDisposable
     [Theory]
     [InlineData("pico status --print-config --watch=no", 0, "watch: 'false'  # --watch")]
     [InlineData("pico status --print-config --watch=on endpoints", 0, "watch: 'true'  # --watch")]
-    [InlineData("pico status --print-config --watch=endpoints", 2, "'endpoints' is not allowed")]
+    [InlineData("pico status --print-config --watch=endpoints", 2, "'endpoints' is not valid")]
     public Task Switch_WithAnAttachedValue_DoesNotLeaveItToAnArgument(string line, int exitCode, string part) => _folder.ExpectAsync(line, exitCode, part);
 
     [Theory]
@@ -90,7 +90,7 @@ public sealed class OrdinaryYamlTests : IDisposable
     [Theory]
     [InlineData("color: *blue", "does not match an earlier anchor")]
     [InlineData("group: &self {inner: *self}", "does not match an earlier anchor")]
-    [InlineData("color: &c blue\ngroup: {<<: *c}", "<< accepts a mapping")]
+    [InlineData("color: &c blue\ngroup: {<<: *c}", "(<<) accepts a mapping")]
     [InlineData("x-a: &a {sise: 1}\ngroup: *a", "did you mean group.size?")]
     [InlineData("x-a: {size: 1}", "no such option")]
     public void Alias_ThatIsWrong_IsRefused(string yaml, string reason) =>

@@ -54,15 +54,16 @@ public sealed class RefusalTests
     [InlineData("group:\n  bind-adr: ':1'", "group.bind-adr (pico.yaml:2:3): no such option; did you mean group.bind-addr?")]
     [InlineData("grop:\n  bind-addr: ':1'", "grop (pico.yaml:1:1): no such option; did you mean group?")]
     [InlineData("config: other.yaml", "config (pico.yaml:1:1): no such option")]
-    [InlineData("group: 5", "group (pico.yaml:1:8): keys are expected here, not a value")]
-    [InlineData("group:\n  - 5", "group (pico.yaml:2:3): keys and values are expected here")]
-    [InlineData("enabled: [true]", "enabled (pico.yaml:1:10): a list is not allowed here; allowed: true or false")]
-    [InlineData("enabled:\n  really: true", "enabled (pico.yaml:2:3): expected a value, not a mapping; allowed: true or false")]
-    [InlineData("color:", "color (pico.yaml:1:7): has no value (use '' for an empty one); allowed: one of red, blue")]
-    [InlineData("color: null", "color (pico.yaml:1:8): has no value (use '' for an empty one); allowed: one of red, blue")]
+    [InlineData("group: 5", "group (pico.yaml:1:8): expected a mapping ('key: value'), not a single value")]
+    [InlineData("group:\n  - 5", "group (pico.yaml:2:3): expected a mapping ('key: value'), not a list")]
+    [InlineData("enabled: [true]", "enabled (pico.yaml:1:10): a list is not allowed here; expected true or false")]
+    [InlineData("enabled:\n  really: true", "enabled (pico.yaml:2:3): a mapping is not allowed here; expected true or false")]
+    [InlineData("color:", "color (pico.yaml:1:7): has no value (use '' for an empty value); expected one of red, blue")]
+    [InlineData("color: null", "color (pico.yaml:1:8): has no value (use '' for an empty value); expected one of red, blue")]
     [InlineData("color: blue\ncolor: red", "color (pico.yaml:2:1): specified more than once")]
-    [InlineData("group:\n  inner:\n    count: many", "group.inner.count (pico.yaml:3:12): 'many' is not allowed; allowed: a whole number from 1 to 10")]
-    [InlineData("networks: [[10.0.0.0/8]]", "networks (pico.yaml:1:12): a list item is not a plain value; allowed: a list, each item a network such as 10.0.0.0/8 or fd00::/8, or one address")]
+    [InlineData("group:\n  inner:\n    count: many", "group.inner.count (pico.yaml:3:12): 'many' is not valid; expected a whole number from 1 to 10")]
+    [InlineData("networks: [[10.0.0.0/8]]", "networks (pico.yaml:1:12): a list item is not a plain value; "
+        + "expected a list in which each item is a network such as 10.0.0.0/8 or fd00::/8, or one address")]
     public void File_WithAMistake_IsRefusedWithLineAndColumn(string yaml, string expected) => Assert.Equal([expected], SampleOptions.Problems(yaml: yaml));
 
     [Theory]
@@ -85,7 +86,8 @@ public sealed class RefusalTests
 
     [Fact]
     public void File_ThatIsMissing_IsRefused() =>
-        Assert.Equal(["config (--config): '/nowhere/pico.yaml' is not allowed; allowed: the path to an existing file"], SampleOptions.Problems(new() { ["config"] = "/nowhere/pico.yaml" }));
+        Assert.Equal(["config (--config): '/nowhere/pico.yaml' is not valid; expected the path to an existing file"],
+            SampleOptions.Problems(new() { ["config"] = "/nowhere/pico.yaml" }));
 
     [Fact]
     public void File_ThatIsTooGreat_IsRefused() => Assert.Contains("larger than", Assert.Single(SampleOptions.Problems(yaml: new string('#', 1024 * 1024 + 1))), StringComparison.Ordinal);

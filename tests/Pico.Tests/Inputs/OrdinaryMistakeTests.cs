@@ -167,10 +167,10 @@ public sealed class OrdinaryMistakeTests : IDisposable
     [InlineData("name: |-\n  \u00A0a: b", 0, "name: '\u00A0a: b'")]
     [InlineData("```yaml\nname: a\n```", 2, "pico.yaml:1: ``` is Markdown")]
     [InlineData("server: “wss://a.example.com”", 2, "curly quote")]
-    [InlineData("connection-log: off", 0, "To disable the log, omit the option. If you mean that file, use ./off")]
+    [InlineData("connection-log: off", 0, "To disable the log, omit the option. If you intended that file name, use ./off")]
     [InlineData("connection-log: none", 0, "use ./none")]
     [InlineData("connection-log: false", 0, "use ./false")]
-    [InlineData("connection-log: STDOUT", 0, "For standard output, use stdout")]
+    [InlineData("connection-log: STDOUT", 0, "For standard output, use 'stdout'")]
     [InlineData("listeners:\n- endpoint_id: a", 2, "did you mean endpoints?")]
     [InlineData("connect:\n  url: http://a:1", 2, "did you mean server or token?")]
     public Task File_GetsItsAdvice(string yaml, int exitCode, string advice) =>

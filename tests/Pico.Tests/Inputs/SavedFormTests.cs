@@ -65,7 +65,7 @@ public sealed class SavedFormTests : IDisposable
     [InlineData("name:orders\nendpoints: a/4000\n", "f:1: a space is missing after the colon")]
     [InlineData("endpoints: a/4000\nlog:\n  level:debug\n", "(f:3:3): a space is missing after the colon")]
     [InlineData("Endpoints: a/4000\n", "did you mean endpoints?")]
-    [InlineData("endpoints:\n- id: a\n", "(f:2:3): this endpoint has no address")]
+    [InlineData("endpoints:\n- id: a\n", "(f:2:3): this endpoint has no 'address' key")]
     public async Task Configuration_WithOneMistake_GivesOneMessage(string yaml, string message)
     {
         File.WriteAllText(_folder.File("f"), yaml, Encoding.Latin1);
@@ -74,13 +74,13 @@ public sealed class SavedFormTests : IDisposable
     }
 
     [Theory]
-    [InlineData("endpoints:\n  orders: localhost:4000\n", "f:2: endpoints must be a list, such as endpoints: [my-endpoint/localhost:4000]")]
+    [InlineData("endpoints:\n  orders: localhost:4000\n", "f:2: 'endpoints' must be a list, such as endpoints: [my-endpoint/localhost:4000]")]
     [InlineData("endpoints:\n- id: a\n  address: 1\n- id: a\n  address: 2\n", "f:4: endpoint \"a\" is defined twice, first at line 2")]
     [InlineData("endpoints:\n  - id: a\n    address: localhost:4000\n\t- id: db\n", "f:4: found a tab; indent with spaces")]
     [InlineData("endpoints:\n- ID: a\n  address: 1\n", "f:2: \"ID\" is not a known key: expected id")]
     [InlineData("endpoints:\n- a/https://localhost?ca=Zürich.pem\n", "f:2: invalid UTF-8")]
     [InlineData("endpoints:\n- 4000?health=/ready\n", "is not a valid endpoint: use ID/ADDRESS")]
-    [InlineData("endpoints:\n- a/1?access=token,10.0.0.0/8\n", "join the values of access= with +")]
+    [InlineData("endpoints:\n- a/1?access=token,10.0.0.0/8\n", "join the values of 'access' with '+'")]
     public void EndpointsFile_WithOneMistake_GivesOneMessage(string yaml, string message)
     {
         File.WriteAllText(_folder.File("f"), yaml, Encoding.Latin1);

@@ -122,8 +122,8 @@ public sealed class AgentDefaultsTests
 
     [Theory]
     [InlineData("config", $$"""{"httpProxy":"{{Proxy}}"}""", "httpProxy: unknown agent option; did you mean http-proxy?")]
-    [InlineData("config", """{"http-proxy":"socks5://ann:hunter2@proxy"}""", "http-proxy: '(secret)' is not allowed")]
-    [InlineData("config", """{"log":{"level":"loud"}}""", "log.level: 'loud' is not allowed")]
+    [InlineData("config", """{"http-proxy":"socks5://ann:hunter2@proxy"}""", "http-proxy: '(secret)' is not valid")]
+    [InlineData("config", """{"log":{"level":"loud"}}""", "log.level: 'loud' is not valid")]
     [InlineData("config", """{"server":"ws://a"}""", "use injector.agent.server")]
     [InlineData("config", """{"endpoints":["a/80"]}""", "endpoints: cannot be set here")]
     [InlineData("config", """{"token":"hunter2"}""", "token: cannot be set here")]

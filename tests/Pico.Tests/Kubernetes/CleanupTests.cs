@@ -98,7 +98,9 @@ public sealed class CleanupTests
 
         var failure = await Assert.ThrowsAsync<IOException>(() => cleanup.RunAsync(TestContext.Current.CancellationToken));
 
-        Assert.Contains("at http://api/k8s/clusters/c-1, since a controller may still be running: cannot stop the Deployment pico-controller: 404", failure.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "at http://api/k8s/clusters/c-1, because a controller may still be running: cannot stop the Deployment pico-controller: 404",
+            failure.Message, StringComparison.Ordinal);
         Assert.All(api.Requests, r => Assert.StartsWith("GET /k8s/clusters/c-1/api", r, StringComparison.Ordinal));
     }
 

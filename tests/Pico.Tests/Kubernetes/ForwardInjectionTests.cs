@@ -102,7 +102,8 @@ public sealed class ForwardInjectionTests
     }
 
     [Theory]
-    [InlineData("15432=*,15433=*", "", "15432=*", "'15433=*' is not allowed: one port with * serves all targets, so specify * only once")]
+    [InlineData("15432=*,15433=*", "", "15432=*",
+        "'15433=*' is not allowed: only one wildcard port (PORT=*) can be specified, because it already serves all targets")]
     [InlineData("9090=*,15432=*", "", "15432=*", "'9090=*' is not allowed: the pod already uses port 9090")]
     [InlineData("15432=*,5432=acme-db", "volumes: [{name: pico-forward-ports}], ", "5432=acme-db", "so rename the volume")]
     public void WrongPortForAll_IsToldInThePod_AndTheOtherWorks(string ports, string spec, string granted, string advice)

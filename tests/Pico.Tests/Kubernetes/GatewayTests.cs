@@ -72,7 +72,7 @@ public sealed class GatewayTests : IDisposable
         Assert.Contains("web.shop.svc:80", _api.Get(Deployment)!.ToJsonString(), StringComparison.Ordinal);
 
         _api.Put(RunningLeader.Orders, Manifests.ForService("orders", "web", "http"));
-        Assert.Contains("only a number works", await leader.ReadyAsync("False", "PortNotFound"), StringComparison.Ordinal);
+        Assert.Contains("the port must be specified by number", await leader.ReadyAsync("False", "PortNotFound"), StringComparison.Ordinal);
     }
 
     [Fact]

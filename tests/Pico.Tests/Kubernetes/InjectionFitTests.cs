@@ -221,7 +221,7 @@ public sealed class InjectionFitTests : IDisposable
 
     [Fact]
     public async Task ShortPortAnnotation_WithoutAKnownServicePort_IsQuestioned() => Assert.Contains(
-        "sets the agent's own port to 8080 (use pico.dev/agent-port to confirm, or set the service's port",
+        "sets the agent's own port to 8080 (if that is intended, use pico.dev/agent-port, and if you meant the service's port",
         Assert.Single((await InjectAsync($"{Asks}, pico.dev/port: '8080'", App)).Result.Problems), StringComparison.Ordinal);
 
     [Fact]

@@ -27,9 +27,9 @@ public sealed class PicoEndpointPolicyTests
     }
 
     [Theory]
-    [InlineData("forwarded: none", "spec.forwarded is \"none\": expected address")]
+    [InlineData("forwarded: none", "spec.forwarded is \"none\": expected 'address'")]
     [InlineData("protocol: TCP, forwarded: address", "spec.forwarded applies only to HTTP")]
-    [InlineData("hostHeader: a/b", "spec.hostHeader is \"a/b\": expected local")]
+    [InlineData("hostHeader: a/b", "spec.hostHeader is \"a/b\": expected 'local'")]
     [InlineData("origin: localhost", "spec.origin is \"localhost\"")]
     [InlineData("responseTimeout: 25h", "spec.responseTimeout is \"25h\"")]
     [InlineData("maxStreams: 0", "spec.maxStreams is \"0\"")]

@@ -156,8 +156,9 @@ public sealed class ReconcileTests : IAsyncDisposable
         await WaitForAsync("orders", "Programmed", "True");
         await WaitForAsync("broken", "Accepted", "False");
 
-        Assert.Contains("spec.endpointId is \"Not-An-ID\": use 1 to 63 characters: a-z", Message("broken", "Accepted"), StringComparison.Ordinal);
-        Assert.Contains("specify exactly one of spec.selector with spec.port, spec.serviceRef", Message("broken", "Accepted"), StringComparison.Ordinal);
+        Assert.Contains("spec.endpointId is \"Not-An-ID\": use 1 to 63 characters (a-z", Message("broken", "Accepted"), StringComparison.Ordinal);
+        Assert.Contains(
+            "specify exactly one of spec.selector (together with spec.port), spec.serviceRef", Message("broken", "Accepted"), StringComparison.Ordinal);
         Assert.Equal(Message("broken", "Accepted"), Message("broken", "Ready"));
         Assert.DoesNotContain("Not-An-ID", Content(), StringComparison.Ordinal);
     }
@@ -175,7 +176,7 @@ public sealed class ReconcileTests : IAsyncDisposable
         _api.Put(Endpoints + "orders", Manifests.ForPods("orders", "orders"));
         await _api.WaitAsync(a => (string?)a.Get(Endpoints + "orders")!["status"]?["agents"] == "2/2", "the neighbour and its pods are known");
 
-        Assert.Equal($"spec.selector's operator {@operator} for app has no values: add at least one.", Message("broken", "Accepted"));
+        Assert.Equal($"the operator {@operator} for app in spec.selector has no values: add at least one.", Message("broken", "Accepted"));
         Assert.Equal("0/0", (string?)_api.Get(Endpoints + "broken")!["status"]!["agents"]);
     }
 
@@ -341,7 +342,7 @@ public sealed class ReconcileTests : IAsyncDisposable
 
         var events = _api.Objects("/events/").Select(e => ((string?)e["involvedObject"]!["name"], (string?)e["reason"], (string?)e["message"])).Order().ToArray();
         Assert.Equal([("bad", "InvalidAnnotation"), ("job", "InjectionSkipped"), ("missed", "InjectionMissed")], events.Select(e => (e.Item1, e.Item2)));
-        Assert.Contains("Kubernetes 1.20 lacks sidecar containers", events[1].Item3, StringComparison.Ordinal);
+        Assert.Contains("Kubernetes 1.20 does not support native sidecar containers", events[1].Item3, StringComparison.Ordinal);
     }
 
     public async ValueTask DisposeAsync()

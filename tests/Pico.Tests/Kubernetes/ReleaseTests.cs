@@ -62,7 +62,7 @@ public sealed class ReleaseTests
         api.Put(Gateway, unmarked);
 
         await using var second = new RunningLeader(api, new() { Release = "b-pico", Agent = { Server = "ws://pico-upstream.b.svc:8001" } });
-        Assert.Contains("owned by the release pico (not found)", await second.EventAsync("orders", "OtherRelease"), StringComparison.Ordinal);
+        Assert.Contains("which belongs to the release pico (not found)", await second.EventAsync("orders", "OtherRelease"), StringComparison.Ordinal);
 
         await using var upgraded = new RunningLeader(api, new());
         await api.WaitAsync(a => (string?)a.Get(Gateway)!["metadata"]!["labels"]!["pico.dev/release"] == "pico", "it is adopted");

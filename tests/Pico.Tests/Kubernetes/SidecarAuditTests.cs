@@ -79,7 +79,7 @@ public sealed class SidecarAuditTests : IDisposable
 
     [Theory]
     [InlineData("wss://a:1", false, "ws://a:1", "no longer use TLS")]
-    [InlineData("ws://a:1", true, "wss://a:1", "Set its pico.dev/server annotation to wss://a:1")]
+    [InlineData("ws://a:1", true, "wss://a:1", "Set the pod's pico.dev/server annotation to wss://a:1")]
     [InlineData("wss://a:1", false, "https://a:1", null)]
     [InlineData("ws://other:1", true, "wss://a:1", null)]
     [InlineData("ws://a", false, "wss://a", null)]

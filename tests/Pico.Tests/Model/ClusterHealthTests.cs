@@ -49,8 +49,8 @@ public sealed class ClusterHealthTests
 
     [Theory]
     [InlineData("pico/0.1.0", "resuming a tunnel")]
-    [InlineData("pico/0.2.0-rc.1", "It lacks: closing the connections")]
-    [InlineData("pico/0.4.0", "It lacks: keeping forwarded connections")]
+    [InlineData("pico/0.2.0-rc.1", "The agent lacks these features: closing the connections")]
+    [InlineData("pico/0.4.0", "The agent lacks these features: keeping forwarded connections")]
     [InlineData("pico/99.0.0", null)]
     [InlineData("other/0.1.0", null)]
     [InlineData("pico/", null)]

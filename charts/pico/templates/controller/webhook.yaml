@@ -67,7 +67,7 @@ webhooks:
           : has(object.metadata.labels) && 'pico.dev/inject' in object.metadata.labels ? object.metadata.labels['pico.dev/inject'] != 'false'
           : has(object.metadata.annotations) && 'pico.dev/endpoints' in object.metadata.annotations)
     {{- else if eq (toString .Values.injector.failurePolicy) "Fail" }}
-    {{- fail "injector.failurePolicy is Fail, but Kubernetes before 1.28 would then reject all pods while the controller is unavailable: use Ignore" }}
+    {{- fail "injector.failurePolicy is Fail, but Kubernetes before 1.28 would then reject all pods while the controller is unavailable: set the policy to Ignore" }}
     {{- end }}
 {{- if eq $certificate.source "cert-manager" }}
 {{- $authority := printf "%s-ca" $service }}

@@ -71,7 +71,7 @@ internal sealed class FolderRights(string service) : IFolderRights
     }
 
     private static IOException Refusal(FileSystemInfo entry, string cause, string advice = "") => new(
-        $"{entry.FullName} is not safe for a secret or a program: {cause}. Only administrators and the service may have access to it. "
+        $"{entry.FullName} is not a safe location for a secret or a program: {cause}. Only administrators and the service may have access to it. "
         + $"Delete it, or correct its owner and permissions with icacls, and install again. The drive must support permissions, as NTFS does.{advice}");
 
     private static string NameOf(string account)

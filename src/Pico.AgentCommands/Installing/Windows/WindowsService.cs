@@ -86,7 +86,7 @@ internal sealed class WindowsService(string name, TimeProvider time)
         {
             throw new IOException(
                 $@"the service {name} cannot be started: its account NT SERVICE\{name} lacks the right ""Log on as a service"" (error {LogonFailed}). "
-                + @"Add NT SERVICE\ALL SERVICES to that right, in the group policy that sets it.");
+                + @"Grant that right to NT SERVICE\ALL SERVICES in the group policy that manages it.");
         }
 
         Require(isStarted, "started");

@@ -15,7 +15,7 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
     private const string MendOtherRefusal =
         "If that agent serves this endpoint, fix the cause of the rejection. Otherwise check that the agent is running, and that --endpoints includes this ID.";
     private const string FindAgent =
-        "Its agent disconnected or withdrew the endpoint, possibly after a failed health check. Make sure that the agent is running, and check its log.";
+        "The agent disconnected or withdrew the endpoint, possibly after a failed health check. Make sure that the agent is running, and check its log.";
     private const string StartAgent = "Check that its agent is running and can reach the servers: 'pico-agent check' on its machine shows which step fails.";
     private const string CheckName = "Check the spelling ('pico status endpoints' lists all endpoints). Make sure that its agent is running, "
         + "and that the agent's --endpoints and --server match this endpoint and cluster.";
@@ -48,7 +48,7 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
             return Finding.Broken(step, $"{state}. {Describe(own)}", MendRefusal);
         if (offline?.Outage is { } outage) // 3.
         {
-            var since = outage.WasServed ? "has been offline" : "has been expected";
+            var since = outage.WasServed ? "has been offline" : "has been waiting for an agent";
             var advice = outage.LastRefusal is null ? StartAgent : MendRefusal;
             return Finding.Broken(step, $"{id} {since} since {ConsoleText.Time(outage.Since)}. {offline.Reason}", advice);
         }

@@ -43,11 +43,15 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         }
         catch (SocketException e)
         {
-            return (Finding.Broken(step, $"the name {_proxy.Host} cannot be resolved: {e.Message}", "Correct --proxy, or the DNS record of the server or its load balancer."), []);
+            return (Finding.Broken(
+                step, $"the name {_proxy.Host} cannot be resolved: {e.Message}",
+                "Check the --proxy address and the DNS record of the server or its load balancer."), []);
         }
         catch (TimeoutException)
         {
-            return (Finding.Broken(step, $"the DNS lookup for {_proxy.Host} timed out after {settings.Admin.Timeout.TotalSeconds} s", "Check that this machine's DNS server can be reached."), []);
+            return (Finding.Broken(
+                step, $"the DNS lookup for {_proxy.Host} timed out after {settings.Admin.Timeout.TotalSeconds} s",
+                "Check that this machine's DNS server can be reached."), []);
         }
     }
 
@@ -60,19 +64,27 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         {
             var start = time.GetTimestamp();
             var socket = await TcpConnector.ConnectAsync(addresses, _proxy.Port, Timeout.InfiniteTimeSpan, time, deadline.Token);
-            return (Finding.Good(step, $"{socket.RemoteEndPoint} accepted the connection after {ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds)} ms"), socket);
+            return (Finding.Good(
+                step, $"{socket.RemoteEndPoint} accepted the connection after {ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds)} ms"), socket);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
         {
-            return (Finding.Broken(step, $"nothing is listening at {_proxy.Host} on port {_proxy.Port}: {e.Message}", "Start the server, or set --proxy to the port in its proxy.bind-addr, or to its Service or load balancer port."), null);
+            return (Finding.Broken(
+                step, $"nothing is listening at {_proxy.Host} on port {_proxy.Port}: {e.Message}",
+                "Start the server, or point --proxy at the server's proxy port (proxy.bind-addr), "
+                    + "either directly or through a Service or load balancer."), null);
         }
         catch (SocketException e)
         {
-            return (Finding.Broken(step, $"{_proxy.Host}, port {_proxy.Port} cannot be reached: {e.Message}", "Check the network path: routes, firewalls and network policies."), null);
+            return (Finding.Broken(
+                step, $"{_proxy.Host} port {_proxy.Port} cannot be reached: {e.Message}",
+                "Check the network path: routes, firewalls and network policies."), null);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return (Finding.Broken(step, $"{_proxy.Host}, port {_proxy.Port} did not accept the connection within {settings.Admin.Timeout.TotalSeconds} s", "Check the network path: a firewall may be silently dropping packets."), null);
+            return (Finding.Broken(
+                step, $"{_proxy.Host} port {_proxy.Port} did not accept the connection within {settings.Admin.Timeout.TotalSeconds} s",
+                "Check the network path: a firewall may be silently dropping packets."), null);
         }
     }
 
@@ -90,11 +102,14 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         {
             return Finding.Broken(
                 step, (e.InnerException ?? e).Message,
-                "If the port does not speak TLS (proxy.tls.*), use http:// in --proxy. If the certificate is not trusted, pass its CA with --server-tls.ca-file; if it is for a different name, set --server-tls.server-name.");
+                "If the port does not speak TLS (proxy.tls.*), use http:// in --proxy. "
+                    + "If the certificate is not trusted, pass its CA with --server-tls.ca-file; if it is for a different name, set --server-tls.server-name.");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return Finding.Broken(step, $"no TLS handshake within {settings.Admin.Timeout.TotalSeconds} s", "If the port does not speak TLS (proxy.tls.*), use http:// in --proxy.");
+            return Finding.Broken(
+                step, $"no TLS handshake within {settings.Admin.Timeout.TotalSeconds} s",
+                "If the port does not speak TLS (proxy.tls.*), use http:// in --proxy.");
         }
     }
 }

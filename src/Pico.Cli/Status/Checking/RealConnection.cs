@@ -55,7 +55,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
         }
         catch (TunnelException e) when (e.Error == TunnelError.VersionMismatch)
         {
-            return Finding.Broken("proxy port", e.Message, "Use the server's own version of pico, or upgrade the server.");
+            return Finding.Broken("proxy port", e.Message, "Use the same pico version as the server, or upgrade the server.");
         }
         catch (Exception e) when (e is TunnelException or AuthenticationException)
         {
@@ -95,7 +95,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
             Service, $"no TCP connection to {_destination}: {refusal.Message}", "Check the routes and firewalls between the agent and that host."),
         StreamError.TooManyStreams => Finding.Broken("limits", $"no TCP connection: {refusal.Message}", "'pico status connections' shows who is connected."),
         StreamError.UnknownEndpoint when _destination is not null && isProxy is null => Finding.Broken(
-            "tunnel", $"no TCP connection: {refusal.Message}", $"A destination needs agents and servers running 0.3.0 or later. {GiveToken}"),
+            "tunnel", $"no TCP connection: {refusal.Message}", $"--destination requires agents and servers running 0.3.0 or later. {GiveToken}"),
         StreamError.ServiceUnreachable or StreamError.ServiceTimeout =>
             Finding.Broken(
                 Service, $"no TCP connection: {refusal.Message}", "Check that the service is running. The agent's log shows its address and the cause."),

@@ -56,24 +56,34 @@ internal sealed class RealRequest(StatusCheckSettings settings, string token, Ti
             {
                 using var door = await GetAsync(client, address, NoEndpoint, deadline.Token); // 1.
                 if (!CodesOfADoor.Contains(CodeOf(door)))
-                    return Explain("not_found", $"port {address.Port} returned {(int)door.StatusCode}, but a Pico proxy port returns invalid_endpoint", "");
+                    return Explain(
+                        "not_found",
+                        $"port {address.Port} returned {(int)door.StatusCode}, but a Pico proxy port would have returned the error invalid_endpoint", "");
             }
 
             var start = time.GetTimestamp();
             using var response = await GetAsync(client, address, settings.Id, deadline.Token); // 2.
             var took = ConsoleText.Figure(time.GetElapsedTime(start).TotalMilliseconds);
             if (CodeOf(response) is { Length: > 0 } code)
-                return Explain(code, $"GET {settings.Path} returned {(int)response.StatusCode} {code}", Detail(await response.Content.ReadAsStringAsync(deadline.Token)));
+                return Explain(
+                    code, $"GET {settings.Path} returned {(int)response.StatusCode} {code}", Detail(await response.Content.ReadAsStringAsync(deadline.Token)));
             var answered = $"GET {settings.Path} returned {(int)response.StatusCode} after {took} ms";
-            return (int)response.StatusCode < 500 ? Finding.Good(Service, answered) : Finding.Doubtful(Service, $"{answered}, from the service itself", "The request reached the service; check the service's own log for the cause.");
+            return (int)response.StatusCode < 500
+                ? Finding.Good(Service, answered)
+                : Finding.Doubtful(
+                    Service, $"{answered}, from the service itself", "The request reached the service; check the service's own log for the cause.");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return Finding.Broken(Service, $"GET {settings.Path} got no response within {patience.TotalSeconds} s", "The service accepted the request but did not respond: check its log. Use --timeout to wait longer, or --path to try another path.");
+            return Finding.Broken(
+                Service, $"GET {settings.Path} got no response within {patience.TotalSeconds} s",
+                "The service accepted the request but did not respond: check its log. Use --timeout to wait longer, or --path to try another path.");
         }
         catch (HttpRequestException e)
         {
-            return Finding.Broken("proxy port", $"GET {settings.Path} was interrupted: {(e.InnerException ?? e).Message}", "Check that --proxy is the proxy port (proxy.bind-addr), with the right scheme (http:// or https://).");
+            return Finding.Broken(
+                "proxy port", $"GET {settings.Path} was interrupted: {(e.InnerException ?? e).Message}",
+                "Check that --proxy is the proxy port (proxy.bind-addr), with the right scheme (http:// or https://).");
         }
     }
 
@@ -116,7 +126,8 @@ internal sealed class RealRequest(StatusCheckSettings settings, string token, Ti
             "no_available_upstreams" => Finding.Broken("tunnel", what, said),
             "upstream_unreachable" or "upstream_timeout" or "loop_detected" => Finding.Broken(Service, what, said),
             "overloaded" or "rate_limited" => Finding.Broken("limits", what, said),
-            "not_found" or "invalid_query" => Finding.Broken("proxy port", what, "--proxy points to the wrong server port: use the port set in proxy.bind-addr. With TLS, use https://."),
+            "not_found" or "invalid_query" =>
+                Finding.Broken("proxy port", what, "--proxy points to the wrong server port: use the port set in proxy.bind-addr. With TLS, use https://."),
             _ => Finding.Broken("proxy port", what, said),
         };
     }

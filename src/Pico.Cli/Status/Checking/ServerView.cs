@@ -29,7 +29,7 @@ internal sealed class ServerView(AdminClient admin, string id)
         var path = $"/status/endpoints/{Uri.EscapeDataString(id)}?scope=cluster";
         InCluster = await admin.TryGetAsync(path, StatusJson.Default.EndpointStatus, cancellationToken);
         if (InCluster?.Warnings?.FirstOrDefault(warning => warning.Cause == TcpWarnings.NotHttp) is { } notHttp)
-            yield return Finding.Doubtful("protocol", "its clients do not speak HTTP", notHttp.Reason);
+            yield return Finding.Doubtful("protocol", "the endpoint's clients do not speak HTTP", notHttp.Reason);
     }
 
     private async Task<(Finding Finding, IReadOnlyList<NodeStatus> Nodes)> NodeAsync(CancellationToken cancellationToken)
@@ -42,19 +42,26 @@ internal sealed class ServerView(AdminClient admin, string id)
             var finding = self.State switch
             {
                 "ready" => Finding.Good(step, $"{self.Id} is ready (cluster size: {nodes.Count})"),
-                "draining" => Finding.Broken(step, $"{self.Id} is draining: it is about to stop and accepts no new work", "Wait until it has been replaced, and query another server meanwhile; a load balancer should watch /ready."),
-                _ => Finding.Broken(step, $"{self.Id} is not ready: it is {self.State}", self.Reason ?? "/ready on its admin port shows why. A server that has not joined its cluster waits for cluster.join; its log lists the peers it tries and any unreadable keys."),
+                "draining" => Finding.Broken(
+                    step, $"{self.Id} is draining: it is about to stop and accepts no new work",
+                    "Wait until it has been replaced, and query another server meanwhile; a load balancer should watch /ready."),
+                _ => Finding.Broken(
+                    step, $"{self.Id} is not ready: it is {self.State}",
+                    self.Reason ?? "Query /ready on its admin port for the reason. "
+                        + "A server that has not joined its cluster waits for the peers in cluster.join; "
+                            + "its log lists the peers it tries and any unreadable keys."),
             };
             return (finding, nodes);
         }
         catch (AdminException e)
         {
-            return (Finding.Broken("admin port", e.Message, "Further checks need the admin port; specify it with --server. Its address may differ from the proxy port's."), []);
+            return (Finding.Broken(
+                "admin port", e.Message, "Further checks need the admin port; specify it with --server. Its address may differ from the proxy port's."), []);
         }
         catch (JsonException e)
         {
             var address = Secrets.HideInUrl(admin.Address.ToString());
-            return (Finding.Broken("admin port", $"{address} sent an unrecognized response: {e.Message}", "Use the server's own version of pico."), []);
+            return (Finding.Broken("admin port", $"{address} sent an unrecognized response: {e.Message}", "Use the same pico version as the server."), []);
         }
     }
 
@@ -81,14 +88,18 @@ internal sealed class ServerView(AdminClient admin, string id)
         const string step = "tunnel";
         var down = nodes.Where(n => n.Link == "down" || n.State is "failed" or "suspect").Select(n => n.Id).ToHashSet();
         if (endpoint.Upstreams.All(u => down.Contains(u.NodeId)))
-            return Finding.Broken(step, $"all tunnels are on {Names(endpoint)}, which {nodes[0].Id} cannot reach", "Check that those servers are running, and that servers can reach each other at cluster.advertise-addr (TCP and UDP).");
+            return Finding.Broken(
+                step, $"all tunnels are on {Names(endpoint)}, which {nodes[0].Id} cannot reach",
+                "Check that those servers are running, and that servers can reach each other at cluster.advertise-addr (TCP and UDP).");
         var open = endpoint.Upstreams.Where(u => u.State == "open" && !down.Contains(u.NodeId)).Sum(u => u.Count);
         if (open == 0)
             return Finding.Doubtful(
-                step, $"all its tunnels recently had failed requests ({endpoint.Reason ?? "ejected"}) and are temporarily skipped", "The next step shows why.");
+                step, $"all of the endpoint's tunnels recently had failed requests ({endpoint.Reason ?? "ejected"}) and are temporarily skipped",
+                "The next step shows why.");
         return open == endpoint.UpstreamCount
             ? Finding.Good(step, $"all open, on {Names(endpoint)}")
-            : Finding.Doubtful(step, $"{open} of {endpoint.UpstreamCount} can be used", $"'pico status endpoint {endpoint.Id}' shows the unusable tunnels.");
+            : Finding.Doubtful(
+                step, $"{open} of {endpoint.UpstreamCount} tunnels can be used", $"'pico status endpoint {endpoint.Id}' shows the unusable tunnels.");
     }
 
     private static string Names(EndpointStatus endpoint) => string.Join(", ", endpoint.Upstreams.Select(u => u.NodeId).Distinct());

@@ -72,12 +72,15 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
     private Finding JudgeUntried(Finding untried)
     {
         if (server.InCluster is { ServiceError: { } serviceError, IsServiceErrorStale: false })
-            return Finding.Broken(Name, $"its last connection failed. {serviceError}", $"Check that the service is running at that address. {untried.Advice}");
+            return Finding.Broken(
+                Name, $"the last connection to the service failed. {serviceError}", $"Check that the service is running at that address. {untried.Advice}");
         if (_endpoint.State == EndpointState.Unavailable)
-            return Finding.Broken("tunnel", $"none can be used: {_endpoint.Reason ?? "all are ejected"}", $"Check the agent and its log. {untried.Advice}");
+            return Finding.Broken(
+                "tunnel", $"no tunnel can be used: {_endpoint.Reason ?? "all tunnels are temporarily skipped after failures"}",
+                $"Check the agent and its log. {untried.Advice}");
         var trouble = (server.InCluster ?? _endpoint) switch
         {
-            { ServiceError: { } error, FailingSince: var since } => $". It failed at {ConsoleText.Time(since)}, and may have recovered. {error}",
+            { ServiceError: { } error, FailingSince: var since } => $". The service failed at {ConsoleText.Time(since)}, but may have recovered. {error}",
             { Reason: { } reason } => $". Last error seen by clients: {reason}",
             _ => "",
         };
@@ -88,8 +91,8 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
     {
         var client = SettingValues("clients").FirstOrDefault()?.Split(", ")[0];
         if (client?.Split('/') is not [var @namespace, var name] || SettingValues("client-audience").FirstOrDefault() is not { } audience)
-            return $"To try the service, use --client-token-file with a token that names {_endpoint.Id}.";
-        return "To try the service, add --client-token-file /dev/stdin (and -i to kubectl exec), and pipe in the output of: "
+            return $"To test the service, use --client-token-file with a token that explicitly lists {_endpoint.Id}.";
+        return "To test the service, add --client-token-file /dev/stdin (and -i to kubectl exec), and pipe in the output of: "
             + $"kubectl -n {@namespace} create token {(name == "*" ? "default" : name)} --audience {audience}";
     }
 

@@ -75,7 +75,8 @@ internal sealed class CredentialPlugin(KubeConfigPart exec, TimeProvider time) :
         }
         catch (Exception e) when (e is Win32Exception or JsonException or FormatException or InvalidOperationException or OperationCanceledException)
         {
-            throw new HttpRequestException($"the credential plugin {command} failed: {(patience.IsCancellationRequested ? $"no response within {Patience.TotalMinutes} minutes" : e.Message)}", e);
+            throw new HttpRequestException($"the credential plugin {command} failed: "
+                + $"{(patience.IsCancellationRequested ? $"no response within {Patience.TotalMinutes} minutes" : e.Message)}", e);
         }
     }
 

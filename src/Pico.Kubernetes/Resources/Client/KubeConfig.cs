@@ -42,7 +42,7 @@ internal static class KubeConfig
             files = ReadFiles();
             var present = Find("cluster", context["cluster"].Text);
             if (present["server"].Text != cluster["server"].Text)
-                throw Wrong("a different server than at startup");
+                throw Wrong("a different server URL than it had at startup");
             var user = userName is null ? default : Find("user", userName);
             var read = new KubeCertificates(Data(present, "certificate-authority"), Data(user, "client-certificate"), Data(user, "client-key"));
             return plugin is null ? read : await plugin.AddCertificateAsync(read);

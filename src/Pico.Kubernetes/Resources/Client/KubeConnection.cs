@@ -47,7 +47,8 @@ internal static class KubeConnection
     public static KubeSettings ConfigureServer(string kubeConfigFile) =>
         kubeConfigFile.Length > 0 || KubernetesClientConfiguration.IsInCluster()
             ? Configure(kubeConfigFile)
-            : throw new IOException("not running in a pod with a ServiceAccount token (no KUBERNETES_SERVICE_HOST, or no /var/run/secrets/kubernetes.io/serviceaccount/token), and kube-config is not set");
+            : throw new IOException("not running in a pod with a ServiceAccount token (no KUBERNETES_SERVICE_HOST, "
+                + "or no /var/run/secrets/kubernetes.io/serviceaccount/token), and kube-config is not set");
 
     /// <summary>Opens nothing yet.</summary>
     public static KubeClient Connect(KubeSettings settings, TimeProvider time, ILogger? logger = null)

@@ -54,7 +54,7 @@ internal sealed partial class AdminApi(AdminResources resources, NodeReporter no
             if (query.Text(AdminParameter.Node) is not { } node || node == nodes.NodeId)
                 return LookAsync(resource, name, query, cancellationToken);
             return isFromPeer
-                ? throw new QueryException($"Server {nodes.NodeId} does not forward a query that arrived over a peer link.")
+                ? throw new QueryException($"Server {nodes.NodeId} cannot forward a query that another server has already forwarded.")
                 : AskPeerAsync(node, path, queryString, cancellationToken);
         }
         catch (QueryException exception)

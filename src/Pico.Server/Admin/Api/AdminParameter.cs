@@ -17,11 +17,12 @@ internal sealed record AdminParameter(string Name, string Summary)
     /// <summary>True if the value is a number.</summary>
     public bool IsNumber { get; init; }
 
-    public static AdminParameter Node { get; } = new("node", "Forward the query to this server, over the peer link.");
+    public static AdminParameter Node { get; } = new("node", "Forward the query to the specified server, over the peer link.");
 
     public static AdminParameter Search { get; } = new("search", "Only items whose name contains this text (case-insensitive).");
 
-    public static AdminParameter Limit { get; } = new("limit", $"Maximum number of items to return: 1 to {AdminQuery.MaxLimit} (default {AdminQuery.DefaultLimit}).") { IsNumber = true };
+    public static AdminParameter Limit { get; } = new(
+        "limit", $"Maximum number of items to return: 1 to {AdminQuery.MaxLimit} (default {AdminQuery.DefaultLimit}).") { IsNumber = true };
 
     public static AdminParameter Continue { get; } = new("continue", "The previous page's continue token. Keep the other parameters the same.");
 
@@ -53,7 +54,7 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Scope { get; } = new(
         "scope",
-        "'node' (default) reports what this server's clients see. 'cluster' combines the traffic of all servers, reports the worst state on any server, "
+        "'node' (default) reports what this server's clients see. 'cluster' combines the traffic of all servers, reports the worst state seen by any server, "
         + "and includes offline endpoints.")
     {
         Choices = ["node", "cluster"],
@@ -63,9 +64,10 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Level { get; } = new("level", "Only events at this level or higher.") { Choices = ["info", "warning", "error"] };
 
-    public static AdminParameter Holder { get; } = new("holder", "Only endpoints that have an upstream on this server.");
+    public static AdminParameter Holder { get; } = new("holder", "Only endpoints that have an upstream on the specified server.");
 
-    public static AdminParameter Sort { get; } = new("sort", "Sort order: 'id' (default) is alphabetical. Other orders are descending and use live values, so pages may repeat or skip items.")
+    public static AdminParameter Sort { get; } = new(
+        "sort", "Sort order: 'id' (default) is alphabetical. Other orders are descending and use live values, so pages may repeat or skip items.")
     {
         Choices = ["id", "state", "rate", "errors", "latency"],
     };

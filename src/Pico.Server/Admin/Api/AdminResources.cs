@@ -17,7 +17,9 @@ internal sealed class AdminResources(
     public IReadOnlyList<AdminResource> All { get; } =
     [
         .. fleet.All,
-        new("/status/nodes", "The cluster's servers, with the responding server first.", typeof(StatusPage<NodeStatus>), [AdminParameter.Search, AdminParameter.Zone],
+        new(
+            "/status/nodes", "The cluster's servers, with the responding server first.", typeof(StatusPage<NodeStatus>),
+            [AdminParameter.Search, AdminParameter.Zone],
             (_, query) => AdminAnswer.Of(Nodes(nodes, query))),
         new("/status/tunnels", "The agent tunnels on this server, oldest first.", typeof(StatusPage<TunnelStatus>), TunnelList.Parameters,
             (_, query) => AdminAnswer.Of(tunnels.List(query))),
@@ -25,7 +27,8 @@ internal sealed class AdminResources(
             (_, _) => AdminAnswer.Of(ports.Report())),
         new("/status/gossip", "The server's gossip state.", typeof(GossipStatus), [],
             (_, _) => gossip.Report() is { } report ? AdminAnswer.Of(report) : AdminAnswer.OfProblem(
-                StatusCodes.Status404NotFound, "no_cluster", "The server is not part of a cluster: cluster.join is not set, and no other server has joined it.")),
+                StatusCodes.Status404NotFound, "no_cluster",
+                "The server is not part of a cluster: cluster.join is not set, and no other server has joined it.")),
         new(OwnReport.Path, "This server's local state. Other servers query it to build the cluster view.", typeof(NodeReport), [],
             (_, _) => AdminAnswer.Of(own.Report())),
         new("/status/codes", "Descriptions of the x-pico-error codes.", typeof(StatusPage<ErrorCode>), [],

@@ -31,7 +31,7 @@ internal sealed class EndpointList(RouteTable routes, EndpointReporter endpoints
         var holder = query.Text(AdminParameter.Holder);
         var sort = query.Choice(AdminParameter.Sort) ?? (cluster is null ? "id" : OfflineFirst);
         if (query.TryContinue(out var after) && after.Sort != sort)
-            throw new QueryException("The continue token is for a different sort order.");
+            throw new QueryException("The continue token was issued for a different sort order.");
         if (state == "offline" && cluster is null)
             throw new QueryException("state=offline requires scope=cluster.");
 

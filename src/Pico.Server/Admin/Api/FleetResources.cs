@@ -9,9 +9,13 @@ internal sealed class FleetResources(
 {
     public IReadOnlyList<AdminResource> All { get; } =
     [
-        new("/status", "Totals, servers, gossip, and the first page of endpoints and tunnels. scope=cluster adds problems.", typeof(ServerStatus),
+        new(
+            "/status", "Totals, servers, gossip, and the first page of endpoints and tunnels. With scope=cluster, problems are also listed.",
+            typeof(ServerStatus),
             EndpointList.Parameters, views.IfAsked((query, cluster) => AdminAnswer.Of(status.Report(query, cluster)))),
-        new("/status/endpoints", "Endpoints with an upstream on any server. scope=cluster adds offline ones.", typeof(StatusPage<EndpointStatus>),
+        new(
+            "/status/endpoints", "Endpoints with an upstream on any server. With scope=cluster, offline endpoints are also listed.",
+            typeof(StatusPage<EndpointStatus>),
             EndpointList.Parameters, views.IfAsked((query, cluster) => AdminAnswer.Of(endpoints.List(query, cluster)))),
         new("/status/endpoints/{id}", "One endpoint, with all of its upstreams and its settings.", typeof(EndpointStatus),
             [AdminParameter.Scope], endpoint.PrepareAsync),

@@ -27,11 +27,13 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
         paths["/ready"] = Text("Reports whether the server is ready: 503 while it is starting, joining its cluster or draining.", "ready", "503");
         paths["/metrics"] = Text("Prometheus metrics.", "metrics");
         paths["/openapi.json"] = Text("This document.", "describe");
-        paths["/drain"] = new JsonObject { ["post"] = Text("Drains and stops the server. Without admin.auth, allowed only from localhost.", "drain", "202", "403")["get"]!.DeepClone() };
+        paths["/drain"] = new JsonObject { ["post"] = Text(
+            "Drains and stops the server. Without admin.auth, allowed only from localhost.", "drain", "202", "403")["get"]!.DeepClone() };
         paths["/log-level"] = Setting(
             "The server's log levels, and when temporary levels expire.", "LogLevel", "'level', 'category' (a name prefix; default: all) and 'for' (seconds).");
         paths["/access-log"] = Setting(
-            "Whether the access log is enabled, its sample rate, and when these settings expire.", "AccessLog", "'enabled' (true, false, default), 'sample' (0 to 1) and 'for' (seconds).");
+            "Whether the access log is enabled, its sample rate, and when these settings expire.", "AccessLog",
+            "'enabled' (true, false, default), 'sample' (0 to 1) and 'for' (seconds).");
         var document = new JsonObject
         {
             ["openapi"] = "3.1.0",
@@ -55,7 +57,9 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
     private static JsonObject Setting(string summary, string name, string parameters) => new()
     {
         ["get"] = Text(summary, "say" + name)["get"]!.DeepClone(),
-        ["put"] = Text($"Changes these settings. Parameters: {parameters} Without admin.auth, allowed only from localhost.", "set" + name, "400", "403")["get"]!.DeepClone(),
+        ["put"] = Text(
+            $"Changes these settings. Parameters: {parameters} Without admin.auth, allowed only from localhost.", "set" + name, "400",
+            "403")["get"]!.DeepClone(),
     };
 
     private static JsonObject Operation(AdminResource resource, JsonObject schemas)

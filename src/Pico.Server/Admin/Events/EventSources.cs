@@ -86,10 +86,10 @@ internal sealed class EventSources(EventLog log)
 
     private void Listen(RouteTable routes)
     {
-        routes.Appeared += endpoint => Add(EventKind.EndpointAppeared, EventLevel.Info, endpoint, "has its first upstream");
+        routes.Appeared += endpoint => Add(EventKind.EndpointAppeared, EventLevel.Info, endpoint, "now has its first upstream");
         routes.Disappeared += endpoint =>
         {
-            var effect = endpoint.Protocol == EndpointProtocol.Tcp ? "connections to it are refused" : "requests to it get 502";
+            var effect = endpoint.Protocol == EndpointProtocol.Tcp ? "connections to it are refused" : "requests to it fail with 502";
             Add(EventKind.EndpointDisappeared, EventLevel.Warning, endpoint, $"has lost its last upstream: {effect}");
         };
 

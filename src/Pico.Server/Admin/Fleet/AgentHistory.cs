@@ -170,7 +170,7 @@ internal sealed class AgentHistory(
                 "Many agents lost their connections at once: check your load balancer and your network.",
             TunnelError.None => Outage.Closed,
             null or TunnelError.TransportLost or TunnelError.TooManyTunnels =>
-                "The connection was lost: the agent was killed, or its network or your load balancer failed.",
+                "The connection was lost: the agent was killed, its network failed, or your load balancer failed.",
             TunnelError.PingTimeout => "The agent stopped responding: its host, its network or your load balancer is down.",
             _ => $"The tunnel closed: {EventLog.Cut(end.Message.Length > 0 ? end.Message : $"{end.Error}").TrimEnd('.')}.",
         };
@@ -213,7 +213,7 @@ internal sealed class AgentHistory(
         if (upstream is not LocalUpstream { Record: { } tunnel })
             return;
         var reason = tunnel.IsInUse
-            ? "The agent no longer registers the endpoint: a health check failed, or its configuration or permissions changed."
+            ? "The agent no longer registers the endpoint: a health check failed, or the agent's configuration or permissions changed."
             : "The agent is disconnecting.";
         _withdrawals.Set(upstream.EndpointId, new Withdrawal(DepartureOf(tunnel, reason), IsLeaving: !tunnel.IsInUse, _ends.GetOrCreateValue(tunnel)));
     }

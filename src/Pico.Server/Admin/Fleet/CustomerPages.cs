@@ -25,7 +25,7 @@ internal sealed class CustomerPages(CustomerReporter customers)
         var labels = new LabelFilter(query.Text(AdminParameter.Selector));
         var sort = query.Choice(AdminParameter.CustomerSort) is { } asked and not "state" ? asked : ByState;
         if (query.TryContinue(out var after) && after.Sort != sort)
-            throw new QueryException("The continue token is not for a list of customers in this sort order.");
+            throw new QueryException("The continue token is not valid for a list of customers in this sort order.");
 
         var (selection, matching) = (new PageSelection<CustomerStatus>(query.Limit(), after), 0);
         var named = cluster.Customers.All.Where(record => name is null || record.Name.Equals(name, StringComparison.OrdinalIgnoreCase));

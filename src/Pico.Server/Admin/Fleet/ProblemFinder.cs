@@ -57,7 +57,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
         if (health.State is CustomerState.Offline or CustomerState.Degraded)
             yield return new("customer", name, MetricLabel.Of(health.State), health.Reason, hasLeft ? health.Since : null) { IsNeverSeen = isNeverSeen };
         if (health.Cause == HealthCause.StillConnected)
-            yield return new("customer", name, "warning", $"It is suspended. {health.Reason}");
+            yield return new("customer", name, "warning", $"The customer is suspended. {health.Reason}");
         else if (health.State != CustomerState.Offline && Join("customer", name, health.Warnings) is { } warning)
             yield return warning;
     }
@@ -105,10 +105,11 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
     {
         var reason = node switch
         {
-            { State: "failed" } => "It stopped responding and was removed from the cluster.",
-            { State: "suspect" } => "It has not responded recently.",
+            { State: "failed" } => "The server stopped responding and was removed from the cluster.",
+            { State: "suspect" } => "The server has not responded recently.",
             { State: "starting", Reason: not null } => node.Reason,
-            { State: "ready" } when cluster.Others.Unanswered.Contains(node.Id) => "It did not report its status, so its traffic and agents are not shown.",
+            { State: "ready" } when cluster.Others.Unanswered.Contains(node.Id) =>
+                "The server did not report its status, so its traffic and agents are not shown.",
             _ => null,
         };
         return reason is null ? null : new ClusterProblem("node", node.Id, node.State == "ready" ? "silent" : node.State, reason);

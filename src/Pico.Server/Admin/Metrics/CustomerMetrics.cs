@@ -34,7 +34,7 @@ internal sealed class CustomerMetrics
             SeriesLimits.PerCustomer, MeasureOffline, null,
             "1 for each customer that has no agent and is not suspended. Only the last 1,000 to go offline are listed.");
         meter.CreateObservableGauge(
-            "pico.customers.warned", MeasureWarnings, "{customer}", "Customers with a warning about agents connected to this server.");
+            "pico.customers.warned", MeasureWarnings, "{customer}", "Customers whose agents on this server have a warning.");
         meter.CreateObservableCounter(
             SeriesLimits.CustomerBytes, MeasureBytes, "By", "Payload bytes in a customer's tunnels to this server (top 2,000 customers).");
         meter.CreateObservableGauge(
@@ -44,7 +44,7 @@ internal sealed class CustomerMetrics
             SeriesLimits.CustomerAgents, MeasureAgents, "{agent}", "A customer's agents connected to this server (top 2,000 customers).");
         meter.CreateObservableGauge(
             "pico.endpoints.offline", () => routes.Offline.All.Count(), "{endpoint}",
-            "Offline endpoints that are expected to be online or lost their agents in the last day.");
+            "Offline endpoints that should be online, or that lost their agents in the last day.");
     }
 
     // A node that has not joined the cluster knows no routes, and would report every customer as offline.

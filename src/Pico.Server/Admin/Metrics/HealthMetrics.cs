@@ -20,7 +20,8 @@ internal sealed class HealthMetrics
         (_lists, _certificates, _time) = (lists, certificates, time);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge("pico.certificate.remaining", MeasureCertificates, "s", "Time until a port's certificate expires; negative once expired.");
-        meter.CreateObservableGauge("pico.list.broken", MeasureBroken, null, "1 if the server cannot fully apply a customer, revocation or port list.");
+        meter.CreateObservableGauge(
+            "pico.list.broken", MeasureBroken, null, "1 if the server cannot fully apply a list of customers, revoked tokens or ports.");
         meter.CreateObservableGauge("pico.list.digest", MeasureDigests, null, "Checksum of a customer or revocation list, for comparing servers; 0 if empty.");
     }
 

@@ -17,11 +17,14 @@ internal sealed class NodeMetrics
         (_node, _events) = (node, events);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge("pico.node.info", MeasureNode, null, "Always 1. Labels give the server's ID, version and zone.");
-        meter.CreateObservableGauge("pico.node.ready", () => lifecycle.IsReady ? 1 : 0, null, "1 if the server is listening, has joined, has the required token keys and is not draining.");
+        meter.CreateObservableGauge(
+            "pico.node.ready", () => lifecycle.IsReady ? 1 : 0, null,
+            "1 if the server is listening, has joined the cluster, has the required token keys and is not draining.");
         meter.CreateObservableGauge("pico.node.start_time", () => MeasureStart(lifecycle), "s", "When the server started, in seconds since 1970.");
         meter.CreateObservableGauge("pico.node.draining", () => lifecycle.IsDraining ? 1 : 0, null, "1 if the server is draining.");
         meter.CreateObservableGauge(
-            "pico.node.lingering_sessions", () => lifecycle.Lingering?.Sessions ?? 0, "{session}", "Long-lived connections that a draining server waits for.");
+            "pico.node.lingering_sessions", () => lifecycle.Lingering?.Sessions ?? 0, "{session}",
+            "Long-lived connections that a draining server is waiting for.");
         meter.CreateObservableGauge("pico.connections", () => connections.Count, "{connection}", "Open client connections.");
         meter.CreateObservableGauge("pico.ports.failed", ports.CountFailed, "{port}", "Endpoint ports that the server cannot open.");
         meter.CreateObservableCounter("pico.events", MeasureEvents, "{event}", "Events, including those omitted from /events.");

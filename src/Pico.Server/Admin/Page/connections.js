@@ -40,7 +40,7 @@ export class CustomerConnections {
   update(page) {
     this.#table.update(page.items);
     this.#more.hidden = !page.continue;
-    setText(this.#more, `The oldest ${page.items.length} of ${number(page.matching)}. To list all, run: pico status connections --customer ${this.#customer}`);
+    setText(this.#more, `Showing the oldest ${page.items.length} of ${number(page.matching)} connections. To list them all, run: pico status connections --customer ${this.#customer}`);
     this.#missing.hidden = !page.unanswered?.length;
     setText(this.#missing, `Connections on ${page.unanswered?.join(", ")} are not shown: the server did not respond or is older than 0.4.0.`);
   }

@@ -37,7 +37,8 @@ internal static class RuntimeSettings
         var query = context.Request.Query;
         if (context.RequestServices.GetRequiredService<AdminOptions>().LogLevels is not { } levels)
         {
-            await Problem.WriteAsync(context, StatusCodes.Status501NotImplemented, "not_available", "Log levels are controlled by the application that embeds this server.");
+            await Problem.WriteAsync(
+                context, StatusCodes.Status501NotImplemented, "not_available", "Log levels are controlled by the application that embeds this server.");
             return;
         }
 
@@ -61,7 +62,7 @@ internal static class RuntimeSettings
             levels.Reset(category);
         else if (!levels.Set(category, Levels[index].Level, duration))
         {
-            await RefuseAsync(context, "Too many categories have a custom level: reset some to default.");
+            await RefuseAsync(context, "Too many categories have a custom level: reset some of them with level=default.");
             return;
         }
 

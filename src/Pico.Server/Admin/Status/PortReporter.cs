@@ -61,7 +61,13 @@ internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdent
     {
         var isTcp = endpoint.Protocol == EndpointProtocol.Tcp;
         if (port.Protocol == (isTcp ? PortProtocol.Http : PortProtocol.Tcp))
-            return $"the port is for {PortSpecs.NameOf(port.Protocol)}, but the agents have registered {ProtocolNames.Of(endpoint.Protocol)}. Use the same protocol for both.";
-        return isTcp && endpoint.Policy.Access.NeedsToken ? "the endpoint's access rule requires a token, which a TCP client cannot send. Change the rule, or use pico forward." : null;
+        {
+            return $"the port is configured for {PortSpecs.NameOf(port.Protocol)}, "
+                + $"but the agents registered the endpoint as {ProtocolNames.Of(endpoint.Protocol)}. Use the same protocol for both.";
+        }
+
+        return isTcp && endpoint.Policy.Access.NeedsToken
+            ? "the endpoint's access rule requires a token, which a TCP client cannot send. Change the rule, or use 'pico forward'."
+            : null;
     }
 }

@@ -36,7 +36,7 @@ internal sealed class LiveAnswers(
         {
             context.Response.Headers.RetryAfter = "10";
             await Problem.WriteAsync(
-                context, StatusCodes.Status503ServiceUnavailable, "overloaded", $"This server has reached its limit of {StreamSlots.Max} watching clients.");
+                context, StatusCodes.Status503ServiceUnavailable, "overloaded", $"This server has reached its limit of {StreamSlots.Max} concurrent watches.");
             return;
         }
 

@@ -23,9 +23,19 @@ internal static class IssuerRules
                 errors.Add(new($"{prefix}.jwks-url", "(not shown)", "a URL that begins with https:// or http://"));
             TokenAuthRules.Check(issuer.Tokens, prefix, errors, hasOtherKeys: true);
             if (!issuer.Tokens.IsEnabled && !issuer.HasPlatformKeys)
-                errors.Add(new(key, issuer.Name, "keys for each issuer: jwks-file, jwks-url, public-key-files, or kubernetes-keys: true"));
+            {
+                errors.Add(new(
+                    key, issuer.Name, "an issuer with verification keys (set 'jwks-file', 'jwks-url', 'public-key-files' or 'kubernetes-keys: true')"));
+            }
+
             if (issuer.IsLocal && issuer.Namespaces.Count > 0)
-                errors.Add(new(key, issuer.Name, "'local' or 'kubernetes-keys' for this cluster (PicoEndpoints decide ownership), or 'namespaces' for another, but not both"));
+            {
+                errors.Add(new(
+                    key, issuer.Name,
+                    "an issuer for either this cluster ('local' or 'kubernetes-keys', "
+                    + "where PicoEndpoints decide ownership) or another cluster ('namespaces'), but not both"));
+            }
+
             foreach (var (name, endpoints) in issuer.Namespaces)
             {
                 if (!EndpointPatterns.TryParse([.. endpoints], out _, out var wrong))

@@ -15,7 +15,11 @@ internal static class ServiceAccountToken
     public static TokenResult Read(JsonWebToken token, JsonElement claims, IssuerOptions issuer)
     {
         if (!claims.TryGetProperty(Claim, out var kubernetes) || Text(kubernetes, "namespace") is not { Length: > 0 } @namespace)
-            return TokenResult.Refused(TokenFailure.Malformed, $"the token is not a ServiceAccount token from issuer '{issuer.Name}': it has no '{Claim}' claim with a namespace");
+        {
+            return TokenResult.Refused(
+                TokenFailure.Malformed, $"the token is not a ServiceAccount token from issuer '{issuer.Name}': it has no '{Claim}' claim with a namespace");
+        }
+
         var account = kubernetes.TryGetProperty("serviceaccount", out var named) ? Text(named, "name") ?? "" : "";
         var pod = kubernetes.TryGetProperty("pod", out var of) ? of : default;
         var name = $"{(issuer.IsLocal ? "" : issuer.Name + "/")}{@namespace}/{account}";

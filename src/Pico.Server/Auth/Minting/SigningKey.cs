@@ -70,7 +70,9 @@ public sealed class SigningKey : IDisposable
         if (CredentialKind.Of(file) is null)
         {
             var text = SharedSecret.Text(file);
-            return text.TrimStart().StartsWith('{') ? throw new FormatException("this is a JSON document; expected a private key (PEM) or a shared secret") : new(null, text);
+            return text.TrimStart().StartsWith('{')
+                ? throw new FormatException("this is a JSON document; expected a private key (PEM) or a shared secret")
+                : new(null, text);
         }
 
         // Never treat a key as a shared secret: with a public key, anyone could sign tokens.
@@ -79,7 +81,9 @@ public sealed class SigningKey : IDisposable
             throw new FormatException($"a second private key begins at line {keys[1].Line}; the file must have exactly one private key");
         var pem = keys[0].ToPem();
         return Import(RSA.Create(), pem) ?? Import(ECDsa.Create(), pem)
-            ?? throw new FormatException($"the private key at line {keys[0].Line} is neither RSA nor EC (Ed25519 is not supported), or is corrupt; create one with 'pico token key'");
+            ?? throw new FormatException(
+                $"the private key at line {keys[0].Line} is neither RSA nor EC (Ed25519 is not supported), or is corrupt; "
+                + "create a new key with 'pico token key'");
     }
 
     /// <summary>True if the key can sign <paramref name="algorithm"/>.</summary>

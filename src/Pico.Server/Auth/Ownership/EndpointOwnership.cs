@@ -46,8 +46,8 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         if (claims.Remotes?.Find(endpointId) is not null) // 4
         {
             return token.Namespace.Length > 0
-                ? $"{Code}: endpoint {endpointId} is remote: a ServiceAccount cannot register it; use a token that lists its exact ID"
-                : $"{Code}: endpoint {endpointId} is remote: a token must list its exact ID, but this one permits {token.Endpoints}";
+                ? $"{Code}: endpoint {endpointId} is remote, so a ServiceAccount cannot register it; use a token that lists its exact ID"
+                : $"{Code}: endpoint {endpointId} is remote, so a token must list its exact ID, but this token permits {token.Endpoints}";
         }
 
         if (claims.OwnerOf(endpointId) is { } owner)
@@ -60,7 +60,7 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
     /// <summary>Why <paramref name="token"/> may not have an ID that is known to be a customer's; null if it may, or if its own record decides.</summary>
     public static string? JudgeAtCustomersId(VerifiedToken token, string endpointId) => token.Customer.Length > 0 || token.Endpoints.Name(endpointId)
         ? null
-        : $"{Code}: endpoint {endpointId} belongs to a customer: it requires that customer's secret, or a token that lists its exact ID";
+        : $"{Code}: endpoint {endpointId} belongs to a customer: registering it requires that customer's secret, or a token that lists its exact ID";
 
     // The answer depends on the customer's own record alone, so it does not show whether another customer has the ID.
     private string? JudgeCustomer(VerifiedToken token, string endpointId, EndpointProtocol protocol)
@@ -87,7 +87,7 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
 
     private bool IsOfWorkload(string endpointId) => knownClaims?.OwnerOf(endpointId) is not null && knownClaims.Remotes?.Find(endpointId) is null;
 
-    private static string Hint(VerifiedToken token) => token.Namespace.Length > 0 ? "" : "; a token from another issuer must list its exact ID";
+    private static string Hint(VerifiedToken token) => token.Namespace.Length > 0 ? "" : "; a token from another issuer must list the endpoint's exact ID";
 
     private static bool BeginsWith(string endpointId, string @namespace) =>
         endpointId.StartsWith(@namespace, StringComparison.OrdinalIgnoreCase) && (endpointId.Length == @namespace.Length || endpointId[@namespace.Length] == '-');

@@ -106,7 +106,8 @@ internal sealed partial class NodeEvictor(
         }
         catch (Exception exception) when (exception is not OperationCanceledException || !stop.IsCancellationRequested)
         {
-            LogNotEvicted(missing.NodeId, missing.Instance, deadline.IsCancellationRequested ? $"no response within {TimeToAsk.TotalSeconds:0} s" : exception.Message);
+            LogNotEvicted(
+                missing.NodeId, missing.Instance, deadline.IsCancellationRequested ? $"no response within {TimeToAsk.TotalSeconds:0} s" : exception.Message);
             return false;
         }
     }

@@ -74,7 +74,7 @@ internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions option
     {
         var errors = new List<string>();
         var wanted = PortSpecs.Parse([Unwrap(options.ReadPortsFile(InputFile.Decode(content), errors))], errors);
-        errors.AddRange(PortRules.Check(wanted, Key, options).Select(e => $"'{e.Value}' is not allowed; allowed: {e.Allowed}"));
+        errors.AddRange(PortRules.Check(wanted, Key, options).Select(e => $"'{e.Value}' is not valid; expected {e.Allowed}"));
         if (errors.Count > 0)
             return string.Join(". ", errors.Take(10));
         _wanted = wanted;

@@ -45,7 +45,10 @@ public sealed class TracingOptions
             var value = Variables[name].Trim();
             var (meaning, isUnderstood) = rule.Read(value);
             if (!isUnderstood)
-                yield return (name, rule.IsSecret(value) ? "***" : value, meaning.Length > 0 ? $"'{meaning}' is used" : name == EndpointName ? "tracing is disabled" : "it is ignored", rule.Meant(value) ?? rule.Allowed);
+                yield return (
+                    name, rule.IsSecret(value) ? "***" : value,
+                    meaning.Length > 0 ? $"'{meaning}' is used" : name == EndpointName ? "tracing is disabled" : "it is ignored",
+                    rule.Meant(value) ?? rule.Allowed);
         }
     }
 

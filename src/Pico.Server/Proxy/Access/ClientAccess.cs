@@ -70,7 +70,7 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     {
         var token = pass.Token;
         if (pass.RefusedFrom is { } end && time.GetUtcNow() >= end)
-            return Refused(TokenFailure.Expired, $"this connection's token expired at {token.Expires:u}; reconnect with a new one");
+            return Refused(TokenFailure.Expired, $"this connection's token expired at {token.Expires:u}; reconnect with a new token");
         return gates.Proxy.FindWithdrawal(token) is { } withdrawal ? gates.Proxy.Count(withdrawal) : TokenResult.Valid(token);
     }
 
@@ -116,11 +116,15 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     public bool TryJudge(in ClientCredential credential, out TokenResult result)
     {
         if (!IsEnabled)
-            result = Refused(TokenFailure.Missing, "the endpoint requires a token, but the server has no keys to verify one: its operator must set proxy.auth");
+            result = Refused(
+                TokenFailure.Missing, "the endpoint requires a token, but the server has no keys to verify one: the server's operator must set proxy.auth");
         else if (credential.IsRepeated)
             result = Refused(TokenFailure.Malformed, $"there is more than one {(credential.IsInAuthorization ? "Authorization" : ClientCredential.HeaderName)} header");
         else if (credential.Value.IsEmpty)
-            result = Refused(TokenFailure.Missing, $"a token is required: send 'Authorization: Bearer <JWT>', or use '{ClientCredential.HeaderName}' if the service needs Authorization itself");
+            result = Refused(
+                TokenFailure.Missing,
+                "a token is required: send 'Authorization: Bearer <JWT>', "
+                + $"or use '{ClientCredential.HeaderName}' if the service itself needs the Authorization header");
         else if (gates.Proxy.Find(credential.Value) is { } token)
             result = TokenResult.Valid(token);
         else

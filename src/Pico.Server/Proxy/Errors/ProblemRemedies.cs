@@ -14,14 +14,14 @@ internal static class ProblemRemedies
         ProxyError.MissingEndpoint => (
             "The request has no `x-pico-endpoint` header, and its `Host` is an IP address or has no dot. "
             + "With `proxy.base-domain`, the host must be exactly one label followed by that domain.",
-            "Send the header, or a `Host` that begins with `ID.`. Configure your load balancer to preserve `Host`."),
+            "Send the header, or a `Host` whose first label is the endpoint ID. Configure your load balancer to preserve `Host`."),
         ProxyError.InvalidEndpoint => (
             "The ID is not a valid DNS label, or the `x-pico-endpoint` header appears twice.",
             "Fix the client, or the proxy that repeats the header."),
         ProxyError.BadRequest => (
             "The request has ambiguous framing, control characters, or an invalid target or HTTP version. "
             + "This also happens if a load balancer sends the PROXY protocol while `proxy.proxy-protocol` is disabled.",
-            "Run `pico log-level debug` to log the reason, and then fix the sender."),
+            "Run `pico log-level debug` to log the reason, then fix the sender."),
         ProxyError.Unauthorized => (
             "The port or the endpoint's [`access`](endpoints.md#access-control) requires a token. The token is missing or revoked, "
             + "or has the wrong signing key, issuer or audience. "
@@ -49,8 +49,8 @@ internal static class ProblemRemedies
             "Send smaller headers, or raise the limit in both Pico and the service."),
         ProxyError.ProtocolMismatch => (
             "A client sent HTTP to a `tcp://` endpoint, or TLS to an HTTP endpoint through a forwarder or the SOCKS5 and HTTP proxy. "
-            + "A forwarder also gets this error for an HTTP endpoint unless its token lists the exact ID.",
-            "Use a matching client, or correct the [endpoint's address](endpoints.md#addresses). "
+            + "A forwarder also gets this error for an HTTP endpoint unless the forwarder's token lists the exact ID.",
+            "Use a client for the endpoint's protocol, or correct the [endpoint's address](endpoints.md#addresses). "
             + "Request `http://` URLs from an HTTP endpoint, even if its service uses TLS."),
         ProxyError.NoAvailableUpstreams => (
             "The ID is misspelled, the health check fails, or the agent cannot [connect](#an-agent-is-not-connected) or "
@@ -89,7 +89,7 @@ internal static class ProblemRemedies
         ProxyError.DestinationForbidden => (
             "No agent of the [proxy endpoint](endpoints.md#proxy-endpoints) allows this host and port, or the hostname does not resolve in the customer's "
             + "network. This does not count as an endpoint error.",
-            "Ask the customer for the agent's log or connection log, which distinguishes the two cases. Only the customer can extend `allow`."),
+            "Ask the customer for the agent's log or connection log, which distinguishes the two cases. Only the customer can extend the `allow` list."),
         ProxyError.DestinationUnreachable => (
             "Every agent of the proxy endpoint failed to connect, because of a refused connection, a timeout, a missing route or a DNS failure. "
             + "This counts as an endpoint error.",

@@ -11,13 +11,13 @@ internal static class ProblemTexts
     {
         ProblemCase.Unanswered => (
             "The service closed the connection without responding",
-            "The agent reached the service, but the connection closed before a response. The service may have rejected Host or Origin (set "
+            "The agent reached the service, but the connection closed before a response. The service may have rejected the Host or Origin header (set "
             + "?host=local on the endpoint), may require TLS (use an https:// address), or may have stopped or lost its agent. "
             + "Retry if the request is safe to repeat."),
         ProblemCase.WithoutTls => ("The port requires TLS", "A plain HTTP request was sent to a TLS port. Use https:// or wss://."),
         ProblemCase.MissesDoor => (
             "The proxy request is not supported",
-            "This port is a proxy only if proxy.auth is set. It then accepts SOCKS5, plain requests for http:// and ws:// URLs, and CONNECT as a "
+            "This port acts as a forward proxy only if proxy.auth is set. It then accepts SOCKS5, plain requests for http:// and ws:// URLs, and CONNECT as a "
             + "connection's first request. For an https:// or wss:// URL, make the client send CONNECT."),
         ProblemCase.AsksForLogin => (
             "Proxy authentication is required",
@@ -83,7 +83,8 @@ internal static class ProblemTexts
         ProxyError.EndpointNotPermitted =>
             "The token is valid, but its pico.endpoints claim does not include this endpoint. Correct the endpoint ID, or get a token for it.",
         ProxyError.AddressNotPermitted =>
-            "The client is not in a network that the endpoint's 'access' setting allows. Behind a load balancer, set proxy.trusted-proxies to identify clients.",
+            "The client is not in a network that the endpoint's 'access' setting allows. Behind a load balancer, "
+            + "set proxy.trusted-proxies to identify clients.",
         ProxyError.RequestTimeout =>
             "The request headers or body stalled for too long. Retry, and send the request without pauses.",
         ProxyError.BodyTooLarge =>
@@ -96,12 +97,12 @@ internal static class ProblemTexts
             + "endpoints, or register the endpoint with the protocol that its service uses.",
         ProxyError.NoAvailableUpstreams =>
             "No agent has registered the endpoint, or all its agents are failing. Check the endpoint ID, and that its agent is running and connected. "
-            + "A customer's private endpoint also returns this error: use its Service, or set public: true.",
+            + "A customer's private endpoint also returns this error: use its Service, or set 'public: true'.",
         ProxyError.UpstreamUnreachable =>
             "The agent could not connect to the service, or the connection was lost before the response. Check that the service listens on the "
             + "address that the agent forwards to. Retry if the request is safe to repeat.",
         ProxyError.UpstreamProtocolError =>
-            "The service sent an invalid HTTP response. Check that the endpoint's protocol matches the service's.",
+            "The service sent an invalid HTTP response. Check that the endpoint and the service use the same protocol.",
         ProxyError.UpstreamTimeout =>
             "The service did not accept a connection within proxy.connect-timeout, or did not send response headers within "
             + "proxy.response-head-timeout. Check that the service is running, "
@@ -111,8 +112,7 @@ internal static class ProblemTexts
             + "not to Pico's proxy port or anything that routes there.",
         ProxyError.RateLimited =>
             "A rate or concurrency limit was exceeded for the client, its token or the endpoint. "
-            + "Wait for the time in Retry-After, "
-            + "then retry.",
+            + "Wait as long as the Retry-After header specifies, then retry.",
         ProxyError.Overloaded =>
             "A stream or connection limit was reached, or the server is draining. Retry in a moment.",
         ProxyError.DestinationForbidden =>

@@ -24,21 +24,24 @@ internal static class PortRules
         if (!BindAddress.TryParse(port.Listen, out var address))
             return BindAddress.Rule;
         if (PortRange.TryParse(proxy.ServicePorts, out var range) && range.Contains(address.EndPoint.Port))
-            return $"a port outside proxy.service-ports ({proxy.ServicePorts}), which is reserved for PicoEndpoints";
-        return address.EndPoint.Port == 0 || taken.TryAdd(address.EndPoint, port.EndpointId) ? null : $"a unique address: {taken[address.EndPoint]} already uses this one";
+            return $"a port outside proxy.service-ports ({proxy.ServicePorts}), because that range is reserved for PicoEndpoints";
+        return address.EndPoint.Port == 0 || taken.TryAdd(address.EndPoint, port.EndpointId)
+            ? null
+            : $"a unique address ({taken[address.EndPoint]} already uses this address)";
     }
 
     private static string? OfSettings(PortOptions port, ProxyOptions proxy) => port switch
     {
         _ when !EndpointId.IsValid(port.EndpointId) => $"an endpoint ID: {EndpointId.Rule}",
-        { Tls: true } when !proxy.Tls.IsEnabled => "'tls' only with proxy.tls.certificate-file, whose certificate the port uses",
-        { Alpn: not "", Tls: false } => "'alpn' only with 'tls'",
-        { Alpn: not "", Protocol: PortProtocol.Http } => "'alpn' only for TCP, since an HTTP port selects h2 or http/1.1 itself",
-        _ when !Array.TrueForAll(port.AlpnProtocols, IsAlpnName) => "'alpn' with protocol names joined by +, such as postgresql",
+        { Tls: true } when !proxy.Tls.IsEnabled => "a port without 'tls', unless proxy.tls.certificate-file is set to provide the certificate",
+        { Alpn: not "", Tls: false } => "a port without 'alpn', unless 'tls' is also set",
+        { Alpn: not "", Protocol: PortProtocol.Http } => "a TCP port when 'alpn' is set, because an HTTP port selects h2 or http/1.1 itself",
+        _ when !Array.TrueForAll(port.AlpnProtocols, IsAlpnName) => "one or more protocol names in 'alpn' (such as postgresql), separated by '+'",
         { Tokens: true, Open: true } => "either 'tokens' or 'open', but not both",
-        { Tokens: true, Protocol: PortProtocol.Tcp } => "'tokens' only for HTTP, since a TCP client cannot send a token",
-        { Tokens: true } when !proxy.Auth.IsEnabled => "'tokens' only with proxy.auth, which provides the verification keys",
-        { Tokens: false, Open: false } when proxy.Auth.IsEnabled => "a port with either 'tokens' (HTTP only) or 'open' (clients need no token), since proxy.auth is set",
+        { Tokens: true, Protocol: PortProtocol.Tcp } => "an HTTP port when 'tokens' is set, because a TCP client cannot send a token",
+        { Tokens: true } when !proxy.Auth.IsEnabled => "a port without 'tokens', unless proxy.auth is set to provide the verification keys",
+        { Tokens: false, Open: false } when proxy.Auth.IsEnabled =>
+            "a port with either 'tokens' (HTTP only) or 'open' (clients need no token), since proxy.auth is set",
         _ => null,
     };
 

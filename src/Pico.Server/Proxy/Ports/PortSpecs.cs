@@ -13,9 +13,12 @@ namespace Pico.Server.Proxy.Ports;
 internal static class PortSpecs
 {
     /// <summary>What is allowed, for people.</summary>
-    public const string Rule = "ENDPOINT=ADDRESS with optional settings, such as acme-db=:15432 or acme-web=:15080?tls=true&open=true; in a file, a mapping such as acme-web: {listen: \":15080\", tls: true}";
+    public const string Rule =
+        "ENDPOINT=ADDRESS with optional settings, such as acme-db=:15432 or acme-web=:15080?tls=true&open=true; in a file, a mapping such as acme-web: "
+        + "{listen: \":15080\", tls: true}";
 
-    private const string Settings = "listen, protocol (auto, http or tcp), alpn (such as postgresql), and the booleans tls, proxy-protocol, tokens and open";
+    private const string Settings =
+        "'listen', 'protocol' (auto, http or tcp), 'alpn' (such as postgresql), and the booleans 'tls', 'proxy-protocol', 'tokens' and 'open'";
 
     /// <summary>Reads all ports of <paramref name="texts"/>, and adds what is wrong to <paramref name="errors"/>.</summary>
     public static IReadOnlyList<PortOptions> Parse(IEnumerable<string> texts, ICollection<string> errors) =>
@@ -49,7 +52,7 @@ internal static class PortSpecs
             if (parts[0] is [var endpoint, var listen])
                 yield return Read(endpoint, parts.Skip(1).Select(p => (p[0], p is [_, var value] ? value : "true")).Prepend(("listen", listen)), errors);
             else
-                errors.Add($"'{spec}' is not allowed; allowed: {Rule}");
+                errors.Add($"'{spec}' is not valid; expected {Rule}");
         }
     }
 
@@ -62,7 +65,7 @@ internal static class PortSpecs
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            errors.Add($"invalid JSON ({exception.Message}); allowed: {Rule}");
+            errors.Add($"invalid JSON ({exception.Message}); expected {Rule}");
             return [];
         }
     }
@@ -81,7 +84,7 @@ internal static class PortSpecs
             else if (With(port, name, value) is { } changed)
                 port = changed;
             else
-                errors.Add($"the port for '{endpoint}' does not accept {name}={value}; allowed: {Settings}");
+                errors.Add($"the port for '{endpoint}' does not accept {name}={value}; valid settings are {Settings}");
         }
 
         return port;

@@ -48,7 +48,7 @@ internal sealed class TcpSeries
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableCounter(
             "pico.tcp.failures", () => Measure<FailureCause>(static counts => counts.Failures).Append(MeasureUnknownEndpoints()), "{connection}",
-            "TCP connections that were refused or could not be opened. Connections to unknown IDs count only if the client has a valid token.");
+            "TCP connections that were refused or could not be opened. Connections to unknown IDs are counted only if the client has a valid token.");
         meter.CreateObservableCounter(
             "pico.tcp.cuts", () => Measure<CutCause>(static counts => counts.Cuts), "{connection}",
             "Open TCP connections that Pico dropped. Excludes moved connections and resets by the client or service.");

@@ -33,9 +33,12 @@ internal sealed class ServerMetrics
         _durations = meter.CreateHistogram<double>("pico.request.duration", "s", "Time from request headers to response end, excluding upgraded connections.");
         _heads = meter.CreateHistogram<double>("pico.request.time_to_head", "s", "Time from request headers to response headers.");
         meter.CreateObservableCounter("pico.tcp.connections", () => _endpoints.All().SelectMany(e => e.MeasureConnections()), "{connection}", "Client connections to TCP endpoints, including refused ones.");
-        meter.CreateObservableCounter("pico.endpoint.bytes", () => _endpoints.All().SelectMany(e => e.MeasureBytes()), "By", "Bytes that this server's clients sent to or received from services.");
+        meter.CreateObservableCounter(
+            "pico.endpoint.bytes", () => _endpoints.All().SelectMany(e => e.MeasureBytes()), "By",
+            "Bytes that this server's clients sent to or received from services.");
         meter.CreateObservableGauge("pico.endpoint.in_flight", MeasureInFlight, "{request}", "This server's in-flight requests and streams to the endpoint.");
-        meter.CreateObservableGauge("pico.endpoint.upstreams", MeasureUpstreams, "{upstream}", "Upstreams of each endpoint requested through this server.");
+        meter.CreateObservableGauge(
+            "pico.endpoint.upstreams", MeasureUpstreams, "{upstream}", "Upstreams per endpoint, for endpoints requested through this server.");
         meter.CreateObservableCounter("pico.streams.opened", () => Volatile.Read(ref _streamsOpened), "{stream}", "Streams opened to services.");
         _streamsRefused = meter.CreateCounter<long>("pico.streams.refused", "{stream}", "Failed attempts to open a stream.");
         _resumes = meter.CreateCounter<long>("pico.session.resumes", "{attempt}", "Attempts by forwarders to resume a connection on this server.");

@@ -18,7 +18,7 @@ public sealed class CheckConsentTests
     [InlineData("server: wss://other.test\ntoken-file: /etc/ours\nendpoints: a/1", "", "/etc/ours is sent to wss://other.test", true)]
     [InlineData("server: wss://vendor.test\ntoken-file: /root/login\nendpoints: a/1", "", "/root/login is sent", true)]
     [InlineData("endpoints: a/http://web?health=/reset", "", "GET /reset", true)]
-    [InlineData("endpoints: a/https://erp?client-certificate=/c&client-key=/k", "", "is authenticated to https://erp:443 with /k", true)]
+    [InlineData("endpoints: a/https://erp?client-certificate=/c&client-key=/k", "", "authenticates to https://erp:443 with /k on behalf of", true)]
     [InlineData("endpoints: a/1\nconnection-log: /etc/profile", "", "the agent writes to /etc/profile", false)]
     [InlineData("endpoints: a/1\ntoken-file: @/new.secret", "", "new.secret is sent", false)]
     [InlineData("endpoints: a/1\ntoken: ours\nconnection-log: stdout", "", "", false)]

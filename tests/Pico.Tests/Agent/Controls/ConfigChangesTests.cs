@@ -27,7 +27,7 @@ public sealed class ConfigChangesTests
     [InlineData("a/1", "a/1?health=tcp", "changes  a: health (none) → tcp")]
     [InlineData("a/https://e?server-name=wiki", "a/https://e?server-name=payroll", "WIDENS   a: server-name wiki → payroll")]
     [InlineData("a/1", "a/1,b/https://e?host=payroll&insecure=true", "WIDENS   b is new: https://e:443, insecure true, host payroll")]
-    [InlineData("a/22?until=1960-01-01T00:00Z", "a/22", "WIDENS   a expired at 1960-01-01T00:00:00Z, and is served again: http://localhost:22")]
+    [InlineData("a/22?until=1960-01-01T00:00Z", "a/22", "WIDENS   a expired at 1960-01-01T00:00:00Z, but will be served again: http://localhost:22")]
     [InlineData(
         "a/proxy://?allow=10.0.0.0/8:80\nbind-addr: ':80'", "a/proxy://?allow=10.0.0.0/8:80+10.0.0.5:80\nbind-addr: ':80'",
         "WIDENS   a: allow gains 10.0.0.5:80")]

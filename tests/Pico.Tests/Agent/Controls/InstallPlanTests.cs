@@ -43,7 +43,7 @@ public sealed class InstallPlanTests : IDisposable
             pico-agent@acme will let wss://vendor.test reach:
               acme-web: https://10.0.0.5:443 until 2099-01-01T00:00:00Z, server-name wiki.corp
               acme-net: proxy:// to *.corp:22
-            Its other settings:
+            Other settings:
               connection-log (none), so connections are not logged
               http-proxy http://proxy.corp:3128
               log.level none
@@ -148,7 +148,7 @@ public sealed class InstallPlanTests : IDisposable
         var (goesOn, text) = await ConfirmAsync(await new AgentInAFolder(_installed, "acme-new").PlanAsync(_home.Write("acme-new.yaml", config), first));
 
         Assert.False(goesOn);
-        Assert.Contains($"WIDENS   a second agent starts alongside pico-agent@acme, which {bond}", text, StringComparison.Ordinal);
+        Assert.Contains($"WIDENS   a second agent will start alongside pico-agent@acme, which {bond}", text, StringComparison.Ordinal);
         Assert.Contains("WIDENS   compared with pico-agent@acme, max-bandwidth 1Mbit/s → (none)", text, StringComparison.Ordinal);
         Assert.DoesNotContain("narrows", text, StringComparison.Ordinal);
     }

@@ -127,13 +127,13 @@ public sealed class ProxyEndpointTests : IDisposable
     }
 
     [Theory]
-    [InlineData("net/proxy://", "a proxy needs the allow setting")]
+    [InlineData("net/proxy://", "a proxy needs the 'allow' setting")]
     [InlineData("net/proxy://?allow=", "the allow list is empty")]
-    [InlineData("net/proxy://db.corp:5432", "nothing may follow proxy://")]
-    [InlineData("net/proxy://?allow=db.corp:1&health=tcp", "health does not apply to a proxy")]
+    [InlineData("net/proxy://db.corp:5432", "proxy:// does not accept a host or port")]
+    [InlineData("net/proxy://?allow=db.corp:1&health=tcp", "'health' does not apply to a proxy")]
     [InlineData("net/proxy://?allow=db.corp:1&host=local", "host applies only to HTTP services")]
-    [InlineData("net/proxy://?allow=db.corp:1,wiki.corp:2", "join the values of allow= with +")]
-    [InlineData("db/tcp://db.corp:1?allow=db.corp:1", "the allow setting applies only to proxy://")]
+    [InlineData("net/proxy://?allow=db.corp:1,wiki.corp:2", "join the values of 'allow' with '+'")]
+    [InlineData("db/tcp://db.corp:1?allow=db.corp:1", "the 'allow' setting applies only to proxy://")]
     [InlineData("web/4000?until=2027-01-31T18:00", "a date and time with a time zone")]
     [InlineData("web/4000?until=2027-02-30T18:00Z", "a date and time with a time zone")]
     public void Endpoint_ThatDoesNotFit_IsOneError(string text, string part)

@@ -82,7 +82,7 @@ public sealed class CredentialPolicyTests : IAsyncDisposable
         var refusal = await Assert.ThrowsAsync<TunnelException>(() => dialer.DialAsync(token, DialMode.Patient, among: null, Stop));
 
         Assert.Equal(TunnelError.Draining, refusal.Error);
-        Assert.Contains("cannot fetch its keys", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("cannot fetch its token verification keys", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -24,7 +24,7 @@ public sealed class FleetStatusTests
         using var one = JsonDocument.Parse((await RunAsync(scene, "customer cora --output json")).Out);
         Assert.Equal("offline", one.RootElement.GetProperty("state").GetString());
         var check = await RunAsync(scene, $"check cora-web --proxy http://{scene.Cluster[0].Server.ProxyAddress}");
-        Assert.Contains("cora-web has been expected since 2", check.Out, StringComparison.Ordinal);
+        Assert.Contains("cora-web has been waiting for an agent since 2", check.Out, StringComparison.Ordinal);
     }
 
     [Fact]

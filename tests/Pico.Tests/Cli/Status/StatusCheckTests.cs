@@ -35,7 +35,7 @@ public sealed class StatusCheckTests
 
     [Fact]
     public async Task Check_OfANameThatNobodyKnows_FailsAtTheAddress() =>
-        Broken(await CommandLine.RunAsync("status", "check", "web", "--proxy", "http://no-such-host.invalid:8000"), "address", "Correct --proxy");
+        Broken(await CommandLine.RunAsync("status", "check", "web", "--proxy", "http://no-such-host.invalid:8000"), "address", "Check the --proxy address");
 
     [Fact]
     public async Task Check_ThroughTheWrongPort_FailsAtTheProxyPort()
@@ -104,7 +104,7 @@ public sealed class StatusCheckTests
 
         var result = await set.CheckAsync();
 
-        Broken(result, "route", "Its agent disconnected");
+        Broken(result, "route", "The agent disconnected or withdrew");
         Assert.Contains("no agent has served web since 2", result.Out, StringComparison.Ordinal);
     }
 
@@ -129,7 +129,7 @@ public sealed class StatusCheckTests
         var result = await CommandLine.RunAsync(
             "status", "check", "web", "--proxy", $"{server.Server.ProxyAddress}", "--server", $"{server.Server.AdminAddress}");
 
-        Broken(result, "route", "Its agent disconnected");
+        Broken(result, "route", "The agent disconnected or withdrew");
         Assert.Equal(isLater, result.Out.Contains("was refused at", StringComparison.Ordinal));
 
         Task RefuseStrangerAsync() => Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
@@ -191,7 +191,7 @@ public sealed class StatusCheckTests
             stream.CompleteOutput();
         });
 
-        Broken(await set.CheckAsync(), "protocol", "the endpoint's protocol matches the service's");
+        Broken(await set.CheckAsync(), "protocol", "the endpoint and the service use the same protocol");
     }
 
     [Fact]

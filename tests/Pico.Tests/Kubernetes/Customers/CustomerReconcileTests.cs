@@ -147,7 +147,7 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
 
         _scene.Customers = [new("acme", [], new(DateTimeOffset.UnixEpoch, "It has stopped.", "db1", "pico-agent/1", "192.0.2.1"))];
 
-        Assert.Equal("No server reports it any more.", (string?)(await UntilAsync("acme", "Connected False Suspended"))["lastSeen"]!["reason"]);
+        Assert.Equal("The agent is no longer reported by any server.", (string?)(await UntilAsync("acme", "Connected False Suspended"))["lastSeen"]!["reason"]);
     }
 
     [Fact]

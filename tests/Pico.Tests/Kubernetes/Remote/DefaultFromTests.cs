@@ -21,7 +21,7 @@ public sealed class DefaultFromTests
 
         await using var leader = scene.Lead([.. peers]);
 
-        Assert.Contains("allows only the chart", $"{await scene.UntilAsync("plain", Created)}", StringComparison.Ordinal);
+        Assert.Contains("allows only the peers in the chart", $"{await scene.UntilAsync("plain", Created)}", StringComparison.Ordinal);
         await scene.UntilAsync("own", Created);
         Assert.Equal((Shop, """[{"podSelector":{}}]"""), (From("plain"), From("own")));
 

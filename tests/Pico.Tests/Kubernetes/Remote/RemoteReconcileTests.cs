@@ -227,7 +227,7 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
         await _scene.UntilAsync("older", "Accepted False Conflict", Tenant);
         await _scene.UntilAsync("remote", "Accepted False WrongNamespace", Tenant);
         await _scene.UntilAsync("db", Created);
-        Assert.Contains("only in Pico's own namespace, pico", await leader.EventAsync("remote", "WrongNamespace"), StringComparison.Ordinal);
+        Assert.Contains("only in Pico's own namespace (pico)", await leader.EventAsync("remote", "WrongNamespace"), StringComparison.Ordinal);
         Assert.Single(Api.Objects("/services/"));
         Assert.Equal(0, Api.Count($"PATCH {Tenant}served"));
     }

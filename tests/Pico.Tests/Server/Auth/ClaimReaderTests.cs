@@ -29,7 +29,7 @@ public sealed class ClaimReaderTests
     [InlineData("{'piko/endpoints': ['shop']}", Every, "'piko/endpoints' is unknown")]
     [InlineData("{'https://example.com/pico': {'ids': ['shop']}}", Every, "'https://example.com/pico' is unknown")]
     [InlineData("{'Pico': ['shop']}", Every, "'Pico' is not an object")]
-    [InlineData("{'endpoints': ['shop']}", Every, "'endpoints' restricts nothing outside 'pico'")]
+    [InlineData("{'endpoints': ['shop']}", Every, "'endpoints' restricts nothing outside the 'pico' claim")]
     [InlineData("{'expires_at': 1}", Every, "'expires_at' does not make the token expire")]
     [InlineData("{'pico': {'cutOff': true}}", Every, "'cutOff' has no effect, because the token has no 'exp'")]
     [InlineData("{'pico': {'a\\nb': 1}}", Every, "'a?b'")]

@@ -172,7 +172,8 @@ public sealed class MistakesAtGatesTests : IDisposable
         await using var gate = await StartAsync([.. encoding.Preamble, .. encoding.GetBytes("other\r\n"), .. Encoding.GetEncoding(second).GetBytes(added)]);
 
         Assert.Equal(
-            isBroken, gate.Revoked.FileError?.StartsWith("line 2 may not revoke its token, because it cannot be decoded", StringComparison.Ordinal) == true);
+            isBroken,
+            gate.Revoked.FileError?.StartsWith("line 2 might not revoke the intended token, because it cannot be decoded", StringComparison.Ordinal) == true);
         Assert.Equal(isBroken, Warnings.Length > 0);
         Assert.Equal(TokenFailure.Revoked, (await gate.VerifyAsync($"Bearer {Sign("""{"sub": "other"}""")}", Stop)).Failure);
     }

@@ -137,7 +137,7 @@ public sealed class CustomerAdmissionTests
         await using var agent = await cluster[0].ServeTcpAsync("acme-db", secret);
         await cluster.KnowAsync("acme-db", 1);
 
-        Assert.Matches("^401 .*has no PicoCustomers", await TestCustomers.RefusalAsync(cluster[1].Server.UpstreamAddress, secret));
+        Assert.Matches("^401 .*no PicoCustomers are configured", await TestCustomers.RefusalAsync(cluster[1].Server.UpstreamAddress, secret));
         await using var stranger = await TestAgent.ConnectAsync(cluster[1].Server.UpstreamAddress);
         Assert.Contains("belongs to a customer", await stranger.RegisterAsync("acme-db"), StringComparison.Ordinal);
     }

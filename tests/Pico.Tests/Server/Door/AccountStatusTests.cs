@@ -71,7 +71,7 @@ public sealed class AccountStatusTests
         foreach (var id in (string[])["acme-net", "wiki-net"])
         {
             await Eventually.TrueAsync(async () => (await StatusAsync(scene, "endpoint", id)).Contains("Connection refused", StringComparison.Ordinal));
-            Assert.Matches("^1 (?s:.*)FAILED +service +its last connection failed.*Connection refused", await CheckAsync(scene, id, "sync"));
+            Assert.Matches("^1 (?s:.*)FAILED +service +the last connection to the service failed.*Connection refused", await CheckAsync(scene, id, "sync"));
         }
     }
 

@@ -55,7 +55,7 @@ public sealed class ForwardDestinationTests
 
         var refusal = await Assert.ThrowsAsync<StreamException>(async () => await forward.Tunnel.OpenAsync(open, Stop));
 
-        Assert.Contains("accepts no destination", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("a destination cannot be specified", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 180_000)]

@@ -221,17 +221,18 @@ public sealed class ForwardToAllTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("15432=* 15433=*", "15433=* cannot be combined with 15432=*: one port with * serves all targets")]
-    [InlineData("15432=* --probe-addr 127.0.0.1:0", "15432=* needs ports-key")]
+    [InlineData("15432=* 15433=*",
+        "15433=* cannot be combined with 15432=*: only one wildcard port (PORT=*) can be specified, because it already serves all targets")]
+    [InlineData("15432=* --probe-addr 127.0.0.1:0", "15432=* needs --ports-key")]
     [InlineData("15432=* --ports-key short", "16 to 256 letters and digits")]
-    [InlineData($"15432=* --ports-key {Key}", "15432=* needs a probe-addr on loopback")]
-    [InlineData($"15432=* --ports-key {Key} --probe-addr :8004", "15432=* needs a probe-addr on loopback")]
+    [InlineData($"15432=* --ports-key {Key}", "15432=* needs --probe-addr set to a loopback address")]
+    [InlineData($"15432=* --ports-key {Key} --probe-addr :8004", "15432=* needs --probe-addr set to a loopback address")]
     [InlineData("0.0.0.0:15432=*", "addresses are assigned automatically")]
     [InlineData("0=*", "specify only a port from 1 to 65535")]
-    [InlineData("15432=acme-*", "* must be used alone")]
-    [InlineData("15432=*/db.corp:5432", "* must be used alone")]
+    [InlineData("15432=acme-*", "the wildcard '*' must be used alone")]
+    [InlineData("15432=*/db.corp:5432", "the wildcard '*' must be used alone")]
     [InlineData("15432 *", "for any endpoint, PORT=*")]
-    [InlineData($"15432=db --ports-key {Key}", "ports-key and ports-file apply only to a port such as 15432=*")]
+    [InlineData($"15432=db --ports-key {Key}", "--ports-key and --ports-file apply only to a wildcard port such as 15432=*")]
     public async Task Forward_WithWrongOptions_SaysWhatWouldBeRight(string arguments, string advice)
     {
         var (exitCode, output, error) = await CommandLine.RunAsync(["forward", .. arguments.Split(' ')]);

@@ -106,7 +106,7 @@ public sealed class TunnelAcceptorTests
 
         await using var second = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
 
-        await log.WaitForAsync("evicted for a new one", TimeSpan.FromSeconds(30));
+        await log.WaitForAsync("closed to make room for a new tunnel", TimeSpan.FromSeconds(30));
         await server.StatusAsync(s => s.Tunnels.Count == 1 && s.Endpoints.Count == 0);
         var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
         Assert.Equal(TunnelError.TooManyTunnels, refused.Error);

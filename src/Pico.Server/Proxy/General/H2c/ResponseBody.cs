@@ -51,7 +51,12 @@ internal sealed class ResponseBody(HttpResponseMessage response, long? length, b
             watch?.AddOut(read);
             _read += read;
             if (length is { } promised && (_read > promised || (read == 0 && _read < promised)))
-                throw new HttpIOException(HttpRequestError.InvalidResponse, $"The response's Content-Length is {promised}, but {(read == 0 ? "only " : "at least ")}{_read} bytes were received.");
+            {
+                throw new HttpIOException(
+                    HttpRequestError.InvalidResponse,
+                    $"The response's Content-Length is {promised}, but {(read == 0 ? "only " : "at least ")}{_read} bytes were received.");
+            }
+
             return read;
         }
     }

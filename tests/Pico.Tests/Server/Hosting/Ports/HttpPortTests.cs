@@ -65,7 +65,7 @@ public sealed class HttpPortTests : IDisposable
 
         Assert.Equal("unauthorized", await GetAsync(port.Port, "1.1"));
         Assert.Equal("protocol_mismatch", await GetAsync(port.Port, "1.1", Bearer("db")));
-        Assert.StartsWith("the port is for http, but the agents have registered tcp", port.Error, StringComparison.Ordinal);
+        Assert.StartsWith("the port is configured for http, but the agents registered the endpoint as tcp", port.Error, StringComparison.Ordinal);
     }
 
     [Fact]

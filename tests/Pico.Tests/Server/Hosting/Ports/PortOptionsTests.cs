@@ -34,17 +34,17 @@ public sealed class PortOptionsTests
     [InlineData("db=nowhere", false, "[host]:port")]
     [InlineData("d b=:15432", false, "an endpoint ID")]
     [InlineData("db=:15432?tls=maybe", false, "does not accept tls=maybe")]
-    [InlineData("db=:15432?alpn=postgresql", false, "'alpn' only with 'tls'")]
+    [InlineData("db=:15432?alpn=postgresql", false, "without 'alpn', unless 'tls' is also set")]
     [InlineData("db=:15432?alpn=", false, "does not accept alpn=")]
     [InlineData("db=:15432?open&open=false", false, "open twice")]
-    [InlineData("db=:15432,web=:15432", false, "db already uses this one")]
-    [InlineData("db=:8001", false, "upstream.bind-addr already uses this one")]
+    [InlineData("db=:15432,web=:15432", false, "db already uses this address")]
+    [InlineData("db=:8001", false, "upstream.bind-addr already uses this address")]
     [InlineData("db=:29999", false, "outside proxy.service-ports")]
     [InlineData("db=:15432?tls", false, "proxy.tls.certificate-file")]
-    [InlineData("db=:15432?tokens", false, "only with proxy.auth")]
+    [InlineData("db=:15432?tokens", false, "unless proxy.auth is set")]
     [InlineData("db=:15432", true, "since proxy.auth is set")]
     [InlineData("db=:15432?tokens&open", true, "either 'tokens' or 'open'")]
-    [InlineData("db=:15432?tokens&protocol=tcp", true, "only for HTTP")]
+    [InlineData("db=:15432?tokens&protocol=tcp", true, "an HTTP port when 'tokens' is set")]
     public void Port_ThatIsWrong_IsRefusedWithTheReason(string ports, bool hasAuth, string reason)
     {
         var environment = new Dictionary<string, string> { ["PICO_PROXY_PORTS"] = ports, ["PICO_PROXY_SERVICE_PORTS"] = "20000-29999" };

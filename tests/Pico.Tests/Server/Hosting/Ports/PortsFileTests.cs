@@ -40,7 +40,7 @@ public sealed class PortsFileTests : IDisposable
 
         Write("web: nowhere");
         var page = await server.PortsAsync(p => p.FileError is not null);
-        Assert.StartsWith("'web=nowhere' is not allowed", page.FileError, StringComparison.Ordinal);
+        Assert.StartsWith("'web=nowhere' is not valid", page.FileError, StringComparison.Ordinal);
         Assert.Equal("listening", Assert.Single(page.Items).State);
 
         Write("");

@@ -91,7 +91,11 @@ public sealed class RemotePortTests : IAsyncDisposable
 
         Put("pico", "acme-db");
 
-        foreach (var (agent, reason) in new[] { (account, "is remote: a ServiceAccount cannot register it"), (prefix, "is remote: a token must list its exact ID, but this one permits acme-*") })
+        foreach (var (agent, reason) in new[]
+        {
+            (account, "is remote, so a ServiceAccount cannot register it"),
+            (prefix, "is remote, so a token must list its exact ID, but this token permits acme-*"),
+        })
         {
             Assert.Contains(reason, (await agent.Handler.RegistrationEnded.Task).Reason, StringComparison.Ordinal);
             Assert.Contains(reason, await agent.RegisterAsync("acme-db"), StringComparison.Ordinal);
