@@ -15,8 +15,8 @@ internal sealed class PodTermination(SidecarShutdown shutdown, ForwardingStatist
     /// <summary>The longest time for the application's last bytes to leave the pod after it has exited.</summary>
     private static readonly TimeSpan FlushTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>If no byte has moved for this long, the remaining clients are not reading. It exceeds the round trip of a slow link.</summary>
-    private static readonly TimeSpan QuietTime = TimeSpan.FromMilliseconds(500);
+    /// <summary>If no byte has moved for this long, the remaining clients are not reading. A slow reader grants credit less than twice a second.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(2);
 
     /// <summary>Neither a close behind unread data nor a stalled transfer raises an event, so they are polled while the pod terminates.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
@@ -67,15 +67,15 @@ internal sealed class PodTermination(SidecarShutdown shutdown, ForwardingStatist
             if (traffic.FromService != bytes)
                 (bytes, movedAt) = (traffic.FromService, time.GetTimestamp());
 
-            if (!HasExited(signal))
+            var hasExited = Application?.AreClosed() ?? signal.IsCancellationRequested;
+            if (!hasExited)
                 exitedAt = null;
             else if (exitedAt is not { } since)
                 exitedAt = time.GetTimestamp(); // bytes that it has only just written show at the next poll
-            else if (time.GetElapsedTime(movedAt) >= QuietTime || time.GetElapsedTime(since) >= FlushTime)
+            else if (Released.IsCompleted && IsFlushOver(since, movedAt))
                 return;
         }
     }
 
-    // Until the hooks return, new connections can still arrive.
-    private bool HasExited(CancellationToken signal) => Released.IsCompleted && (Application?.AreClosed() ?? signal.IsCancellationRequested);
+    private bool IsFlushOver(long exitedAt, long movedAt) => time.GetElapsedTime(exitedAt) >= FlushTime || time.GetElapsedTime(movedAt) >= QuietTime;
 }

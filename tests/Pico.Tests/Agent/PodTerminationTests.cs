@@ -51,12 +51,11 @@ public sealed class PodTerminationTests : IAsyncDisposable
         var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
 
         await application.SendAsync("bye"u8.ToArray());
-        application.Close();
-        var stopped = _agent!.StopAsync();
+        var stopped = ExitAsync(application);
         using var reader = new StreamReader(stream.AsStream());
         Assert.Equal("bye", await reader.ReadToEndAsync(TestContext.Current.CancellationToken));
 
-        Assert.InRange(await PollUntilCutAsync(stopped), TimeSpan.Zero, 6 * Poll);
+        Assert.InRange(await PollUntilCutAsync(stopped), TimeSpan.Zero, 12 * Poll);
         await stopped;
     }
 
@@ -67,13 +66,13 @@ public sealed class PodTerminationTests : IAsyncDisposable
     {
         var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
         await FillAsync(application);
-        for (var i = 0; i < 20; i++)
+        application.Shutdown(SocketShutdown.Send);
+        for (var i = 0; i < 35; i++)
             Assert.True(await PollAsync(_agent!.Run));
 
-        application.Close();
-        var stopped = _agent!.StopAsync();
+        var stopped = ExitAsync(application);
 
-        Assert.InRange(await PollUntilCutAsync(stopped), TimeSpan.Zero, 6 * Poll);
+        Assert.InRange(await PollUntilCutAsync(stopped), TimeSpan.Zero, 3 * Poll);
         Assert.Contains("1 of its streams did not finish", (await stream.Tunnel.Completion).Message, StringComparison.Ordinal);
     }
 
@@ -85,15 +84,23 @@ public sealed class PodTerminationTests : IAsyncDisposable
         var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
         Assert.True(await PollAsync(_agent!.Run));
         var sent = await FillAsync(application);
-        application.Close();
-        var stopped = _agent.StopAsync();
-        for (var i = 0; i < 3; i++)
+        var stopped = ExitAsync(application);
+        for (var i = 0; i < 8; i++)
             Assert.True(await PollAsync(stopped));
 
         using var received = new MemoryStream();
         await stream.AsStream().CopyToAsync(received, TestContext.Current.CancellationToken);
 
         Assert.Equal(sent, received.Length);
+    }
+
+    // Closes the application's sockets, and sends the agent its SIGTERM. Completes when the agent has stopped.
+    private Task ExitAsync(Socket application)
+    {
+        application.Shutdown(SocketShutdown.Send); // another test's child process may briefly share the descriptor
+        application.Close();
+        _service.Dispose();
+        return _agent!.StopAsync();
     }
 
     // Sends until the stream's window and the sockets' buffers are full, so that a FIN would wait behind the data. Gives the number of bytes.
