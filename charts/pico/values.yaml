@@ -161,8 +161,8 @@ server:
     # -- IfHealthyBudget or AlwaysAllow; rendered for Kubernetes 1.27 and later.
     unhealthyPodEvictionPolicy: null
   # -- Spreads servers across Kubernetes nodes and zones where possible. Set [] to disable this, or provide your own constraints. The chart adds labelSelector
-  # if missing, and matchLabelKeys (Kubernetes 1.27+) to preserve the spread across rolling updates. Unless you give it a labelSelector, the default zone
-  # constraint becomes a preferred podAntiAffinity, because it would disable the hostname constraint on nodes without a zone label.
+  # if missing, and matchLabelKeys (Kubernetes 1.27+) to preserve the spread across rolling updates. A zone constraint disables the hostname constraint on nodes
+  # without a zone label, so the default one is rendered as a preferred podAntiAffinity. To prevent that, set its labelSelector.
   topologySpreadConstraints:
     - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}
     - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway}
@@ -420,7 +420,8 @@ ingress:
     tls: []
 
 gateway:
-  # -- Disable the routes' request timeout. `null` means true unless HTTPRoute has no `timeouts` field, as in Gateway API 1.1 (detection requires crd.install).
+  # -- If true, routes set `timeouts.request: 0s` (no timeout). If null, the chart detects support for this field, which Gateway API 1.1 lacks.
+  # Without crd.install, null means true.
   timeouts: null
   # Gateway API routes (HTTPRoute).
   proxy:

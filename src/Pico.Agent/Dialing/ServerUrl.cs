@@ -17,8 +17,8 @@ internal static class ServerUrl
         if (!Uri.TryCreate(text, UriKind.Absolute, out url) || Scheme(url) is not { } scheme || url.Host.Length == 0)
             error = $"\"{UrlText.HideSecrets(text)}\" is not a valid server URL: use ws://host:port or wss://host:port.";
         else if (HasUser(text, url) || url.Query.Length > 0 || url.Fragment.Length > 0)
-            error = $"\"{UrlText.HideSecrets(text)}\" has a username, query or fragment: specify scheme, host and port only; "
-                + "credentials belong in the token file. Encode an @ in the path as %40.";
+            error = $"\"{UrlText.HideSecrets(text)}\" must not contain a username, query or fragment. "
+                + "Put credentials in the token file. If the path contains @, encode it as %40.";
         else
         {
             url = new UriBuilder(url) { Scheme = scheme, Port = url.Port }.Uri;

@@ -45,7 +45,7 @@ internal static class RecordSummary
         if (entry.Port is not { } port)
             return "has no Service.";
         var address = draft.Namespace is { } @namespace ? $"{entry.Id}.{@namespace}:{port}" : $"{entry.Id}:{port}";
-        return $"has the Service {address} in Kubernetes. {DescribeClients(draft, entry)}";
+        return $"is exposed by a Kubernetes Service at {address}. {DescribeClients(draft, entry)}";
     }
 
     private static string DescribeClients(RecordDraft draft, CustomerEndpoint entry)

@@ -12,8 +12,14 @@ internal static class TokenAuthRules
         Try($"{prefix}.public-key", "(PEM text)", () => options.PublicKey.Length == 0 ? null : KeyParser.Pem(options.PublicKey));
         if (!options.HasKeys && !hasOtherKeys && (options.Issuer.Length > 0 || options.Audience.Length > 0 || options.RequireEndpoints))
         {
+            var (name, value) = options switch
+            {
+                { Issuer.Length: > 0 } => ("issuer", options.Issuer),
+                { Audience.Length: > 0 } => ("audience", options.Audience),
+                _ => ("require-endpoints", "true"),
+            };
             errors.Add(new(
-                $"{prefix}.issuer", options.Issuer,
+                $"{prefix}.{name}", value,
                 $"a verification key to go with this option ({prefix}.secret, {prefix}.public-key or similar); without a key, no token is required"));
         }
 

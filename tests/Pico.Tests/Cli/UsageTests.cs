@@ -7,6 +7,8 @@ public sealed class UsageTests
     [InlineData("--proxy.bind-addr", "proxy.bind-addr (--proxy.bind-addr): has no value")]
     [InlineData("--proxy.bind-addr :1 --proxy.bind-addr :2", "specified 2 times; only one value is allowed")]
     [InlineData("--proxy.proxy-protocol=maybe", "proxy.proxy-protocol (--proxy.proxy-protocol): 'maybe' is not valid; expected true or false")]
+    [InlineData("--proxy.auth.audience pico", "(--proxy.auth.audience): 'pico' is not valid; expected a verification key")]
+    [InlineData("--proxy.auth.require-endpoints", "(--proxy.auth.require-endpoints): 'true' is not valid; expected a verification key")]
     [InlineData("surplus", "surplus (command line): unexpected argument")]
     [InlineData("--admin.bind-addr :8000", "admin.bind-addr (--admin.bind-addr): ':8000' is not valid; expected a unique address")]
     [InlineData("--proxy.tls.key-file /nowhere", "expected the path to an existing file")]

@@ -17,8 +17,11 @@ function originOf({ cluster, namespace }) {
 
 function ownerOf(agent) {
   // This column is too narrow for labels.
-  if (agent.cluster)
-    return [make("div", { title: "Cluster", text: agent.cluster }), make("div", { class: "sub", title: "Namespace", text: agent.namespace })];
+  if (agent.cluster) {
+    const title = ["Cluster and namespace", agent.tokenSubject, agent.tokenExpiresAt && expiry(agent.tokenExpiresAt)].filter(Boolean).join("\n");
+    return [make("div", { title, text: agent.cluster }), make("div", { class: "sub", title, text: agent.namespace })];
+  }
+
   const owner = agent.customer ? linkTo("customers", agent.customer) : agent.tokenSubject || "–";
   return agent.tokenExpiresAt ? [owner, make("div", { class: "sub", text: expiry(agent.tokenExpiresAt) })] : owner;
 }
