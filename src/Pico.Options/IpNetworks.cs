@@ -24,11 +24,11 @@ public static class IpNetworks
         // .NET reads "10.1" as 10.0.0.1 and "010.0.0.1" as 8.0.0.1, and drops host bits. So report such forms as probable mistakes.
         var isOddIpv4 = !written.Contains(':', StringComparison.Ordinal) && address.ToString() != written;
         if (isOddIpv4)
-            doubt = $"{text} would be interpreted as {network}: use four decimal numbers without leading zeros";
+            doubt = $"{text} is interpreted as {network}: use four decimal numbers without leading zeros";
         else if (address.IsIPv4MappedToIPv6)
             doubt = $"{text} is an IPv4-mapped IPv6 address: write it as IPv4, such as {address.MapToIPv4()}";
         else if (written.AsSpan().ContainsAny('%', '['))
-            doubt = $"{text} would be interpreted as {network}: write it without brackets, port or zone";
+            doubt = $"{text} is interpreted as {network}: write it without brackets, port or zone";
         else if (!network.BaseAddress.Equals(address))
             doubt = $"{text} has host bits set: use {network} for the whole network, or {address} for one address";
         return true;
@@ -43,7 +43,7 @@ public static class IpNetworks
         ArgumentNullException.ThrowIfNull(host);
         var hasOctal = Array.Exists(host.Split('.'), part => part.StartsWith('0') && part.All(char.IsAsciiDigit) && part.TrimStart('0').Length > 1);
         return hasOctal && TryParse(host, out var network, out var doubt) && doubt is not null && !host.Contains(':', StringComparison.Ordinal)
-            ? $"{host} would be interpreted as {network.BaseAddress}: use four decimal numbers without leading zeros"
+            ? $"{host} is interpreted as {network.BaseAddress}: use four decimal numbers without leading zeros"
             : null;
     }
 

@@ -107,7 +107,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     public async Task<Credential?> TryReadCredentialAsync() => (await ReadCredentialAsync(CancellationToken.None)).Credential;
 
     /// <summary>Closes the tunnel, if there is one.</summary>
-    public ValueTask CloseAsync() => _held?.Tunnel.CloseAsync(TunnelError.None, "the forwarder is stopping") ?? ValueTask.CompletedTask;
+    public ValueTask CloseAsync() => _held?.Tunnel.CloseAsync(TunnelError.None, "the forwarder stops") ?? ValueTask.CompletedTask;
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

@@ -40,7 +40,7 @@ internal static class EndWords
         EndReason.AccessWithdrawn => SessionRules.Of(StreamError.AccessWithdrawn).Reason,
         EndReason.CustomerSuspended => SessionRules.Of(StreamError.CustomerSuspended).Reason,
         EndReason.IdleTimeout => SessionRules.Of(StreamError.IdleTimeout).Reason,
-        EndReason.NodeStopped => "the server is stopping",
+        EndReason.NodeStopped => "the server stops",
         EndReason.OutOfMemory => OutOfMemory,
         _ => null,
     };

@@ -175,7 +175,7 @@ internal sealed partial class StreamForwarder(
                 SocketException { SocketErrorCode: SocketError.TooManyOpenSockets } =>
                     NearLimit($"{FileDescriptors.Limit} file descriptors; raise it (ulimit -n, LimitNOFILE)"),
                 OperationCanceledException when left.IsCancellationRequested => new(ConnectionResult.Reset, "the caller left before the service answered"),
-                TimeoutException or OperationCanceledException => new(ConnectionResult.Timeout, $"did not respond within {connectTimeout.TotalSeconds:0.#} s"),
+                TimeoutException or OperationCanceledException => new(ConnectionResult.Timeout, $"did not answer within {connectTimeout.TotalSeconds:0.#} s"),
                 _ => new(ConnectionResult.Unreachable, Cause.Of(e)) { IsRefused = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } },
             });
         }

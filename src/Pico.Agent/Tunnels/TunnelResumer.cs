@@ -130,7 +130,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             var isGone = verdict == ResumeVerdict.GiveUp && tunnel.IsResuming; // 3
             if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
             {
-                var reason = isGone ? "it cannot be resumed" : "the agent is stopping, and the tunnel cannot be resumed";
+                var reason = isGone ? "it cannot be resumed" : "the agent stops, and it cannot be resumed";
                 // After TransportLost, sessions wait for another tunnel. A rejected credential must end them, so close with the rejection's own error code.
                 var end = isGone && error.IsRejection() ? error : tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None;
                 await tunnel.CloseAsync(end, $"{reason}: {failure.Message}");

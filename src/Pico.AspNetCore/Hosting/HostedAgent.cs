@@ -99,7 +99,7 @@ internal sealed class HostedAgent
                 agent.Withhold(true);
             await stop.CancelAsync();
             await Task.WhenAny(running, _abort.Task);
-            await Task.WhenAll(_tunnels.Sessions.Select(session => session.Tunnel.CloseAsync(TunnelError.None, "the application is stopping").AsTask()));
+            await Task.WhenAll(_tunnels.Sessions.Select(session => session.Tunnel.CloseAsync(TunnelError.None, "the application stops").AsTask()));
             await running;
         }
         catch (Exception e)

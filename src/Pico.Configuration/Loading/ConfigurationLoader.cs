@@ -65,7 +65,7 @@ internal static class ConfigurationLoader
                 problems.Add(new(name, source, Secrets.PlaceholderProblem));
             // An unset variable of a script or a template leaves such a value, and the port then asks for less, or for no token at all.
             if (source.Length > 0 && value.Length == 0 && name.Contains(".auth.", StringComparison.Ordinal) && !problems.Exists(p => p.Key == name))
-                warnings.Add(new(name, source, "is empty, so no restriction would apply; specify a value, or omit the option"));
+                warnings.Add(new(name, source, "is empty, so it restricts nothing; specify a value, or omit the option"));
             if (doubt is not null)
                 warnings.Add(new(name, source, doubt));
             if (source.Length > 0)

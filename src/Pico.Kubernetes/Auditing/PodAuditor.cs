@@ -51,7 +51,7 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         var target = EventTarget.Of(pod);
         if (pod.Problems.Length > 0)
         {
-            var effect = ForwardAnnotation.IsIn(pod.Problems) ? "Ignored invalid annotations" : "Ignored invalid annotations and used the defaults";
+            var effect = ForwardAnnotation.IsIn(pod.Problems) ? "Ignored invalid entries" : "Ignored invalid annotations and used the defaults";
             events.Warning(target, "InvalidAnnotation", $"{effect}: {pod.Problems}. Fix the annotations in the pod template.");
         }
 

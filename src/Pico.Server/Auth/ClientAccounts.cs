@@ -58,7 +58,7 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Cus
     /// <summary>Why <paramref name="token"/> does not reach <paramref name="endpointId"/>. The text is the same whether or not that exists.</summary>
     public static string ExplainUnlisted(VerifiedToken token, string endpointId) =>
         $"no PicoCustomer with endpoint '{endpointId}' lists {token.Account}. Check that the ID is spelled correctly and that its PicoCustomer still exists. "
-        + $"If it does, add 'clients: [{token.Account}]' to the PicoCustomer's spec";
+        + $"If it does, add the account to the PicoCustomer's spec, as in 'clients: [{token.Account}]'";
 
     private static bool Says(string authorization, Func<DecodedToken, bool> condition)
     {

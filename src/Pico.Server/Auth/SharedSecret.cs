@@ -51,8 +51,8 @@ internal static class SharedSecret
             notes.Add($"it is {kind.Name}, but is treated as a shared secret here; {kind.Advice}");
         else if (isBinary)
             notes.Add(
-                "the secret is not valid UTF-8, so it is accepted both as raw bytes and as decoded text, which is weaker. "
-                + "Create a new secret with 'pico token key --algorithm HS256'");
+                "the secret is not valid UTF-8, so both its raw bytes and their weaker text form are accepted. "
+                + "Replace it using 'pico token key --algorithm HS256'");
         else if (Oddity(own, text) is { } oddity)
             notes.Add(oddity);
         return keys;

@@ -219,7 +219,7 @@ internal sealed class TokenKeys : IAsyncDisposable
         if (failure.HttpRequestError != HttpRequestError.SecureConnectionError)
             return failure.Message.Contains(text, StringComparison.Ordinal) ? failure.Message : text;
         var advice = cause is AuthenticationException
-            ? " If the issuer uses a private CA, set the environment variable SSL_CERT_FILE to a PEM file that contains the CA certificate."
+            ? " If the issuer uses a private CA, set the variable SSL_CERT_FILE to a PEM file with that CA."
             : "";
         return $"the TLS handshake failed: {text}.{advice}";
     }

@@ -30,7 +30,7 @@ internal static class ProxyDefinitions
         .Add(
             "proxy.service-ports", OptionTypes.Matching("range", "a range of ports such as 20000-29999, or '' for none", text => text.Length == 0 || PortRange.TryParse(text, out _)),
             o => o.ServicePorts, (o, v) => o.ServicePorts = v,
-            "Ports that remote PicoEndpoints in the servers' namespace may open. Requires permission to list and watch those PicoEndpoints.")
+            "Ports that remote PicoEndpoints in the servers' namespace may open. Requires permission to list and watch picoendpoints there.")
         .Add(
             "proxy.tls-passthrough-bind-addr", OptionTypes.OptionalAddress, o => o.TlsPassthroughBindAddress, (o, v) => o.TlsPassthroughBindAddress = v,
             "Address that routes TLS connections to TCP endpoints by SNI, without decrypting them. Disabled if unset.")

@@ -118,7 +118,7 @@ internal sealed partial class TunnelAccess(
     {
         var served = tunnel.Connection.Openers.OfType<Upstream>().Union(tunnel.Upstreams.Values);
         return served.FirstOrDefault(upstream => !mayServe(upstream)) is { } lost
-            ? $"the tunnel still carries endpoint {lost.EndpointId}, which this agent is no longer permitted to serve"
+            ? $"the tunnel still carries endpoint {lost.EndpointId}, which this agent may no longer serve"
             : null;
     }
 

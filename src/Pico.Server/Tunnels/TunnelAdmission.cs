@@ -89,7 +89,7 @@ internal sealed class TunnelAdmission(
             if (most != 0 && renewed.Identity != tunnel.Token.Identity && all - dry >= most)
             {
                 metrics.Hit(Limit.TunnelsPerToken, agent.Name);
-                return $"the number of tunnels using the new token has reached upstream.max-tunnels-per-token ({most})";
+                return $"the new token has reached upstream.max-tunnels-per-token ({most})";
             }
 
             if (isDry)

@@ -29,7 +29,7 @@ internal sealed class UpstreamMetrics
             "pico.tunnel.window.waits", () => _tunnels.Totals.WindowWaits, "{wait}", "Times flow control blocked a stream to an agent.");
         meter.CreateObservableGauge(
             "pico.tunnel.window.free", () => _tunnels.All.Min(static t => (long?)t.Connection.FreeWindow) ?? TunnelOptions.Default.ReceiveBudget, "By",
-            "Lowest remaining receive budget of any agent tunnel. Transfers slow down as it nears 0.");
+            "Lowest remaining receive budget of any agent tunnel. Near 0, that tunnel slows down.");
         meter.CreateObservableGauge("pico.tunnels.resuming", () => resumes.Waiting, "{tunnel}", "Agent tunnels waiting for a new connection.");
         meter.CreateObservableCounter("pico.tunnel.breaks", () => resumes.Breaks, "{break}", "Times a resumable tunnel lost its connection.");
         meter.CreateObservableCounter("pico.tunnels.resumed", () => resumes.Resumes, "{tunnel}", "Times a tunnel resumed on a new connection.");

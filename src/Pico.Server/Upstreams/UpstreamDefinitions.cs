@@ -29,7 +29,7 @@ internal static class UpstreamDefinitions
         .Add(
             "upstream.min-resume-timeout", OptionTypes.Duration(TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             o => o.MinResumeTimeout, (o, v) => o.MinResumeTimeout = v,
-            "Minimum resume timeout, used when only one connection drops; capped at resume-timeout. Clients wait this long if an agent crashes.")
+            "Minimum resume timeout, used when only one connection closes; capped at resume-timeout. Clients wait this long if an agent crashes.")
         .Add(
             "upstream.congestion-control", OptionTypes.Matching("name", CongestionControl.Allowed, CongestionControl.IsValid),
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,

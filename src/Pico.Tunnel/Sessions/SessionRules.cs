@@ -61,7 +61,7 @@ public static class SessionRules
     /// <summary>Returns null for an unlisted code. A test ensures that all are listed.</summary>
     internal static SessionRule? Find(StreamError code) => code switch
     {
-        StreamError.ServiceReset => new(SessionEnd.Reset, "it was reset by the service or the agent. See the agent's connection log for details"),
+        StreamError.ServiceReset => new(SessionEnd.Reset, "it was reset by the service or the agent. The agent's connection log shows which"),
         StreamError.AccessWithdrawn => new(SessionEnd.Withdrawn, "the server revoked access. See its log for the reason", IsNodesWord: true),
         StreamError.CustomerSuspended => new(SessionEnd.Withdrawn, "the customer is suspended", IsNodesWord: true),
         StreamError.UnknownSession => new(SessionEnd.Unknown, "the agent no longer recognizes the connection"),

@@ -83,7 +83,7 @@ public sealed class TokenRotationTests : IDisposable
         old.Renewals.Answer(refusal: null);
         await Eventually.TrueAsync(() => !session.IsOutdated);
         await _time.RunUntilAsync(session.NeedsReplacement, speed: 6);
-        Assert.Equal("the agent is switching to a new token", (await session.NeedsReplacement).Message);
+        Assert.Equal("there is a new token", (await session.NeedsReplacement).Message);
     }
 
     [Fact]

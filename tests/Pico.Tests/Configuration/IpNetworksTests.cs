@@ -20,8 +20,8 @@ public sealed class IpNetworksTests
     [Theory]
     [InlineData("203.0.113.7/3", "use 192.0.0.0/3 for the whole network, or 203.0.113.7 for one address")]
     [InlineData("2001:db8::1/8", "use 2000::/8 for the whole network")]
-    [InlineData("127/8", "would be interpreted as 0.0.0.0/8")]
-    [InlineData("0177.0.0.1", "would be interpreted as 127.0.0.1/32")]
+    [InlineData("127/8", "is interpreted as 0.0.0.0/8")]
+    [InlineData("0177.0.0.1", "is interpreted as 127.0.0.1/32")]
     [InlineData("::ffff:10.0.0.1", "such as 10.0.0.1")]
     [InlineData("[::1]", "without brackets")]
     public void Network_Mistyped_IsExplainedAndRefusedInAccess(string text, string expected)

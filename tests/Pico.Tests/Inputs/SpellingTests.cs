@@ -37,7 +37,7 @@ public sealed class SpellingTests
     [Fact]
     public void Address_WithAnOctalNumber_IsRefusedEverywhere()
     {
-        Assert.Contains("127.0.0.010 would be interpreted as 127.0.0.8", ServiceAddress.TryParse("tcp://127.0.0.010:5432", out _), StringComparison.Ordinal);
+        Assert.Contains("127.0.0.010 is interpreted as 127.0.0.8", ServiceAddress.TryParse("tcp://127.0.0.010:5432", out _), StringComparison.Ordinal);
         Assert.False(BindAddress.TryParse("127.0.0.010:80", out _));
         Assert.False(DialAddress.TryParse("127.0.0.010:80", out _));
     }

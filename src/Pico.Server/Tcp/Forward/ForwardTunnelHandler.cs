@@ -35,7 +35,7 @@ internal sealed partial class ForwardTunnelHandler(
 
     /// <inheritdoc/>
     public void OnRegister(TunnelConnection tunnel, Registration registration) =>
-        tunnel.AnswerRegistration(registration.Id, "Endpoints cannot be registered on this port: agents must connect to the upstream port.");
+        tunnel.AnswerRegistration(registration.Id, "Nothing can be registered here: agents connect to the upstream port.");
 
     /// <inheritdoc/>
     public void OnDeregister(TunnelConnection tunnel, uint registrationId)
@@ -61,7 +61,7 @@ internal sealed partial class ForwardTunnelHandler(
                     return; // its reset has come with it
                 if (open.Protocol != EndpointProtocol.Tcp)
                 {
-                    stream.Refuse(StreamError.ProtocolError, "Only TCP streams can be opened on a forwarder's tunnel.");
+                    stream.Refuse(StreamError.ProtocolError, "Only TCP streams can be opened here.");
                     return;
                 }
 

@@ -108,7 +108,7 @@ public sealed class AdmissionPathTests
         var warnings = log.Messages.Where(m => m.Level == LogLevel.Warning && m.Message.Contains("trusted-proxies", StringComparison.Ordinal));
         Assert.Collection(
             warnings,
-            m => Assert.Contains("127/8 would be interpreted as 0.0.0.0/8", m.Message, StringComparison.Ordinal),
+            m => Assert.Contains("127/8 is interpreted as 0.0.0.0/8", m.Message, StringComparison.Ordinal),
             m => Assert.Contains("use 127.0.0.0/8", m.Message, StringComparison.Ordinal));
     }
 

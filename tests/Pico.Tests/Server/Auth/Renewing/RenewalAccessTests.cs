@@ -215,7 +215,7 @@ public sealed class RenewalAccessTests
 
         await idle.Handler.RegistrationEnded.Task.WaitAsync(Stop);
         Assert.Null(await RenewAsync(idle, scene.Mint(Pod, hours: 9, "cluster")));
-        Assert.Contains("is no longer permitted to serve", await RenewAsync(busy, scene.Mint(Pod, hours: 9, "cluster")), StringComparison.Ordinal);
+        Assert.Contains("may no longer serve", await RenewAsync(busy, scene.Mint(Pod, hours: 9, "cluster")), StringComparison.Ordinal);
         await client.EchoAsync();
         scene.Date.Advance(TimeSpan.FromHours(1));
         await AssertEndsAsync(busy, TunnelError.TokenExpired);
