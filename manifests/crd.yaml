@@ -103,11 +103,11 @@ spec:
               required: [endpointId]
               x-kubernetes-validations:
                 - rule: has(self.remote) || has(self.selector) != has(self.serviceRef)
-                  message: specify exactly one of selector with port, serviceRef, or remote
+                  message: specify exactly one of 'selector' (together with 'port'), 'serviceRef', or 'remote'
                 - rule: "!has(self.remote) || !(has(self.selector) || has(self.serviceRef) || has(self.tls) || has(self.healthCheck))"
-                  message: selector, serviceRef, tls and healthCheck apply only to agents in this cluster; omit them with remote
+                  message: selector, serviceRef, tls and healthCheck apply only to agents in this cluster; omit them when 'remote' is set
                 - rule: has(self.remote) || !has(self.service)
-                  message: service requires remote; use serviceRef for an existing Service
+                  message: the 'service' field requires 'remote'; use 'serviceRef' for an existing Service
                 - rule: has(self.selector) == has(self.port)
                   message: selector and port must be set together; for a Service, use serviceRef.port
                 - rule: has(self.serviceRef) || !(has(self.server) || has(self.tokenSecretRef) || has(self.replicas))
@@ -119,7 +119,7 @@ spec:
                 - rule: >-
                     self.protocol != 'TCP' || !(has(self.hostHeader) || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                     || has(self.sessionPersistence) && self.sessionPersistence.type != 'Address')
-                  message: hostHeader, origin, forwarded, responseTimeout and Cookie or Header session persistence apply only to HTTP, not TCP
+                  message: hostHeader, origin, forwarded, responseTimeout and sessionPersistence of type Cookie or Header apply only to HTTP, not TCP
                 - rule: "!has(self.sessionPersistence) || self.sessionPersistence.type != 'Header' || has(self.sessionPersistence.sessionName)"
                   message: sessionPersistence of type Header requires the header name in sessionName
               properties:
@@ -195,7 +195,7 @@ spec:
                         - rule: "type(self) == int ? self >= 1 && self <= 65535 : self != ''"
                           message: must be a port number (1 to 65535) or port name of the Service
                 remote:
-                  description: "Set remote: {} if agents outside the cluster serve the endpoint. Their token must list its exact ID.
+                  description: "Set `remote: {}` if agents outside the cluster serve the endpoint. Their token must list the exact endpoint ID.
                     Allowed only in Pico's namespace."
                   type: object
                 service:
@@ -367,7 +367,7 @@ spec:
                   type: object
                   properties:
                     type:
-                      description: Identifies sessions by a Cookie that Pico sets, a Header with the service's session ID, or the client's Address.
+                      description: Identifies sessions by `Cookie` (set by Pico), `Header` (the service's session ID) or `Address` (the client's IP).
                       type: string
                       enum: [Cookie, Header, Address]
                       default: Cookie
@@ -404,15 +404,15 @@ spec:
                   maximum: 1000000
                 access:
                   description: >-
-                    Access control, in addition to the server port's authentication. Any key other than token, basic, preflight and networks is invalid, and
-                    denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
+                    Access control, in addition to the server port's authentication. Any key other than `token`, `basic`, `preflight` and `networks` is
+                    invalid, and denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
                   type: object
                   minProperties: 1
                   # The API server would drop a mistyped key, and with it a restriction.
                   x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - rule: has(self.token) || has(self.basic) || has(self.preflight) || has(self.networks)
-                      message: specify token, basic, preflight or networks
+                      message: specify at least one of 'token', 'basic', 'preflight' or 'networks'
                   properties:
                     token:
                       description: Require a token, even if the server port does not require one.
@@ -444,8 +444,8 @@ spec:
                   minimum: 1
                   maximum: 16
                 server:
-                  description: "With serviceRef: the upstream port of another Pico installation, such as wss://pico.example.com.
-                    The agents verify it with the system's CAs."
+                  description: "With serviceRef: the upstream URL of another Pico installation, such as wss://pico.example.com.
+                    Agents verify its certificate with the system's CAs."
                   type: string
                   maxLength: 500
                   pattern: ^(ws|wss|http|https)://[^/?#@]+(/[^?#]*)?$
@@ -612,8 +612,8 @@ spec:
                   endpoints, each as NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Such
                   a pod connects using the annotation pico.dev/forward, and reaches
                   only agents that have authenticated with this customer's secret.
-                  Removing an item closes its connections. An invalid item admits
-                  no pod. Servers before 0.4.0 suspend any PicoCustomer that has this
+                  Removing an item closes its connections. Invalid items grant no
+                  access. Servers before 0.4.0 suspend any PicoCustomer that has this
                   field.
                 items:
                   maxLength: 317
@@ -651,8 +651,8 @@ spec:
                   properties:
                     access:
                       description: Access control, in addition to the server port's
-                        authentication. Any key other than token, basic, preflight
-                        and networks is invalid, and denies all access. To verify
+                        authentication. Any key other than `token`, `basic`, `preflight`
+                        and `networks` is invalid, and denies all access. To verify
                         tokens, the servers need the keys in the chart's auth.clients.
                       minProperties: 1
                       properties:
@@ -686,7 +686,8 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
-                      - message: specify token, basic, preflight or networks
+                      - message: specify at least one of 'token', 'basic', 'preflight'
+                          or 'networks'
                         rule: has(self.token) || has(self.basic) || has(self.preflight)
                           || has(self.networks)
                     forwarded:
@@ -799,8 +800,8 @@ spec:
                       type: array
                     hostHeader:
                       description: Overrides the Host header sent to the service,
-                        such as localhost:5173. The value local is valid only in the
-                        agent's config file.
+                        such as localhost:5173. The value 'local' is valid only in
+                        the agent's config file.
                       maxLength: 260
                       pattern: ^[-A-Za-z0-9._:\[\]]+$
                       type: string
@@ -831,7 +832,7 @@ spec:
                     origin:
                       description: Overrides the Origin header of requests from the
                         endpoint's own pages, such as http://localhost:5173. The value
-                        local is valid only in the agent's config file.
+                        'local' is valid only in the agent's config file.
                       maxLength: 270
                       pattern: ^(local|https?://[-A-Za-z0-9._:\[\]]+/?)$
                       type: string
@@ -885,9 +886,9 @@ spec:
                           type: string
                         type:
                           default: Cookie
-                          description: Identifies sessions by a Cookie that Pico sets,
-                            a Header with the service's session ID, or the client's
-                            Address.
+                          description: Identifies sessions by `Cookie` (set by Pico),
+                            `Header` (the service's session ID) or `Address` (the
+                            client's IP).
                           enum:
                           - Cookie
                           - Header
@@ -901,11 +902,11 @@ spec:
                   - message: name must be lowercase letters and digits, without hyphens;
                       the customer's name is added as a prefix
                     rule: self.name.matches('^[a-z0-9]+$')
-                  - message: the 'from' field applies only to a Service; set port
+                  - message: the 'from' field applies only to a Service; set 'port'
                       too, or remove 'from'
                     rule: has(self.port) || !has(self.from)
-                  - message: hostHeader, origin, forwarded, responseTimeout and Cookie
-                      or Header session persistence apply only to HTTP, not TCP
+                  - message: hostHeader, origin, forwarded, responseTimeout and sessionPersistence
+                      of type Cookie or Header apply only to HTTP, not TCP
                     rule: '!has(self.protocol) || self.protocol != ''TCP'' || !(has(self.hostHeader)
                       || has(self.origin) || has(self.forwarded) || has(self.responseTimeout)
                       || has(self.sessionPersistence) && self.sessionPersistence.type

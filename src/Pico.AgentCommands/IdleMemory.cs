@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Pico.Options;
 using Pico.Tunnel.Buffers;
 
@@ -54,9 +55,29 @@ internal static class IdleMemory
         }
     }
 
+    /// <summary>Returns the free pages of <c>malloc</c>. glibc returns only the end of a heap by itself, so the peak of TLS connections would stay.</summary>
+    internal static void TrimNativeHeap()
+    {
+        if (!OperatingSystem.IsLinux())
+            return;
+        try
+        {
+            _ = MallocTrim(0);
+        }
+        catch (Exception e) when (e is EntryPointNotFoundException or DllNotFoundException)
+        {
+            // musl has no such call, and needs none.
+        }
+    }
+
     private static long Collect()
     {
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        TrimNativeHeap();
         return GC.GetTotalAllocatedBytes();
     }
+
+    [DllImport("libc", EntryPoint = "malloc_trim")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int MallocTrim(nuint padding);
 }

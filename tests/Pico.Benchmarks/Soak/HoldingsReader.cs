@@ -17,17 +17,27 @@ internal sealed record Holdings(string Name, double Memory, double Native, doubl
     /// <summary>How many of the sidecar's descriptors are tunnels; 0 for other processes.</summary>
     public int Tunnels { get; init; }
 
+    /// <summary>How many of the pool's connections pass through a node; 0 for other processes. Its <see cref="Memory"/> excludes them.</summary>
+    public int Connections { get; init; }
+
     /// <inheritdoc/>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
         $"{Name,-10} {Memory,6:0.0} MiB, native {Native,4:0.0}, peak {Peak,3:0}, {Descriptors,4} descriptors, {Threads,2} threads, {Series,5} series")
-        + (Tunnels > 0 ? $", {Tunnels} tunnels" : "");
+        + (Tunnels > 0 ? $", {Tunnels} tunnels" : "")
+        + (Connections > 0 ? $", {Connections} connections" : "");
 }
 
 /// <summary>Measures the processes that run all year.</summary>
 internal sealed partial class HoldingsReader(SoakContext context, SoakNode node, SoakSidecar sidecar, StandingAgents agents)
 {
     private const double Mebibyte = 1 << 20;
+
+    /// <summary>
+    /// What an idle connection takes of a node's heap, from heap dumps and rounded down. Chance decides how much of the pool passes through one node,
+    /// and that alone can exceed the margin for growth, or hide a leak.
+    /// </summary>
+    private const int ConnectionBytes = 5 << 10;
 
     /// <summary>An agent or a sidecar collects by itself when it has been idle for 2 s, and needs up to two polls to notice that.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(6);
@@ -73,7 +83,9 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
         var live = MetricsPage.Sum(metrics, "dotnet_gc_last_collection_heap_size_bytes")
             - MetricsPage.Sum(metrics, "dotnet_gc_last_collection_heap_fragmentation_size_bytes")
             ?? throw new BenchmarkException($"{node.Program.Name} has no metrics of its heap.");
-        return Read(node.Program, metrics) with { Memory = live / Mebibyte };
+        // Any beyond the pool have leaked, and must count.
+        var connections = (int)Math.Min(WorkerPool.Size, MetricsPage.Sum(metrics, "pico_endpoint_in_flight") ?? 0);
+        return Read(node.Program, metrics) with { Memory = (live - (connections * ConnectionBytes)) / Mebibyte, Connections = connections };
     }
 
     private Holdings Read(SoakProgram program, string metrics)

@@ -113,17 +113,19 @@ internal sealed class SoakRun : IDisposable
             Say("Its events are over.");
             await _pool.CheckAsync(); // 4
             // Only the measurement after each half is judged, so the others need not wait.
-            if ((period + 1) % (_plan.Periods / 2) == 0)
+            var isJudged = (period + 1) % (_plan.Periods / 2) == 0;
+            if (isJudged)
                 await _context.RunTogetherAsync(_tokensExpired, _impatient.WaitUntilReleasedAsync());
             await _context.PollAsync(_status.FindFalseWarningAsync);
-            measured.Add(await _holdings.ReadAsync());
+            measured.Add(isJudged ? await MeasureWithFormerTunnelsAsync() : await _holdings.ReadAsync());
             Say(string.Join("\n       ", measured[^1]));
         }
 
         var played = _context.Time.GetElapsedTime(_start);
-        var verdict = await WaitUntilLevelAsync(new(measured[(_plan.Periods / 2) - 1], measured[^1]));
+        // This comes first, so that a repeated measurement has no more series of deleted customers than the one at the midpoint.
         if (_plan.WaitsForExpiries)
             await _context.PollAsync(FindDeletedSeriesAsync, LongestExpiry);
+        var verdict = await WaitUntilLevelAsync(new(measured[(_plan.Periods / 2) - 1], measured[^1]));
         await _pool.CheckAsync();
         await QueryAsync(transaction, "commit; select count(*) from ledger", $"{_rows}");
         Say($"The run has passed. The agent with tokens has opened {await _agents.CountRenewedTunnelsAsync()} tunnels, and the transaction has {_rows} rows.");
@@ -151,10 +153,7 @@ internal sealed class SoakRun : IDisposable
             ReplaceNodesAsync());
 
         await ForEachAsync(_plan.Certificates, _cluster.RenewCertificatesAsync); // 3
-        await _context.RunTogetherAsync(_pool.RenewAsync(CalmSidecarTokens - 1), _agents.RenewAsync(CalmAgentTokens));
-        // The sidecar is slower to move a session that has been idle since its last move. So all are used before the last token.
-        await _pool.CheckAsync();
-        await _pool.RenewAsync(1);
+        await _context.RunTogetherAsync(BuildUpFormerTunnelsAsync(), _agents.RenewAsync(CalmAgentTokens));
 
         int[] Share(int total) => _plan.Share(total, period);
 
@@ -179,6 +178,31 @@ internal sealed class SoakRun : IDisposable
         }
     }
 
+    private async Task BuildUpFormerTunnelsAsync()
+    {
+        await _pool.RenewAsync(CalmSidecarTokens - 1);
+        // The sidecar is slower to move a session that has been idle since its last move. So all are used before the last token.
+        await _pool.CheckAsync();
+        await _pool.RenewAsync(1);
+    }
+
+    /// <summary>
+    /// An agent that changes its node moves sessions, which closes the sidecar's former tunnels. Those take memory and descriptors at both ends,
+    /// so they are built up again to make two measurements comparable.
+    /// </summary>
+    private async Task<IReadOnlyList<Holdings>> MeasureWithFormerTunnelsAsync()
+    {
+        const int UsualTunnels = 55, MaxRepeats = 2;
+        var held = await _holdings.ReadAsync();
+        for (var i = 0; i < MaxRepeats && held.Max(process => process.Tunnels) < UsualTunnels; i++)
+        {
+            await BuildUpFormerTunnelsAsync();
+            held = await _holdings.ReadAsync();
+        }
+
+        return held;
+    }
+
     /// <summary>Idle threads, streams and buffers go within a minute, so the last measurement is repeated for that long.</summary>
     private async Task<SoakVerdict> WaitUntilLevelAsync(SoakVerdict verdict)
     {
@@ -188,7 +212,7 @@ internal sealed class SoakRun : IDisposable
         await _context.PollAsync(MeasureAsync, TimeSpan.FromMinutes(1));
         return verdict;
 
-        async Task<string?> MeasureAsync() => (verdict = verdict with { End = await _holdings.ReadAsync() }).FindGrowth();
+        async Task<string?> MeasureAsync() => (verdict = verdict with { End = await MeasureWithFormerTunnelsAsync() }).FindGrowth();
     }
 
     private async Task<string?> FindDeletedSeriesAsync()
