@@ -41,6 +41,9 @@ public sealed class BlockPool : MemoryPool<byte>
     /// <summary>Blocks of 128 KiB: what a tunnel sends and receives at once. Keeps 20 MiB, as much as an agent holds for a resume.</summary>
     public static BlockPool Large { get; } = new(128 * 1024, 160);
 
+    /// <summary>The size of the unused blocks in the three shared pools. They count toward the heap even after <see cref="TrimAll"/>.</summary>
+    public static long TotalUnusedBytes => Small.UnusedBytes + Medium.UnusedBytes + Large.UnusedBytes;
+
     /// <inheritdoc/>
     public override int MaxBufferSize => _blockSize;
 
@@ -51,6 +54,16 @@ public sealed class BlockPool : MemoryPool<byte>
         {
             lock (_lock)
                 return _warm.Count;
+        }
+    }
+
+    /// <summary>The size of its unused blocks, with or without memory.</summary>
+    internal long UnusedBytes
+    {
+        get
+        {
+            lock (_lock)
+                return (long)(_warm.Count + _cold.Count) * _blockSize;
         }
     }
 

@@ -83,7 +83,9 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
         var live = MetricsPage.Sum(metrics, "dotnet_gc_last_collection_heap_size_bytes")
             - MetricsPage.Sum(metrics, "dotnet_gc_last_collection_heap_fragmentation_size_bytes")
             ?? throw new BenchmarkException($"{node.Program.Name} has no metrics of its heap.");
-        // Any beyond the pool have leaked, and must count.
+        // Buffer pools keep the size of their highest peak, up to a limit. A leaked buffer is not among these.
+        live -= MetricsPage.Sum(metrics, "pico_node_unused_buffer_bytes") ?? 0;
+        // Any connections beyond the pool have leaked, and must count.
         var connections = (int)Math.Min(WorkerPool.Size, MetricsPage.Sum(metrics, "pico_endpoint_in_flight") ?? 0);
         return Read(node.Program, metrics) with { Memory = (live - (connections * ConnectionBytes)) / Mebibyte, Connections = connections };
     }

@@ -34,7 +34,7 @@ public sealed class EndpointPolicyTests
     [InlineData("80?access=open+token", "joined by '+'")]
     [InlineData("80?access=10.1", "joined by '+'")]
     [InlineData("80?access=010.0.0.0/8", "joined by '+'")]
-    [InlineData("tcp://db:1?session=cookie", "session applies only to HTTP services")]
+    [InlineData("tcp://db:1?session=cookie", "cookie or header applies only to HTTP services")]
     public void Spec_ThatIsWrong_SaysWhatWouldBeRight(string address, string expected)
     {
         List<string> errors = [];

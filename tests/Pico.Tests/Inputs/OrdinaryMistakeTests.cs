@@ -143,7 +143,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
     [InlineData("pico forward ‘15432=*’", 2, "‘ is a curly quote")]
     [InlineData("pico agent --endpoints\u00A0a/1", 2, "no-break space")]
     [InlineData("pico server --proxy.auth.secret “abcdefghijklmnopqrstuvwxyz0123456789”", 0, "curly quotes are treated as part of the value")]
-    [InlineData("pico server --proxy.auth.secret /etc/pico/missing/upstream-hmac.secret", 0, "for a file, use proxy.auth.secret-files")]
+    [InlineData("pico server --proxy.auth.secret /etc/pico/missing/upstream-hmac.secret", 0, "from a file, use proxy.auth.secret-files")]
     [InlineData("pico-agent check acme.yaml", 2, "--config acme.yaml")]
     [InlineData("pico-agent acme.yaml", 2, "--config acme.yaml")]
     [InlineData("pico-agent agent acme.yaml", 2, "--config acme.yaml")]

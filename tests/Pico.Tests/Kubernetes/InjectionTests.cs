@@ -145,7 +145,7 @@ public sealed class InjectionTests
     [InlineData("pico.dev/endpoints", "web/8080?acess=token", "\"acess\" is not a known setting: expected")]
     [InlineData("pico.dev/endpoints", "web/8080?access=tokn", "access is \"tokn\": expected 'open', 'nobody', or any combination of 'token', 'basic'")]
     [InlineData("pico.dev/endpoints", "web/8080?access=token,10.0.0.0/8", "is not a valid endpoint")]
-    [InlineData("pico.dev/endpoints", "db/tcp://localhost:5432?session=cookie", "session applies only to HTTP services")]
+    [InlineData("pico.dev/endpoints", "db/tcp://localhost:5432?session=cookie", "cookie or header applies only to HTTP services")]
     [InlineData("pico.dev/server", "tcp://x", "a URL like ws://host:port")]
     [InlineData("pico.dev/token-secret", "Not A Name", "expected the name of a Secret")]
     [InlineData("pico.dev/token-file", "/etc/passwd", "there is no such setting")]

@@ -44,6 +44,7 @@ public sealed class BlockPoolTests
         ReturnAll([pool.Rent(), pool.Rent()]);
 
         Assert.Equal(4 * Size, pool.Trim());
+        Assert.Equal(6 * Size, pool.UnusedBytes);
         Assert.Equal(2, pool.Warm);
         Assert.Equal(2 * Size, pool.Trim());
         Assert.Equal(0, pool.Trim());

@@ -3,6 +3,7 @@ using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
+using Pico.Tunnel.Buffers;
 
 namespace Pico.Server.Admin.Metrics;
 
@@ -25,6 +26,7 @@ internal sealed class NodeMetrics
         meter.CreateObservableGauge(
             "pico.node.lingering_sessions", () => lifecycle.Lingering?.Sessions ?? 0, "{session}",
             "Long-lived connections that a draining server is waiting for.");
+        meter.CreateObservableGauge("pico.node.unused_buffer", () => BlockPool.TotalUnusedBytes, "By", "Heap space in buffers that are kept for reuse.");
         meter.CreateObservableGauge("pico.connections", () => connections.Count, "{connection}", "Open client connections.");
         meter.CreateObservableGauge("pico.ports.failed", ports.CountFailed, "{port}", "Endpoint ports that the server cannot open.");
         meter.CreateObservableCounter("pico.events", MeasureEvents, "{event}", "Events, including those omitted from /events.");
