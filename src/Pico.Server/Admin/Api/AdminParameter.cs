@@ -22,7 +22,8 @@ internal sealed record AdminParameter(string Name, string Summary)
     public static AdminParameter Search { get; } = new("search", "Only items whose name contains this text (case-insensitive).");
 
     public static AdminParameter Limit { get; } = new(
-        "limit", $"Maximum number of items to return: 1 to {AdminQuery.MaxLimit} (default {AdminQuery.DefaultLimit}).") { IsNumber = true };
+        "limit", $"Maximum number of items to return: 1 to {AdminQuery.MaxLimit} (default {AdminQuery.DefaultLimit}).")
+    { IsNumber = true };
 
     public static AdminParameter Continue { get; } = new("continue", "The previous page's continue token. Keep the other parameters the same.");
 

@@ -27,8 +27,11 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
         paths["/ready"] = Text("Reports whether the server is ready: 503 while it is starting, joining its cluster or draining.", "ready", "503");
         paths["/metrics"] = Text("Prometheus metrics.", "metrics");
         paths["/openapi.json"] = Text("This document.", "describe");
-        paths["/drain"] = new JsonObject { ["post"] = Text(
-            "Drains and stops the server. Without admin.auth, allowed only from localhost.", "drain", "202", "403")["get"]!.DeepClone() };
+        paths["/drain"] = new JsonObject
+        {
+            ["post"] = Text(
+            "Drains and stops the server. Without admin.auth, allowed only from localhost.", "drain", "202", "403")["get"]!.DeepClone()
+        };
         paths["/log-level"] = Setting(
             "The server's log levels, and when temporary levels expire.", "LogLevel", "'level', 'category' (a name prefix; default: all) and 'for' (seconds).");
         paths["/access-log"] = Setting(
