@@ -23,7 +23,9 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Limit { get; } = new(
         "limit", $"Maximum number of items to return: 1 to {AdminQuery.MaxLimit} (default {AdminQuery.DefaultLimit}).")
-    { IsNumber = true };
+    {
+        IsNumber = true,
+    };
 
     public static AdminParameter Continue { get; } = new("continue", "The previous page's continue token. Keep the other parameters the same.");
 

@@ -29,8 +29,7 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
         paths["/openapi.json"] = Text("This document.", "describe");
         paths["/drain"] = new JsonObject
         {
-            ["post"] = Text(
-            "Drains and stops the server. Without admin.auth, allowed only from localhost.", "drain", "202", "403")["get"]!.DeepClone()
+            ["post"] = Text("Drains and stops the server. Without admin.auth, allowed only from localhost.", "drain", "202", "403")["get"]!.DeepClone(),
         };
         paths["/log-level"] = Setting(
             "The server's log levels, and when temporary levels expire.", "LogLevel", "'level', 'category' (a name prefix; default: all) and 'for' (seconds).");
