@@ -22,7 +22,7 @@ public sealed partial class RemoteServiceTests
         var refused = await scene.Kubectl.UntilAsync("it is refused", scene.Tenant.Name, "pep/editors-db", Patience, pep => Conditions.IsFalse(pep, "Accepted", "WrongNamespace"));
         var message = $"{Conditions.Find(refused, "Accepted")!["message"]}";
         Report(message);
-        Assert.Matches($@"namespace.* {Home}\b", message);
+        Assert.Contains($"own namespace ({Home})", message, StringComparison.Ordinal);
         Assert.Null(refused["status"]!["targetPort"]);
         Assert.Null(await scene.Kubectl.FindAsync(scene.Tenant.Name, "service/editors-db"));
         Assert.Null(await scene.Kubectl.FindAsync(Home, "service/editors-db"));
