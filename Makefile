@@ -105,7 +105,7 @@ bench-distance: tools-bench publish benchmarks
 bench-scale: tools-bench publish benchmarks
 	@exec $(BENCHMARKS) scale $(ARGS)
 
-## soak: a year's tokens, customers, rolls and crashes in under 20 minutes, after which nothing may have grown; ARGS=--quick for less
+## soak: a year's tokens, customers, rolls and crashes in about 20 minutes, after which nothing may have grown; ARGS=--quick for less
 soak: tools-bench publish benchmarks
 	@exec $(BENCHMARKS) soak $(ARGS)
 
