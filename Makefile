@@ -159,7 +159,7 @@ images:
 test-images: tools-cluster $(if $(PICO_TEST_ARTIFACTS),,tools-release) build
 	@$(if $(PICO_TEST_ARTIFACTS),:,OLD_OPENSSL=1 release/build "$(VERSION)" $(RID:linux-%=%))
 	@tests/images current "$(or $(PICO_TEST_ARTIFACTS),artifacts/release/$(VERSION))" $(CONFIGURATION)
-	@tests/images released 4f1a9a1 # the last release, which UpgradeTests upgrades in CI
+	@tests/images released 4f1a9a1 0867d03 # the releases that ClaimUpgradeTests and UpgradeTests upgrade in CI
 
 ## released-images: pico-server:COMMIT and pico-agent:COMMIT of each release, into the same folder, for UpgradeTests
 released-images:

@@ -19,13 +19,14 @@ public sealed class UpgradeTests(PicoRelease pico)
     private const string Seventh = "1ba07b5";
     private const string Eighth = "ba833e4";
     private const string Ninth = "4f1a9a1";
+    private const string Tenth = "0867d03";
     private const string Remote = "customer";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly string[] KeyValues = ["auth.agents.keysSecret=customer-keys", "auth.agents.publicKeyEntries={pico.pub}"];
 
     /// <summary>At a rate that a whole cluster on two cores can bear. <c>make test-images</c> makes this release's images too.</summary>
     [Fact]
-    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Ninth, requestsPerSecond: 3);
+    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Tenth, requestsPerSecond: 3);
 
     [Theory]
     [Trait(UnderLoad.Trait, UnderLoad.Runs)]
@@ -38,6 +39,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     [InlineData(Seventh)]
     [InlineData(Eighth)]
     [InlineData(Ninth)]
+    [InlineData(Tenth)]
     public Task Release_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest(string released) =>
         UpgradeAndRollBackAsync(released, requestsPerSecond: 30);
 

@@ -19,9 +19,11 @@ public sealed class MixedRestartTests
     [InlineData(ReleasedPrograms.Seventh, true)]
     [InlineData(ReleasedPrograms.Eighth, true)]
     [InlineData(ReleasedPrograms.Ninth, true)]
+    [InlineData(ReleasedPrograms.Tenth, true)]
     [InlineData(ReleasedPrograms.Seventh, false)]
     [InlineData(ReleasedPrograms.Eighth, false)]
     [InlineData(ReleasedPrograms.Ninth, false)]
+    [InlineData(ReleasedPrograms.Tenth, false)]
     public async Task Server_ThatIsKilledAndStarted_GetsBothTunnelsBack_WithARelease(string release, bool isServerOld)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -43,6 +43,7 @@ public sealed class MixedSessionTests
     [InlineData(ReleasedPrograms.Seventh)]
     [InlineData(ReleasedPrograms.Eighth)]
     [InlineData(ReleasedPrograms.Ninth)]
+    [InlineData(ReleasedPrograms.Tenth)]
     public async Task Connection_OfARelease_GoesOnWhileItsClusterIsUpgraded(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

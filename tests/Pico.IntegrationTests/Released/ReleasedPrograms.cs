@@ -35,10 +35,13 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the ninth release, 0.8.0.</summary>
     public const string Ninth = "4f1a9a1";
 
+    /// <summary>The commit of the tenth release, 0.9.0.</summary>
+    public const string Tenth = "0867d03";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth];
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

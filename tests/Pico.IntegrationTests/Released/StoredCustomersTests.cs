@@ -17,6 +17,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Seventh)]
     [InlineData(ReleasedPrograms.Eighth)]
     [InlineData(ReleasedPrograms.Ninth)]
+    [InlineData(ReleasedPrograms.Tenth)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -50,6 +51,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Seventh)]
     [InlineData(ReleasedPrograms.Eighth)]
     [InlineData(ReleasedPrograms.Ninth)]
+    [InlineData(ReleasedPrograms.Tenth)]
     public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
