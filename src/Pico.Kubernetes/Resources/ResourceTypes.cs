@@ -8,6 +8,7 @@ internal static class ResourceTypes
 {
     public static readonly ResourceType<PicoEndpoint> PicoEndpoints = new("pico.dev", "v1alpha1", "picoendpoints", "PicoEndpoint");
     public static readonly ResourceType<PicoCustomer> PicoCustomers = new("pico.dev", "v1alpha1", "picocustomers", "PicoCustomer");
+    public static readonly ResourceType<PicoWorkloadCluster> PicoWorkloadClusters = new("pico.dev", "v1alpha1", "picoworkloadclusters", "PicoWorkloadCluster");
     public static readonly ResourceType<V1Pod> Pods = new("", "v1", "pods", "Pod");
     public static readonly ResourceType<V1Service> Services = new("", "v1", "services", "Service");
     public static readonly ResourceType<V1ConfigMap> ConfigMaps = new("", "v1", "configmaps", "ConfigMap");

@@ -179,7 +179,7 @@ internal sealed class FakeApiServer : HttpMessageHandler
     private static bool IsCollection(string path) => path[(path.LastIndexOf('/') + 1)..] is
         "picoendpoints" or "pods" or "services" or "serviceaccounts" or "deployments" or "configmaps" or "secrets" or "leases" or "events" or "mutatingwebhookconfigurations"
         or "namespaces" or "clusterroles" or "endpointslices" or "statefulsets" or "daemonsets" or "resourcequotas" or "limitranges" or "networkpolicies"
-        or "poddisruptionbudgets" or "picocustomers" or "replicasets";
+        or "poddisruptionbudgets" or "picocustomers" or "picoworkloadclusters" or "replicasets";
 
     private HttpResponseMessage List(string path, Dictionary<string, string> query)
     {

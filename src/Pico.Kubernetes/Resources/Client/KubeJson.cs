@@ -40,6 +40,7 @@ internal static class KubeJson
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(PicoCustomer))]
 [JsonSerializable(typeof(PicoEndpoint))]
+[JsonSerializable(typeof(PicoWorkloadCluster))]
 [JsonSerializable(typeof(ListPage<JsonElement>))]
 [JsonSerializable(typeof(Corev1Event))]
 [JsonSerializable(typeof(V1ClusterRole))]

@@ -1,0 +1,44 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using k8s;
+using k8s.Models;
+
+namespace Pico.Kubernetes.Resources;
+
+/// <summary>Another cluster whose ServiceAccount tokens the servers accept. The schema is charts/pico/files/picoworkloadclusters.yaml.</summary>
+internal sealed class PicoWorkloadCluster : IKubernetesObject<V1ObjectMeta>
+{
+    [JsonPropertyName("apiVersion")]
+    public string ApiVersion { get; set; } = ResourceTypes.PicoWorkloadClusters.ApiVersion;
+
+    [JsonPropertyName("kind")]
+    public string Kind { get; set; } = ResourceTypes.PicoWorkloadClusters.Kind;
+
+    [JsonPropertyName("metadata")]
+    public V1ObjectMeta Metadata { get; set; } = new();
+
+    /// <summary>The raw spec, so that a field of the wrong type makes the resource invalid instead of unreadable.</summary>
+    [JsonPropertyName("spec")]
+    public JsonElement? Spec { get; set; }
+
+    [JsonPropertyName("status")]
+    public PicoWorkloadClusterStatus? Status { get; set; }
+
+    /// <summary>The namespace and name.</summary>
+    [JsonIgnore]
+    public ObjectKey Key => new(Metadata.NamespaceProperty, Metadata.Name);
+
+    /// <summary>
+    /// Drops metadata that the cache does not need. Returns null once deletion has begun, so that a finalizer cannot prolong the cluster's access.
+    /// </summary>
+    public static PicoWorkloadCluster? Trim(PicoWorkloadCluster cluster)
+    {
+        cluster.Metadata.ManagedFields = null;
+        cluster.Metadata.Annotations = null;
+        return cluster.Metadata.DeletionTimestamp is null ? cluster : null;
+    }
+
+    /// <summary>True if both are the same resource with the same spec. This filters out status updates.</summary>
+    public static bool HaveSameSpec(PicoWorkloadCluster? before, PicoWorkloadCluster? after) =>
+        before?.Metadata.Generation is { } generation && generation == after?.Metadata.Generation && before.Metadata.Uid == after.Metadata.Uid;
+}

@@ -1,0 +1,21 @@
+using System.Text.Json.Serialization;
+using k8s.Models;
+
+namespace Pico.Kubernetes.Resources;
+
+/// <summary>A workload cluster's status. Only the controller writes it. It lists no agents, because they change with every rolling update.</summary>
+internal sealed class PicoWorkloadClusterStatus
+{
+    /// <summary>The generation that this status describes.</summary>
+    public long? ObservedGeneration { get; set; }
+
+    /// <summary>The Helm release that serves the cluster. Other releases ignore the resource.</summary>
+    public string? Release { get; set; }
+
+    /// <summary>The conditions Accepted, Connected and Ready, plus Warning while a warning applies.</summary>
+    public IList<V1Condition>? Conditions { get; set; }
+
+    /// <summary>The Connected condition. Its transition time is the cluster's <c>Since</c>, which outlives servers and controllers.</summary>
+    [JsonIgnore]
+    public V1Condition? Connection => Conditions?.FirstOrDefault(condition => condition.Type == "Connected");
+}
