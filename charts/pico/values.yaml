@@ -84,8 +84,8 @@ server:
     gossip: 8002
     # -- The port for health checks, metrics and the status page.
     admin: 8003
-  # -- Server port range. Each remote PicoEndpoint's Service uses one port. "" disables remote endpoints and PicoCustomers.
-  # Never narrow the range: a Service whose port falls outside it is down until all servers are updated.
+  # -- Server port range. Each remote PicoEndpoint's Service uses one port. "" disables remote endpoints, PicoCustomers, and the status of
+  # PicoWorkloadClusters. Never narrow the range: a Service whose port falls outside it is down until all servers are updated.
   servicePorts: 20000-29999
   # TLS termination: names of Secrets of type kubernetes.io/tls. Renewed certificates are reloaded without a restart.
   tls:
@@ -116,7 +116,8 @@ server:
       type: ClusterIP
       port: 8000
       nodePort: null
-      # -- The protocol that a gateway should use, such as kubernetes.io/h2c for gRPC, or https with a TLS Secret.
+      # -- The protocol that a gateway should use, such as https with a TLS Secret. Set kubernetes.io/h2c only if your gateway needs it for gRPC,
+      # because it can break WebSockets: Traefik's Gateway then answers them with 500, and serves gRPC without it.
       appProtocol: null
       annotations: {}
       loadBalancerClass: null
@@ -212,7 +213,8 @@ auth:
     # -- Who may register an endpoint that no PicoEndpoint claims. `open`: any pod. `prefix`: pods in namespace `shop` may register `shop` and IDs
     # beginning with `shop-`.
     policy: open
-  # -- Additional issuers of agent tokens, such as other clusters. The verifying key identifies a token's issuer:
+  # -- Additional issuers of agent tokens, at most 999. Each change restarts the servers, so use a PicoWorkloadCluster for another cluster
+  # (docs/workload-clusters.md). The verifying key identifies a token's issuer:
   #   - name: eu                        # a name for this issuer
   #     jwksUrl: https://eu.example.com/keys   # the issuer's own keys; the servers follow their rotation
   #     configMap: eu-keys              # (or secret) replaces jwksUrl with a copy (kubectl get --raw /openid/v1/jwks); only if keys never rotate, so not on EKS
@@ -272,7 +274,7 @@ auth:
     # -- Revoked tokens (see auth.agents.revoked).
     revoked: []
 
-# The controller reconciles PicoEndpoints and PicoCustomers, and injects agents into annotated pods.
+# The controller reconciles Pico's custom resources, and injects agents into annotated pods.
 controller:
   enabled: true
   replicas: 2
@@ -280,7 +282,7 @@ controller:
     level: info
     format: json
   # -- Namespaces to watch for PicoEndpoints (all if empty). If set, the controller can read and modify workloads only in these namespaces.
-  # Remote endpoints and customers need the release's own namespace in the list.
+  # Remote endpoints, customers and the status of PicoWorkloadClusters need the release's own namespace in the list.
   watchNamespaces: []
   # -- Annotate running pods, so that their agents follow the application's readiness and pick up changes within seconds. Requires permission to patch pods.
   # If false, agents register whether the application is ready or not, and a change takes up to two minutes.
@@ -384,7 +386,7 @@ injector:
     # -- For cert-manager: an existing issuer. By default, the release has its own CA.
     issuerRef: {}
 
-# The PicoEndpoint and PicoCustomer CRDs. They are kept when the release is uninstalled. A later release with a different name can adopt them with
+# Pico's three CRDs. They are kept when the release is uninstalled. A later release with a different name can adopt them with
 # helm install --take-ownership (Helm 3.17). For a second release in the same cluster, set `install` to false.
 crd:
   install: true
@@ -393,7 +395,7 @@ crd:
 rbac:
   # -- Create the roles and bindings that Pico needs.
   create: true
-  # -- Extend the cluster's view, edit and admin roles to PicoEndpoints and PicoCustomers.
+  # -- Extend the cluster's view, edit and admin roles to Pico's custom resources. Only admin may change PicoWorkloadClusters.
   aggregate: true
 
 signUp:

@@ -1,10 +1,5 @@
-# An agent in a cluster without Pico, which authenticates with its ServiceAccount token. The Pico servers need that cluster's JWKS URL:
-# the jwks_uri in ISSUER/.well-known/openid-configuration, or ISSUER/keys on EKS.
-# Set it in the chart's values, along with the endpoints that each namespace may register:
-#   auth: {issuers: [{name: other, jwksUrl: "https://issuer.example.com/keys", namespaces: {shop: [shop-orders]}}]}
-# If the keys never rotate (EKS rotates them every seven days), you can copy them and set "configMap: other-keys" instead:
-#   kubectl --context other get --raw /openid/v1/jwks > jwks.json
-#   kubectl --context pico -n pico create configmap other-keys --from-file=jwks.json
+# An agent in a cluster without Pico, which authenticates with its ServiceAccount token.
+# The servers need a PicoWorkloadCluster for this cluster (docs/workload-clusters.md), with the rule namespaces: {shop: [shop-orders]}.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -76,6 +76,11 @@
 {{- if and (dig "upstream" "proxyProtocol" false $server) (not (dig "upstream" "trustedProxies" list $server)) -}}
 {{- fail "server.upstream.proxyProtocol without trusted proxies would reject sidecars and helm test, which send no PROXY protocol header: list your load balancers in server.upstream.trustedProxies" -}}
 {{- end -}}
+{{- /* The servers take 1,000 issuers, and this cluster's ServiceAccounts are one of them. */ -}}
+{{- $maxIssuers := ternary 1000 999 (empty .Values.auth.serviceAccounts.enabled) -}}
+{{- if gt (len (default list .Values.auth.issuers)) $maxIssuers -}}
+{{- fail (printf "auth.issuers has %d entries, but the limit is %d: use PicoWorkloadClusters instead (docs/workload-clusters.md)" (len .Values.auth.issuers) $maxIssuers) -}}
+{{- end -}}
 {{- if and .Values.networkPolicy.remoteFrom (not .Values.networkPolicy.enabled) -}}
 {{- fail "networkPolicy.remoteFrom is set, but would not be enforced: set networkPolicy.enabled to true" -}}
 {{- end -}}

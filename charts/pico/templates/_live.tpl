@@ -26,10 +26,29 @@ It is never an error, because a post-renderer, an operator or the user's next co
 {{- range $who := list "agents" "clients" "operators" -}}
 {{- $_ := set $secrets (printf "auth.%s.keysSecret" $who) (get $.Values.auth $who).keysSecret -}}
 {{- end -}}
-{{- range $index, $issuer := .Values.auth.issuers }}{{ $_ := set $secrets (printf "auth.issuers[%d].secret" $index) $issuer.secret }}{{ end -}}
 {{- range $value, $name := $secrets -}}
 {{- if and $name (include "pico.hasCluster" $) (not (lookup "v1" "Secret" $.Release.Namespace $name)) }}
 {{ $value }} refers to the Secret {{ $name }}, which does not exist in the namespace {{ $.Release.Namespace }}. New servers cannot start until you create it.
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The same for each issuer whose ConfigMap, Secret or entry is missing. Servers start without the keys of a workload cluster. */}}
+{{- define "pico.missingIssuerKeys" -}}
+{{- if and .Values.auth.issuers (include "pico.hasCluster" .) -}}
+{{- range $issuer := .Values.auth.issuers -}}
+{{- with $name := and (not $issuer.jwksUrl) (or $issuer.secret $issuer.configMap) -}}
+{{- $kind := ternary "ConfigMap" "Secret" (empty $issuer.secret) -}}
+{{- $entry := default "jwks.json" $issuer.entry -}}
+{{- $live := lookup "v1" $kind $.Release.Namespace $name -}}
+{{- $effect := ternary "New servers cannot start" "That cluster's agents cannot connect" (empty $issuer.namespaces) -}}
+{{- $hasEntry := or (hasKey (default dict $live.data) $entry) (hasKey (default dict $live.binaryData) $entry) -}}
+{{- if not $live }}
+auth.issuers: {{ $issuer.name }} refers to the {{ $kind }} {{ $name }}, which does not exist in the namespace {{ $.Release.Namespace }}. {{ $effect }} until you create it.
+{{- else if not $hasEntry }}
+auth.issuers: {{ $issuer.name }} refers to the {{ $kind }} {{ $name }}, which has no entry {{ $entry }}. {{ $effect }} until you add it.
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

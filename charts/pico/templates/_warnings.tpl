@@ -31,6 +31,7 @@ networkPolicy.adminFrom has no effect. Set networkPolicy.enabled to true.
 
 {{- define "pico.warnings.servers" -}}
 {{- include "pico.missingSecrets" . }}
+{{- include "pico.missingIssuerKeys" . }}
 {{- $isPublished := or .Values.ingress.proxy.enabled .Values.gateway.proxy.enabled (ne .Values.server.services.proxy.type "ClusterIP") }}
 {{- if and $isPublished (not (or (include "pico.hasClientAuth" .) (include "pico.hasClientCertificates" .))) }}
 The proxy port is published without authentication. Any hostname reaches all non-private endpoints without access rules, through x-pico-endpoint. Set auth.clients (docs/ingress.md).
@@ -81,7 +82,7 @@ helm test needs a token. Specify a Secret that contains one in {{ join " and " $
 {{- end }}
 {{- $hadInjector := hasKey $old "--webhook.service-name" }}
 {{- if and $hadInjector $isOwn $change }}
-The {{ $name }} port {{ $change }}. After the rolling update, restart every workload that has {{ $port.pods }}.
+The {{ $name }} port {{ $change }}. Wait until the old controller pods are gone, and then restart every workload that has {{ $port.pods }}.
 {{- if and $hasTls $ca }} Its namespace needs {{ $ca }}.{{ end }}
 {{- else if and $hadInjector (eq $name "upstream") }}
 {{- $changed := list }}
@@ -89,7 +90,7 @@ The {{ $name }} port {{ $change }}. After the rolling update, restart every work
 {{- if ne (include "pico.agentServerCa" $) $port.oldCa }}{{ $changed = append $changed "injector.agent.serverCa" }}{{ end }}
 {{- if ne (include "pico.agentConfig" $) (get $old "--agent.config") }}{{ $changed = append $changed "injector.agent.config" }}{{ end }}
 {{- with $changed }}
-This upgrade changes {{ join " and " . }}. Running sidecars keep the old settings until you restart their workloads.
+This upgrade changes {{ join " and " . }}. Running sidecars keep the old settings until you restart their workloads. First wait until the old controller pods are gone.
 {{- end }}
 {{- end }}
 {{- end }}

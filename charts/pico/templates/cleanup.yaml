@@ -43,8 +43,8 @@ metadata:
   {{- include "pico.metadata" (dict "root" . "component" "cleanup" "name" (printf "%s-own" $name) "annotations" $hook) | nindent 2 }}
 rules:
   {{- if has .Release.Namespace (default (list .Release.Namespace) $controller.watchNamespaces) }}
-  - {apiGroups: [pico.dev], resources: [picocustomers], verbs: [list]}
-  - {apiGroups: [pico.dev], resources: [picocustomers/status], verbs: [patch]}
+  - {apiGroups: [pico.dev], resources: [picocustomers, picoworkloadclusters], verbs: [list]}
+  - {apiGroups: [pico.dev], resources: [picocustomers/status, picoworkloadclusters/status], verbs: [patch]}
   - {apiGroups: [""], resources: [services], verbs: [list, delete]}
   - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, delete]}
   {{- end }}

@@ -33,9 +33,18 @@ oneOf:
 {{- $_ := set $customer.status.properties "conditions" $endpoint.status.properties.conditions }}
 {{- toYaml $crd }}
 {{- end -}}
+{{- /* The definition of PicoWorkloadCluster, with the conditions of a PicoEndpoint. */ -}}
+{{- define "pico.workloadClusterDefinition" -}}
+{{- $crd := .Files.Get "files/picoworkloadclusters.yaml" | fromYaml }}
+{{- $endpoint := (first (.Files.Get "files/picoendpoints.yaml" | fromYaml).spec.versions).schema.openAPIV3Schema.properties }}
+{{- $conditions := set $endpoint.status.properties.conditions "description" "Accepted, Connected and Ready, plus Warning while a warning applies." }}
+{{- $_ := set (first $crd.spec.versions).schema.openAPIV3Schema.properties.status.properties "conditions" $conditions }}
+{{- toYaml $crd }}
+{{- end -}}
 {{- if .Values.crd.install }}
 {{- /* Templates, not in crds/, so that upgrades reach them; they are kept when the release goes. */ -}}
 {{- $customers := include "pico.customerDefinition" . | fromYaml }}
+{{- $clusters := include "pico.workloadClusterDefinition" . | fromYaml }}
 {{- if semverCompare "<1.31-0" .Capabilities.KubeVersion.Version }}{{ $_ := unset (first $customers.spec.versions) "selectableFields" }}{{ end }}
 {{- if semverCompare ">=1.25-0" .Capabilities.KubeVersion.Version }}
 {{ .Files.Get "files/picoendpoints.yaml" }}
@@ -47,8 +56,11 @@ oneOf:
 {{- $_ := merge .schema.openAPIV3Schema.properties.spec (include "pico.endpointForms" . | fromYaml) }}
 {{- end }}
 {{- include "pico.removeRules" (first $customers.spec.versions).schema.openAPIV3Schema }}
+{{- include "pico.removeRules" (first $clusters.spec.versions).schema.openAPIV3Schema }}
 {{ toYaml $crd }}
 {{- end }}
 ---
 {{ toYaml $customers }}
+---
+{{ toYaml $clusters }}
 {{- end }}

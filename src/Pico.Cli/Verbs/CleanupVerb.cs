@@ -16,7 +16,7 @@ internal static class CleanupVerb
             Details =
                 "Deletes the controller's Deployments, ServiceAccounts, ConfigMaps, Secrets and Lease, "
                 + "and the Services and NetworkPolicies of customers and remote endpoints. These have the label "
-                + "app.kubernetes.io/managed-by=pico-controller. Other releases' objects and all PicoEndpoints and PicoCustomers are kept. "
+                + "app.kubernetes.io/managed-by=pico-controller. Other releases' objects and all of Pico's custom resources are kept. "
                 + "Stop the controller first, or specify --controller-deployment; otherwise it recreates the objects. helm uninstall runs this command.",
             Examples =
             [

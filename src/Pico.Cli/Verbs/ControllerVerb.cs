@@ -16,7 +16,7 @@ internal static class ControllerVerb
             Name = "controller",
             Summary = "Run the Kubernetes controller: reconcile PicoEndpoints and inject agents into annotated pods.",
             Details =
-                "Watches PicoEndpoints and PicoCustomers, configures sidecar agents, runs agents for Services and manages customers' Services. Its webhook "
+                "Watches Pico's custom resources, configures sidecar agents, runs agents for Services and manages customers' Services. Its webhook "
                 + "injects sidecars into pods that request one. One replica is the leader; all replicas serve the webhook.",
             Examples =
             [

@@ -15,8 +15,8 @@ automountServiceAccountToken: false
 {{- $podVerbs := list "list" "watch" }}
 {{- if $controller.refreshPods }}{{ $podVerbs = append $podVerbs "patch" }}{{ end }}
 {{- $rules := list
-  (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints" "picocustomers") "verbs" (list "list" "watch"))
-  (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints/status" "picocustomers/status") "verbs" (list "patch"))
+  (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints" "picocustomers" "picoworkloadclusters") "verbs" (list "list" "watch"))
+  (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints/status" "picocustomers/status" "picoworkloadclusters/status") "verbs" (list "patch"))
   (dict "apiGroups" (list "") "resources" (list "pods") "verbs" $podVerbs)
   (dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list "pico-agent-endpoints") "verbs" (list "list" "watch" "patch" "delete"))
   (dict "apiGroups" (list "") "resources" (list "configmaps") "verbs" (list "create"))

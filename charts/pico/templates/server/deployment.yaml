@@ -161,10 +161,12 @@ spec:
         {{- end }}
         {{- end }}
         {{- range .Values.auth.issuers }}
+        {{- /* One workload cluster's missing keys must not keep the servers from starting. */}}
+        {{- $optional := ternary "" ", optional: true" (empty .namespaces) }}
         {{- if .secret }}
-        - {name: issuer-{{ .name }}, secret: {secretName: {{ .secret }}, defaultMode: {{ include "pico.secretMode" $ }}}}
+        - {name: issuer-{{ .name }}, secret: {secretName: {{ .secret }}, defaultMode: {{ include "pico.secretMode" $ }}{{ $optional }}}}
         {{- else if .configMap }}
-        - {name: issuer-{{ .name }}, configMap: {name: {{ .configMap }}}}
+        - {name: issuer-{{ .name }}, configMap: {name: {{ .configMap }}{{ $optional }}}}
         {{- else if not .jwksUrl }}
         {{- fail (printf "auth.issuers: the issuer %s has no keys: specify a configMap or a secret with its JSON Web Key Set, or set its jwksUrl" .name) }}
         {{- end }}

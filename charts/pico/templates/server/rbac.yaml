@@ -38,6 +38,7 @@ subjects:
 {{- end }}
 {{- if include "pico.server.usesApi" . }}
 {{- $rules := list (dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list (include "pico.revokedConfigMap" .)) "verbs" (list "list" "watch")) }}
+{{- $rules = append $rules (dict "apiGroups" (list "pico.dev") "resources" (list "picoworkloadclusters") "verbs" (list "list" "watch")) }}
 {{- if include "pico.servicePorts" . }}
 {{- $rules = append $rules (dict "apiGroups" (list "pico.dev") "resources" (list "picocustomers") "verbs" (list "list" "watch")) }}
 {{- end }}
