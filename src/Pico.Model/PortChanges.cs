@@ -36,15 +36,25 @@ public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus>
     /// <summary>In a delta, the customers that the node no longer lists.</summary>
     public IReadOnlyList<string>? RemovedCustomers { get; init; }
 
+    /// <summary>Each workload cluster that has changed; null from a server before 0.10.0. Resources appear once the server has read them.</summary>
+    public IReadOnlyList<WorkloadClusterReport>? WorkloadClusters { get; init; }
+
+    /// <summary>In a delta, the workload clusters that the server no longer lists.</summary>
+    public IReadOnlyList<string>? RemovedWorkloadClusters { get; init; }
+
     /// <summary>
-    /// Returns the full state after applying <paramref name="change"/>. Each endpoint or customer in the delta replaces all entries of that name.
+    /// Returns the full state after applying <paramref name="change"/>. Each item in the delta replaces all entries of that name.
     /// </summary>
     public PortChanges With(PortChanges change) => change with
     {
         Items = Replace(Items, change.Items, change.Removed, static port => port.Endpoint),
         Customers = Replace(Customers ?? [], change.Customers ?? [], change.RemovedCustomers, static customer => customer.Name),
+        WorkloadClusters = change.WorkloadClusters is { } clusters
+            ? Replace(WorkloadClusters ?? [], clusters, change.RemovedWorkloadClusters, static cluster => cluster.Setup.Name)
+            : WorkloadClusters,
         Removed = null,
         RemovedCustomers = null,
+        RemovedWorkloadClusters = null,
     };
 
     /// <summary>Converts the full state to a report of <paramref name="node"/>, keeping only the ports from <paramref name="source"/>.</summary>
@@ -52,6 +62,7 @@ public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus>
     {
         IsReady = isReady,
         AwaitsCustomers = AwaitsCustomers,
+        WorkloadClusters = WorkloadClusters,
         Ports = [.. Items.Where(port => port.Source == source)],
     };
 

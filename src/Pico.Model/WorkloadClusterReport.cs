@@ -1,0 +1,49 @@
+namespace Pico.Model;
+
+/// <summary>What one server, or several together, know of a workload cluster. It changes only when something happens, and compares by value.</summary>
+/// <param name="Setup">Its configuration.</param>
+public sealed record WorkloadClusterReport(WorkloadClusterSetup Setup)
+{
+    /// <summary>Since when running servers have had it as valid, invalid or suspended, whichever it is now. Null while they are starting.</summary>
+    public DateTimeOffset? SetupSince { get; init; }
+
+    /// <summary>When its oldest responsive tunnel began; null if it has none.</summary>
+    public DateTimeOffset? ConnectedSince { get; init; }
+
+    /// <summary>The last agent that left or fell silent; null if none has. A server omits it while it has a responsive tunnel.</summary>
+    public Departure? LastSeen { get; init; }
+
+    /// <summary>When a server last stopped counting a tunnel. For a silent agent, that is later than <see cref="LastSeen"/>.</summary>
+    public DateTimeOffset? LossNoticedAt { get; init; }
+
+    /// <summary>The last refusal of a token that the cluster's own key had signed; null if there was none under this configuration.</summary>
+    public Refusal? LastRefusal { get; init; }
+
+    /// <summary>Joins one or more servers' reports of one cluster. The newest configuration wins, and then the worst.</summary>
+    public static WorkloadClusterReport Merge(IReadOnlyCollection<WorkloadClusterReport> parts)
+    {
+        var setup = parts.Select(static part => part.Setup)
+            .MaxBy(static each => (each.Generation, each.IsSuspended, each.Fault is not null, each.Warning is not null))!;
+        return new(setup)
+        {
+            SetupSince = parts.Where(part => HaveSameEffect(part.Setup, setup)).Min(static part => part.SetupSince),
+            ConnectedSince = parts.Min(static part => part.ConnectedSince),
+            LastSeen = parts.Select(static part => part.LastSeen).MaxBy(static departure => departure?.At),
+            LossNoticedAt = parts.Max(static part => part.LossNoticedAt),
+            LastRefusal = parts.Select(static part => part.LastRefusal).MaxBy(static refusal => refusal?.At),
+        };
+    }
+
+    /// <summary>True if both are suspended, both invalid, or both valid.</summary>
+    public static bool HaveSameEffect(WorkloadClusterSetup first, WorkloadClusterSetup second) =>
+        first.IsSuspended == second.IsSuspended && (first.IsSuspended || (first.Fault is null) == (second.Fault is null));
+}
+
+/// <summary>A workload cluster's agents at one server. Only other servers ask for them.</summary>
+/// <param name="Name">The cluster.</param>
+/// <param name="Agents">The IDs of its responsive agents.</param>
+/// <param name="Software">Their software and versions, each once.</param>
+/// <param name="Endpoints">The endpoints that they serve.</param>
+/// <param name="UnresponsiveEndpoints">The endpoints that its unresponsive agents still hold.</param>
+public sealed record WorkloadClusterAgents(
+    string Name, IReadOnlyList<string> Agents, IReadOnlyList<string> Software, IReadOnlyList<string> Endpoints, IReadOnlyList<string> UnresponsiveEndpoints);

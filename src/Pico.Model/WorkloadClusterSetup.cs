@@ -1,0 +1,30 @@
+namespace Pico.Model;
+
+/// <summary>How one server has a workload cluster configured: by a PicoWorkloadCluster, or by an issuer with <c>namespaces</c> in its options.</summary>
+/// <param name="Name">The cluster's name. An issuer and a resource that waits for its name are one cluster.</param>
+/// <param name="IsResource">True if a PicoWorkloadCluster defines it; false if an issuer in the options does.</param>
+public sealed record WorkloadClusterSetup(string Name, bool IsResource)
+{
+    /// <summary>The UID of the resource with this name, also if it waits; null if there is none.</summary>
+    public string? Uid { get; init; }
+
+    /// <summary>The generation of that resource.</summary>
+    public long Generation { get; init; }
+
+    /// <summary>True if its agents are refused on purpose.</summary>
+    public bool IsSuspended { get; init; }
+
+    /// <summary>Why the cluster is invalid, such as unreadable keys; null if it is valid.</summary>
+    public WorkloadClusterFinding? Fault { get; init; }
+
+    /// <summary>What needs attention although agents are admitted, such as a key that another cluster also has; null if nothing does.</summary>
+    public WorkloadClusterFinding? Warning { get; init; }
+
+    /// <summary>Why the resource is not in effect while the issuer of the same name is; otherwise null.</summary>
+    public WorkloadClusterFinding? Waiting { get; init; }
+}
+
+/// <summary>Something that a server has found in a workload cluster's configuration.</summary>
+/// <param name="Reason">A code in the form of a condition's reason, such as <c>Invalid</c>.</param>
+/// <param name="Message">The problem and its remedy, in whole sentences.</param>
+public sealed record WorkloadClusterFinding(string Reason, string Message);
