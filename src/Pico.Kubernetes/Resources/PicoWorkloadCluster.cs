@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using k8s;
 using k8s.Models;
+using Pico.Model;
 
 namespace Pico.Kubernetes.Resources;
 
@@ -27,6 +28,16 @@ internal sealed class PicoWorkloadCluster : IKubernetesObject<V1ObjectMeta>
     /// <summary>The namespace and name.</summary>
     [JsonIgnore]
     public ObjectKey Key => new(Metadata.NamespaceProperty, Metadata.Name);
+
+    /// <summary>What the status remembers of the connection; null if nothing. An unknown connection was last confirmed at its transition time.</summary>
+    [JsonIgnore]
+    public WorkloadClusterConnection? Stored => Status?.Connection switch
+    {
+        null => null,
+        { Reason: PicoWorkloadClusterStatus.NeverConnected } => new(IsConnected: false, Since: null),
+        { Reason: PicoWorkloadClusterStatus.NotConnected } lost => new(IsConnected: false, lost.LastTransitionTime.ToUniversalTime(), lost.Message),
+        var other => new(other.Status == "True", other.LastTransitionTime.ToUniversalTime()),
+    };
 
     /// <summary>
     /// Drops metadata that the cache does not need. Returns null once deletion has begun, so that a finalizer cannot prolong the cluster's access.
