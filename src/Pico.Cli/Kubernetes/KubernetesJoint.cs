@@ -9,7 +9,7 @@ namespace Pico.Cli.Kubernetes;
 
 /// <summary>
 /// Joins a server to the Kubernetes API, as far as its options ask for it: other nodes, the keys of ServiceAccount tokens, who has which endpoint,
-/// the ports of remote ones, customers, and revoked tokens.
+/// the ports of remote ones, customers, workload clusters, and revoked tokens.
 /// </summary>
 internal static partial class KubernetesJoint
 {
@@ -57,6 +57,7 @@ internal static partial class KubernetesJoint
         server.WhenWatchFails = cancellationToken => access.WhenWatchFailsAsync(time, cancellationToken);
         server.Upstream.PlatformKeys = access.ReadIssuerKeysAsync;
         var home = kubernetes.Namespace.Length > 0 ? kubernetes.Namespace : access.Namespace;
+        server.Upstream.Auth.WorkloadClusterSource = new KubernetesWorkloadClusters(new WorkloadClusterResources(access, home, loggers, time));
         EndpointClaims? claims = null;
         if (hasAccounts || hasServices)
         {

@@ -14,6 +14,7 @@ namespace Pico.Server.Auth;
 internal static class KeyParser
 {
     private const int MinRsaBits = 2048;
+    private const int MaxPublicKeys = 100;
     private const string NoPem = "found no PEM block such as -----BEGIN PUBLIC KEY-----";
 
     /// <summary>Every public key and certificate in a PEM text, of which there is at least one, and all can be used.</summary>
@@ -58,13 +59,42 @@ internal static class KeyParser
     /// <summary>
     /// Every signature key of a JSON Web Key Set, which may have none; keys for other uses are left out. So are those that cannot be used here: <paramref name="skipped"/> is told of each, and the others hold.
     /// </summary>
-    public static IReadOnlyList<SecurityKey> Jwks(string json, ICollection<string> skipped)
+    public static IReadOnlyList<SecurityKey> Jwks(string json, ICollection<string> skipped) => UsableKeys(ReadSet(json), skipped);
+
+    /// <summary>
+    /// As <see cref="Jwks"/>, for a set that many people can read. It yields no key at all if one is secret, or if a <c>kid</c> does not find exactly one key.
+    /// </summary>
+    public static IReadOnlyList<SecurityKey> PublicJwks(string json, ICollection<string> skipped)
     {
-        JsonWebKeySet set;
+        const string Advice = "use only public keys, as printed by 'kubectl get --raw /openid/v1/jwks'";
+        var set = ReadSet(json);
+        if (set.Keys.Count > MaxPublicKeys)
+            return Refuse($"it has {set.Keys.Count} keys; the limit is {MaxPublicKeys}");
+        if (set.Keys.Any(IsSecret))
+            return Refuse($"it contains a private or symmetric key; treat that key as leaked, and {Advice}");
+        var keys = UsableKeys(set, skipped).DistinctBy(static key => (key.KeyId, Thumbprint(key))).ToList();
+        if (keys.Exists(static key => string.IsNullOrEmpty(key.KeyId)))
+            return Refuse($"a key has no 'kid'; {Advice}");
+        return keys.DistinctBy(static key => key.KeyId).Count() < keys.Count ? Refuse("two different keys have the same 'kid'; remove one") : keys;
+
+        List<SecurityKey> Refuse(string problem)
+        {
+            skipped.Add(problem);
+            return [];
+        }
+    }
+
+    /// <summary>A key's thumbprint (RFC 7638). It is the same in PEM, in a certificate and in a JWKS.</summary>
+    public static string Thumbprint(SecurityKey key) => Base64UrlEncoder.Encode(key.ComputeJwkThumbprint());
+
+    private static bool IsSecret(JsonWebKey key) => key.Kty == "oct" || string.Concat(key.K, key.D, key.P, key.Q, key.DP, key.DQ, key.QI).Length > 0;
+
+    private static JsonWebKeySet ReadSet(string json)
+    {
         try
         {
             var entries = EntriesOf(JsonElement.Parse(json)).Select(WithoutUnusedMembers);
-            set = new JsonWebKeySet($$"""{"keys":[{{string.Join(',', entries)}}]}""");
+            return new JsonWebKeySet($$"""{"keys":[{{string.Join(',', entries)}}]}""");
         }
         catch (Exception e) when (e is ArgumentException or JsonException)
         {
@@ -73,7 +103,10 @@ internal static class KeyParser
                 : "expected an object with a 'keys' array";
             throw new FormatException($"this is not a valid JSON Web Key Set (RFC 7517): {cause}", e);
         }
+    }
 
+    private static List<SecurityKey> UsableKeys(JsonWebKeySet set, ICollection<string> skipped)
+    {
         var keys = new List<SecurityKey>();
         // A key that names an algorithm for encryption, say, is none for signatures, also without 'use'.
         foreach (var key in set.Keys.Where(k => (k.Use is null or "" or "sig") && !IsForEncryption(k.Alg)))

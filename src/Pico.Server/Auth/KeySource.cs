@@ -8,7 +8,7 @@ namespace Pico.Server.Auth;
 internal abstract class KeySource(string name)
 {
     private volatile IReadOnlyList<SecurityKey> _keys = [];
-    private string? _failure;
+    private volatile string? _failure;
 
     /// <summary>For logs: the option and the file or URL; never a key.</summary>
     public string Name { get; } = name;
@@ -34,6 +34,9 @@ internal abstract class KeySource(string name)
     /// <summary>True until it was first read, and from a reading that has failed until one succeeds.</summary>
     public bool IsUnread { get; private set; } = true;
 
+    /// <summary>Why the last reading has failed; null if it has not.</summary>
+    public string? Failure => _failure;
+
     /// <summary>The timestamp of the last time it was tried to read it.</summary>
     public long ReadAt { get; private set; }
 
@@ -45,22 +48,24 @@ internal abstract class KeySource(string name)
         ReadAt = now;
         var skipped = new List<string>();
         var keys = await ReadAsync(skipped, cancellationToken);
-        (_failure, IsUnread) = (null, false);
-        if (keys is null)
-            return false;
-        _keys = keys;
-        HadKeys |= keys.Count > 0;
-        Skipped = skipped;
-        return true;
+        if (keys is not null)
+        {
+            Skipped = skipped;
+            _keys = keys;
+            HadKeys |= keys.Count > 0;
+        }
+
+        (_failure, IsUnread) = (null, false); // last, so that the status never sees a source that is read but still empty
+        return keys is not null;
     }
 
     /// <summary>Records a failed reading. True unless the last one failed for the same reason.</summary>
-    public bool IsNews(Exception failure)
+    public bool IsNews(string failure)
     {
         IsUnread = true;
-        if (failure.Message == _failure)
+        if (failure == _failure)
             return false;
-        _failure = failure.Message;
+        _failure = failure;
         return true;
     }
 
@@ -106,12 +111,15 @@ internal sealed class FileKeySource(string name, string path, Func<byte[], IColl
 }
 
 /// <summary>A JSON Web Key Set that is fetched from elsewhere: a URL, the API server of a cluster.</summary>
-internal sealed class RemoteKeySource(string name, Func<CancellationToken, Task<string>> fetch, TimeProvider time) : KeySource(name)
+internal class RemoteKeySource(string name, Func<CancellationToken, Task<string>> fetch, TimeProvider time) : KeySource(name)
 {
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(10);
 
     private readonly TimeLimit _limit = new(FetchTimeout, time);
     private string? _content;
+
+    /// <summary>Parses the fetched text.</summary>
+    public Func<string, ICollection<string>, IReadOnlyList<SecurityKey>> Parse { get; init; } = KeyParser.Jwks;
 
     public override TimeSpan Interval => TimeSpan.FromMinutes(5);
 
@@ -124,7 +132,7 @@ internal sealed class RemoteKeySource(string name, Func<CancellationToken, Task<
         var content = await _limit.RunAsync(fetch, $"no response within {FetchTimeout.TotalSeconds} s", cancellationToken);
         if (content == _content)
             return null;
-        var keys = KeyParser.Jwks(content, skipped);
+        var keys = Parse(content, skipped);
         _content = content;
         return keys;
     }

@@ -6,10 +6,11 @@ internal static class RenewalRule
     /// <summary>Null if both have the same holder and exactly the same rights, or else what differs.</summary>
     public static string? FindDifference(VerifiedToken current, VerifiedToken renewed)
     {
-        if (HolderOf(current) != HolderOf(renewed))
+        if (HolderOf(current) != HolderOf(renewed) || current.Grant?.Cluster != renewed.Grant?.Cluster)
             return "the new token has a different issuer, subject, pod or customer";
-        // A customer's rights are in its record, which can change while a tunnel is open. Its token lists endpoints only for messages.
-        if (current.Customer.Length == 0 && !current.Endpoints.IsSameAs(renewed.Endpoints))
+        // The rights of a customer or PicoWorkloadCluster are in its resource, which can change while a tunnel is open.
+        var hasOwnRights = current is { Customer: "", Grant: null };
+        if (hasOwnRights && !current.Endpoints.IsSameAs(renewed.Endpoints))
             return "the new token permits different endpoints";
         return OtherRightsOf(current) == OtherRightsOf(renewed) ? null : "the new token has different limits";
     }
@@ -26,6 +27,8 @@ internal static class RenewalRule
         Names = VerifiedToken.Anonymous.Names,
         Warnings = VerifiedToken.Anonymous.Warnings,
         Endpoints = EndpointPatterns.None,
+        Grant = null,
+        IssuedAt = null,
         Expires = null,
         CutOffAt = token.CutOffAt is null ? null : VerifiedToken.LatestExpiry,
     };

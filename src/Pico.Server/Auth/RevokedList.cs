@@ -79,8 +79,7 @@ internal sealed partial class RevokedList : IDisposable
         }
 
         // NAMESPACE/NAME revokes only this cluster's ServiceAccount. Another cluster's has its issuer in front.
-        var isOfOtherCluster = token.Account.Length > 0 && token.Namespace.Length == 0;
-        if (isOfOtherCluster && mentions.TryGetValue(token.Account, out var unqualified) && unqualified.TryTake())
+        if (token.IsOfWorkloadCluster && mentions.TryGetValue(token.Account, out var unqualified) && unqualified.TryTake())
             LogNearMiss(_logger, _prefix, token.Fingerprint, unqualified.Line, PrintableText.Of($"{token.Issuer}/{token.Account}"));
         return false;
     }

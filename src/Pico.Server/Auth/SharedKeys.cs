@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Microsoft.IdentityModel.Tokens;
 using Pico.Server.Auth.Issuers;
 
 namespace Pico.Server.Auth;
@@ -23,6 +22,9 @@ internal sealed partial class SharedKeys(IssuerSet[] ports, ILogger logger)
         Compare();
     }
 
+    /// <summary>True if neither audience nor issuer tells the tokens of the two apart.</summary>
+    public static bool Overlap(TokenAuthOptions one, TokenAuthOptions other) => !Differ(one.Audience, other.Audience) && !Differ(one.Issuer, other.Issuer);
+
     private void Compare()
     {
         lock (_lock)
@@ -31,8 +33,8 @@ internal sealed partial class SharedKeys(IssuerSet[] ports, ILogger logger)
                 from port in ports.Index()
                 from one in port.Item.Issuers
                 from other in ports.Skip(port.Index + 1).SelectMany(later => later.Issuers)
-                where !Differ(one.Rules.Audience, other.Rules.Audience) && !Differ(one.Rules.Issuer, other.Rules.Issuer)
-                where Thumbprints(one.Keys).Intersect(Thumbprints(other.Keys)).Any()
+                where Overlap(one.Rules, other.Rules)
+                where one.Keys.Thumbprints.Intersect(other.Keys.Thumbprints).Any()
                 select (One: one.Name, Other: other.Name);
             var found = sharing.ToHashSet();
             foreach (var (one, other) in found.Except(_warnedOf))
@@ -43,10 +45,6 @@ internal sealed partial class SharedKeys(IssuerSet[] ports, ILogger logger)
 
     // A port that requires no audience or issuer also accepts the other port's tokens.
     private static bool Differ(string one, string other) => one.Length > 0 && other.Length > 0 && one.TrimEnd('/') != other.TrimEnd('/');
-
-    // A key has the same thumbprint in PEM, in a certificate and in a JWKS.
-    private static IEnumerable<string> Thumbprints(TokenKeys keys) =>
-        keys.All.Where(key => key.CanComputeJwkThumbprint()).Select(key => Base64UrlEncoder.Encode(key.ComputeJwkThumbprint()));
 
     [LoggerMessage(2711, LogLevel.Warning, "--{One} and --{Other} trust the same key, so a token for one of these ports also opens the other. "
         + "Give each port its own key, or its own audience; see docs/security.md.")]

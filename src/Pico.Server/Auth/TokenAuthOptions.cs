@@ -1,5 +1,6 @@
 using Pico.Options.Files;
 using Pico.Server.Auth.Customers;
+using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth;
 
@@ -61,10 +62,16 @@ public sealed class TokenAuthOptions
     /// <summary>Gives the customers' records where there is no <see cref="CustomersFile"/>. It does not make the port ask other agents for tokens.</summary>
     public ICustomerSource? CustomerSource { get; set; }
 
+    /// <summary>Gives the PicoWorkloadClusters, at the upstream port only. It does not make the port ask for tokens.</summary>
+    public IWorkloadClusterSource? WorkloadClusterSource { get; set; }
+
     /// <summary>True when the port asks for a token.</summary>
     public bool IsEnabled => HasKeys || CustomersFile.Length > 0;
 
     /// <summary>True when any key was given.</summary>
     public bool HasKeys =>
         Secret.Length > 0 || SecretFiles.Count > 0 || PublicKey.Length > 0 || PublicKeyFiles.Count > 0 || JwksFile.Length > 0 || JwksUrl.Length > 0;
+
+    /// <summary>True if a token with this <c>iss</c> can be accepted.</summary>
+    internal bool AcceptsIssuer(string issuer) => Issuer.Length == 0 || Issuer == issuer;
 }

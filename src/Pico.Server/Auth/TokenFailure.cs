@@ -36,7 +36,7 @@ internal enum TokenFailure
     /// <summary>It is a customer's secret that no record admits.</summary>
     UnknownSecret,
 
-    /// <summary>It is the secret of a customer who is suspended.</summary>
+    /// <summary>Its customer or workload cluster is suspended.</summary>
     Suspended,
 
     /// <summary>It is a customer's secret, and this node has not read the records yet. Its holder only has to try again.</summary>

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Options.Customers;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth;
 
@@ -24,7 +25,8 @@ internal sealed class TokenGate : IAsyncDisposable
 
     /// <summary>Builds the gate; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
     public TokenGate(
-        TokenAuthOptions options, string prefix, TimeProvider time, ILogger logger, IReadOnlyList<IssuerOptions>? issuers = null, Func<CancellationToken, Task<string>>? platformKeys = null)
+        TokenAuthOptions options, string prefix, TimeProvider time, ILogger logger, IReadOnlyList<IssuerOptions>? issuers = null,
+        Func<CancellationToken, Task<string>>? platformKeys = null, string clientAudience = "")
     {
         _logger = logger;
         _takesJwts = options.HasKeys || issuers is { Count: > 0 };
@@ -36,7 +38,8 @@ internal sealed class TokenGate : IAsyncDisposable
         Revoked.Changed += Review;
         if (!IsEnabled && !Customers.IsEnabled)
             Revoked.Changed += () => WarnOfIdleList(prefix);
-        _issuers = new IssuerSet(options, issuers ?? [], platformKeys, prefix, time, logger);
+        _issuers = new IssuerSet(options, issuers ?? [], platformKeys, prefix, time, logger, clientAudience);
+        Clusters.AccessChanged += Review;
         _warnings = new TokenWarnings(prefix, time, logger);
         _cache = new TokenCache((issuers ?? []).Select(i => i.Tokens.ClockSkew).Append(options.ClockSkew).Min(), time);
     }
@@ -53,6 +56,9 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <summary>The customers whose secrets it admits. Only the upstream port has any.</summary>
     public CustomerBook Customers { get; }
 
+    /// <summary>The workload clusters whose ServiceAccounts it admits. Only the upstream port has any.</summary>
+    public WorkloadClusterBook Clusters => _issuers.Clusters;
+
     /// <summary>The tokens that it refuses although they are valid.</summary>
     public RevokedList Revoked { get; }
 
@@ -60,7 +66,7 @@ internal sealed class TokenGate : IAsyncDisposable
     public IssuerSet Issuers => _issuers;
 
     /// <summary>True if a token that was verified can be withdrawn.</summary>
-    public bool CanWithdraw => Revoked.IsEnabled || Customers.IsEnabled;
+    public bool CanWithdraw => Revoked.IsEnabled || Customers.IsEnabled || Clusters.IsEnabled;
 
     /// <summary>
     /// False while there are tokens to be verified and there never was a key, since no place that has them was reached yet. True when all were taken back: the node still serves the tunnels that are open.
@@ -100,10 +106,14 @@ internal sealed class TokenGate : IAsyncDisposable
     }
 
     /// <summary>Verifies the value of an <c>Authorization</c> field; null or empty is <see cref="TokenFailure.Missing"/>.</summary>
-    public async ValueTask<TokenResult> VerifyAsync(string? authorization, CancellationToken cancellationToken)
+    public ValueTask<TokenResult> VerifyAsync(string? authorization, CancellationToken cancellationToken) =>
+        VerifyAsync(authorization, Timeout.InfiniteTimeSpan, cancellationToken);
+
+    /// <summary>The same, but waits at most <paramref name="keyWait"/> for keys that are being fetched.</summary>
+    public async ValueTask<TokenResult> VerifyAsync(string? authorization, TimeSpan keyWait, CancellationToken cancellationToken)
     {
         var token = TokenOf(authorization);
-        var result = CustomerSecret.HasPrefix(token) ? await VerifySecretAsync(token, cancellationToken) : await VerifyJwtAsync(token, cancellationToken);
+        var result = await (CustomerSecret.HasPrefix(token) ? VerifySecretAsync(token, cancellationToken) : VerifyJwtAsync(token, keyWait, cancellationToken));
         if (result.IsValid && FindWithdrawal(result.Token) is { } withdrawal)
             result = withdrawal;
         return result.IsValid ? result : Count(result);
@@ -112,14 +122,16 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <summary>Why <paramref name="token"/>, which this gate has verified, no longer admits; null if it still does, its own expiry aside.</summary>
     public TokenResult? FindWithdrawal(VerifiedToken token) => Revoked.Has(token)
         ? TokenResult.Refused(TokenFailure.Revoked, $"the token {token.Fingerprint} was revoked") with { Holder = token }
-        : Customers.FindWithdrawal(token);
+        : Customers.FindWithdrawal(token) ?? Clusters.FindWithdrawal(token);
 
     /// <summary>Makes a watch that calls <paramref name="end"/> when the token that it follows is withdrawn. Null unless <see cref="CanWithdraw"/>.</summary>
-    public TokenWatch? Watch(Action<TokenResult> end)
+    /// <param name="end">Ends what the token has open.</param>
+    /// <param name="reviewed">Called after each check that has found no withdrawal.</param>
+    public TokenWatch? Watch(Action<TokenResult> end, Action? reviewed = null)
     {
         if (!CanWithdraw)
             return null;
-        var watch = new TokenWatch(this, end);
+        var watch = new TokenWatch(this, end, reviewed);
         _watches.TryAdd(watch, 0);
         return watch;
     }
@@ -178,16 +190,16 @@ internal sealed class TokenGate : IAsyncDisposable
         ? await Customers.VerifyAsync(secret, cancellationToken)
         : TokenResult.Refused(TokenFailure.UnknownSecret, "the token is a customer's secret, but no PicoCustomers are configured for this port");
 
-    private async ValueTask<TokenResult> VerifyJwtAsync(string token, CancellationToken cancellationToken)
+    private async ValueTask<TokenResult> VerifyJwtAsync(string token, TimeSpan keyWait, CancellationToken cancellationToken)
     {
-        if (!_takesJwts && Customers.IsEnabled)
+        if (!_takesJwts && Customers.IsEnabled && !Clusters.MayHaveResources)
         {
             var failure = token.Length == 0 ? TokenFailure.Missing : TokenFailure.Malformed;
             return TokenResult.Refused(failure, "the token must be a customer's secret, as found in an invitation file");
         }
 
         var keysVersion = _issuers.KeysVersion;
-        var result = await _issuers.VerifyAsync(token, cancellationToken);
+        var result = await _issuers.VerifyAsync(token, keyWait, cancellationToken);
         if (result.IsValid && CachesTokens)
             _cache.Add(Encoding.UTF8.GetBytes(token), result.Token, keysVersion);
         // Another spelling of exp may be the reason for a refusal.

@@ -1,9 +1,7 @@
-using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options;
 using Pico.Options.Files;
-using Pico.Options.Net;
 
 namespace Pico.Server.Auth;
 
@@ -11,19 +9,15 @@ namespace Pico.Server.Auth;
 /// The keys of all sources. Sources are read at start, again at their own <see cref="KeySource.Interval"/>, and when a token needs a key that is not
 /// known, at a limited rate. A source that fails keeps its last good keys; one that was read and has none any more has none.
 /// </summary>
-internal sealed class TokenKeys : IAsyncDisposable
+internal sealed class TokenKeys : IDisposable, IAsyncDisposable
 {
     /// <summary>How often it is looked for sources that are due.</summary>
     public static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(10);
-
-    /// <summary>The JWKS document may have at most this many bytes.</summary>
-    private const int MaxJwksSize = 1024 * 1024;
 
     private readonly KeySource[] _sources;
     private readonly string _prefix;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly Lazy<HttpClient>? _client;
     private readonly Lock _access = new();
     private readonly Dictionary<KeySource, Task> _refreshes = []; // under _access
     private FileWatcher? _watcher;
@@ -33,36 +27,30 @@ internal sealed class TokenKeys : IAsyncDisposable
     /// Builds the ring; <paramref name="prefix"/> is the options' prefix for logs, such as <c>upstream.auth</c>. <paramref name="platformKeys"/> gives one more JSON Web Key Set.
     /// </summary>
     public TokenKeys(TokenAuthOptions options, string prefix, TimeProvider time, ILogger logger, Func<CancellationToken, Task<string>>? platformKeys = null)
+        : this([.. SourcesOf(options, prefix, time, platformKeys)], prefix, time, logger)
     {
+    }
+
+    /// <summary>Builds the ring from <paramref name="sources"/>, which it then owns.</summary>
+    public TokenKeys(KeySource[] sources, string prefix, TimeProvider time, ILogger logger)
+    {
+        _sources = sources;
         _prefix = prefix;
         _time = time;
         _logger = logger;
-        var sources = new List<KeySource>();
-        if (options.Secret.Length > 0)
-            sources.Add(new TextKeySource($"--{prefix}.secret", notes => SharedSecret.OfOption(options.Secret, notes)));
-        if (options.PublicKey.Length > 0)
-            sources.Add(new TextKeySource($"--{prefix}.public-key", _ => KeyParser.Pem(options.PublicKey)));
-        sources.AddRange(options.SecretFiles.Select(f => new FileKeySource($"--{prefix}.secret-files ({f})", f, SharedSecret.OfFile, time)));
-        sources.AddRange(options.PublicKeyFiles.Select(f => new FileKeySource($"--{prefix}.public-key-files ({f})", f, KeyParser.Pem, time)));
-        if (options.JwksFile.Length > 0)
-            sources.Add(new FileKeySource($"--{prefix}.jwks-file ({options.JwksFile})", options.JwksFile, KeyParser.JwksOfFile, time));
-        if (options.JwksUrl.Length > 0)
-        {
-            var url = new Uri(options.JwksUrl);
-            // Made at the first reading, so that a wrong proxy is reported as any URL that cannot be read.
-            _client = new(() => CreateClient(url));
-            var name = $"--{prefix}.jwks-url ({Secrets.HideInUrl(options.JwksUrl)})";
-            sources.Add(new RemoteKeySource(name, stop => FetchAsync(_client.Value, url, stop), time));
-        }
-
-        if (platformKeys is not null)
-            sources.Add(new RemoteKeySource($"--{prefix} (this cluster's keys)", platformKeys, time));
-
-        _sources = [.. sources];
     }
 
-    /// <summary>Raised after the keys have changed, but not at the start.</summary>
+    /// <summary>Raised after the keys have changed, but not by <see cref="StartAsync"/>.</summary>
     public event Action? Changed;
+
+    /// <summary>Raised after the start, after <see cref="Changed"/>, and when a source begins or ceases to fail.</summary>
+    public event Action? StatusChanged;
+
+    /// <summary>Where the keys come from.</summary>
+    public IReadOnlyList<KeySource> Sources => _sources;
+
+    /// <summary>The <see cref="KeyParser.Thumbprint"/> of each key.</summary>
+    public IEnumerable<string> Thumbprints => All.Where(static key => key.CanComputeJwkThumbprint()).Select(KeyParser.Thumbprint);
 
     /// <summary>The keys of all sources at this moment.</summary>
     public IEnumerable<SecurityKey> All => _sources.SelectMany(static source => source.Keys);
@@ -107,8 +95,15 @@ internal sealed class TokenKeys : IAsyncDisposable
             }
         }
 
-        if (_sources.Any(s => s.CanChange))
-            _watcher = new FileWatcher(RefreshInterval, _time, Poll);
+        Watch();
+        StatusChanged?.Invoke();
+    }
+
+    /// <summary>Starts without throwing, and without waiting for a URL. Text and files have been read when it returns. What fails is tried again.</summary>
+    public void StartInBackground()
+    {
+        _ = BeginRefresh(static source => source.IsUnread);
+        Watch();
     }
 
     /// <summary>The keys that may verify a token: those that fit the algorithm, and the key ID if the token and the key have one.</summary>
@@ -129,39 +124,74 @@ internal sealed class TokenKeys : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reloads the sources, at most once per <see cref="KeySource.LeastInterval"/>, for a token that no key verifies. Concurrent callers share the
-    /// reload. True if the keys have changed since <paramref name="version"/>.
+    /// Reloads the sources, at most once per <see cref="KeySource.LeastInterval"/>, for a token that no key verifies. Concurrent callers share the reload.
     /// </summary>
+    public Task RefreshForUnknownKeyAsync() => BeginRefresh(source => IsDue(source, source.LeastInterval));
+
+    /// <summary>Calls <see cref="RefreshForUnknownKeyAsync"/>. True if the keys have changed since <paramref name="version"/>.</summary>
     public async ValueTask<bool> TryRefreshAsync(int version, CancellationToken cancellationToken)
     {
-        await BeginRefresh(source => source.LeastInterval).WaitAsync(cancellationToken);
+        await RefreshForUnknownKeyAsync().WaitAsync(cancellationToken);
         return Version != version;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _watcher?.Dispose();
+        foreach (var source in _sources.OfType<IDisposable>())
+            source.Dispose();
     }
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
-        _watcher?.Dispose();
-        if (_client is { IsValueCreated: true })
-            _client.Value.Dispose();
+        Dispose();
         return ValueTask.CompletedTask;
     }
 
+    private static IEnumerable<KeySource> SourcesOf(
+        TokenAuthOptions options, string prefix, TimeProvider time, Func<CancellationToken, Task<string>>? platformKeys)
+    {
+        if (options.Secret.Length > 0)
+            yield return new TextKeySource($"--{prefix}.secret", notes => SharedSecret.OfOption(options.Secret, notes));
+        if (options.PublicKey.Length > 0)
+            yield return new TextKeySource($"--{prefix}.public-key", _ => KeyParser.Pem(options.PublicKey));
+        foreach (var file in options.SecretFiles)
+            yield return new FileKeySource($"--{prefix}.secret-files ({file})", file, SharedSecret.OfFile, time);
+        foreach (var file in options.PublicKeyFiles)
+            yield return new FileKeySource($"--{prefix}.public-key-files ({file})", file, KeyParser.Pem, time);
+        if (options.JwksFile.Length > 0)
+            yield return new FileKeySource($"--{prefix}.jwks-file ({options.JwksFile})", options.JwksFile, KeyParser.JwksOfFile, time);
+        if (options.JwksUrl.Length > 0)
+            yield return new UrlKeySource($"--{prefix}.jwks-url ({Secrets.HideInUrl(options.JwksUrl)})", new Uri(options.JwksUrl), time);
+        if (platformKeys is not null)
+            yield return new RemoteKeySource($"--{prefix} (this cluster's keys)", platformKeys, time);
+    }
+
+    private void Watch()
+    {
+        if (_sources.Any(s => s.CanChange))
+            _watcher = new FileWatcher(RefreshInterval, _time, Poll);
+    }
+
     // With slack: a timer that is early by a moment, or a reading on demand just before, must not put the next one off by a whole interval.
-    private void Poll() => _ = BeginRefresh(static source => (source.HadKeys ? source.Interval : source.LeastInterval) - (RefreshInterval / 2));
+    private void Poll() => _ = BeginRefresh(source => IsDue(source, (source.HadKeys ? source.Interval : source.LeastInterval) - (RefreshInterval / 2)));
+
+    private bool IsDue(KeySource source, TimeSpan interval) => source.CanChange && _time.GetElapsedTime(source.ReadAt) >= interval;
 
     /// <summary>
-    /// Reads the sources that can change and were not read for the time that <paramref name="interval"/> gives. Returns all readings that are under way.
+    /// Reads the sources that <paramref name="isDue"/> selects. Returns all readings that are under way.
     /// Each source has its own, so that a URL that hangs holds up no file.
     /// </summary>
-    private Task BeginRefresh(Func<KeySource, TimeSpan> interval)
+    private Task BeginRefresh(Predicate<KeySource> isDue)
     {
         lock (_access)
         {
             foreach (var source in _sources)
             {
                 var isBeingRead = _refreshes.GetValueOrDefault(source) is { IsCompleted: false };
-                if (source.CanChange && !isBeingRead && _time.GetElapsedTime(source.ReadAt) >= interval(source))
+                if (!isBeingRead && isDue(source))
                     _refreshes[source] = RefreshAsync(source);
             }
 
@@ -171,65 +201,30 @@ internal sealed class TokenKeys : IAsyncDisposable
 
     private async Task RefreshAsync(KeySource source)
     {
+        var before = (source.Keys, source.Failure, source.IsUnread);
         try
         {
-            if (!await source.RefreshAsync(_time.GetTimestamp(), CancellationToken.None))
-                return;
-            Interlocked.Increment(ref _version); // now that the keys are there
-            LogLoaded(source);
-            Changed?.Invoke();
+            if (await source.RefreshAsync(_time.GetTimestamp(), CancellationToken.None))
+            {
+                Interlocked.Increment(ref _version); // now that the keys are there
+                Changed?.Invoke();
+                LogLoaded(source);
+            }
         }
-        catch (Exception e) when (source.IsNews(e))
+        catch (Exception e)
         {
             var reason = Reason(e);
-            AuthLog.KeysNotLoaded(_logger, source.Name, reason);
+            if (source.IsNews(reason))
+                AuthLog.KeysNotLoaded(_logger, source.Name, reason);
         }
-        catch (Exception)
-        {
-            // It was said before.
-        }
+
+        if (before != (source.Keys, source.Failure, source.IsUnread))
+            StatusChanged?.Invoke();
     }
 
     private string Reason(Exception failure) => IsOfPort ? failure.Message.Replace(CredentialKind.AnyPort, _prefix, StringComparison.Ordinal) : failure.Message;
 
     private string NameOf(KeySource source) => !IsOfPort && source is FileKeySource file ? $"--{_prefix} ({file.Path})" : source.Name;
-
-    private static async Task<string> FetchAsync(HttpClient client, Uri url, CancellationToken cancellationToken)
-    {
-        try
-        {
-            using var response = await client.GetAsync(url, cancellationToken);
-            return await response.EnsureSuccessStatusCode().Content.ReadTextAsync(cancellationToken);
-        }
-        catch (HttpRequestException e)
-        {
-            var reason = ExplainFetchFailure(e);
-            // The message names host and port, which may be a user and the start of a password.
-            if (Secrets.MayHavePassword(url.OriginalString))
-                reason = reason.Replace($"{url.IdnHost}:{url.Port}", "…", StringComparison.OrdinalIgnoreCase);
-            throw new HttpRequestException(reason);
-        }
-    }
-
-    // For some failures, the outer message only refers to its inner exception.
-    private static string ExplainFetchFailure(HttpRequestException failure)
-    {
-        var cause = failure.GetBaseException();
-        var text = Cause.Of(cause).TrimEnd('.');
-        if (failure.HttpRequestError != HttpRequestError.SecureConnectionError)
-            return failure.Message.Contains(text, StringComparison.Ordinal) ? failure.Message : text;
-        var advice = cause is AuthenticationException
-            ? " If the issuer uses a private CA, set the variable SSL_CERT_FILE to a PEM file with that CA."
-            : "";
-        return $"the TLS handshake failed: {text}.{advice}";
-    }
-
-    private static HttpClient CreateClient(Uri url)
-    {
-        var client = HttpClients.Create(url, new SocketsHttpHandler());
-        client.MaxResponseContentBufferSize = MaxJwksSize;
-        return client;
-    }
 
     private void LogLoaded(KeySource source)
     {

@@ -21,78 +21,102 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     /// <summary>A longer token is refused unread.</summary>
     public const int MaxTokenLength = 16 * 1024;
 
-    private readonly JsonWebTokenHandler _handler = new() { MaximumTokenSizeInBytes = MaxTokenLength, MapInboundClaims = false };
+    // System.Text.Json throws InvalidOperationException for text that no string can hold: bytes that are no UTF-8, half a surrogate pair.
+    private const string InvalidUnicode = "the token's claims contain invalid Unicode";
+
+    private static readonly JsonWebTokenHandler Handler = new() { MaximumTokenSizeInBytes = MaxTokenLength, MapInboundClaims = false };
+
     private readonly string[] _algorithms = [.. (options.Algorithms.Count == 0 ? TokenAlgorithm.All : options.Algorithms.Select(a => TokenAlgorithm.FromOption(a)!))];
+
+    /// <summary>The port's <c>clock-skew</c>, which applies if it is above the issuer's own.</summary>
+    public TimeSpan MinClockSkew { get; init; }
+
+    private TimeSpan ClockSkew => MinClockSkew > options.ClockSkew ? MinClockSkew : options.ClockSkew;
 
     /// <summary>
     /// Verifies <paramref name="token"/> (without <c>Bearer</c>); null or empty is <see cref="TokenFailure.Missing"/>. If no key verifies it, their sources are looked at again, once.
     /// </summary>
     public async ValueTask<TokenResult> VerifyAsync(string? token, CancellationToken cancellationToken)
     {
+        if (!TryParse(token, out var parsed, out var malformed))
+            return malformed;
         var keysVersion = keys.Version;
-        var result = await TryVerifyAsync(token);
-        return result.IsKeyMissing && await keys.TryRefreshAsync(keysVersion, cancellationToken) ? await TryVerifyAsync(token) : result;
+        var result = await TryVerifyAsync(parsed);
+        return result.IsKeyMissing && await keys.TryRefreshAsync(keysVersion, cancellationToken) ? await TryVerifyAsync(parsed) : result;
     }
 
-    /// <summary>The same, with the keys that are at hand.</summary>
-    public async ValueTask<TokenResult> TryVerifyAsync(string? token)
+    /// <summary>Checks a token's form, which is the same for all issuers. Returns false with the <paramref name="refusal"/> if it is wrong.</summary>
+    public static bool TryParse(string? token, [NotNullWhen(true)] out JsonWebToken? parsed, out TokenResult refusal)
     {
+        parsed = null;
+        refusal = default;
         if (string.IsNullOrEmpty(token))
-            return TokenResult.Refused(TokenFailure.Missing, "a token is required: send 'Authorization: Bearer <JWT>'");
-        if (token.Length > MaxTokenLength)
-            return TokenResult.Refused(TokenFailure.Malformed, $"the token has {token.Length} characters; the limit is {MaxTokenLength}");
+            refusal = TokenResult.Refused(TokenFailure.Missing, "a token is required: send 'Authorization: Bearer <JWT>'");
+        else if (FindMalformed(token, out var wellFormed) is { } reason)
+            refusal = TokenResult.Refused(TokenFailure.Malformed, reason);
+        else
+            parsed = wellFormed;
+        return parsed is not null;
+    }
 
+    /// <summary>The refusal for a token that no key fits.</summary>
+    public static TokenResult UnknownKey(JsonWebToken token) =>
+        TokenResult.Refused(TokenFailure.UnknownKey, $"no key on this server matches the token (alg {token.Alg}, kid '{Cut(token.Kid ?? "")}')");
+
+    /// <summary>Verifies a parsed token with the keys that are at hand, or only with <paramref name="key"/>, which must be one of them.</summary>
+    public async ValueTask<TokenResult> TryVerifyAsync(JsonWebToken token, SecurityKey? key = null)
+    {
+        // Compared with case, as RFC 7515 says: 'Rs256' is another algorithm, and so is 'RSA256'.
+        if (!_algorithms.Contains(token.Alg))
+        {
+            return TokenResult.Refused(
+                TokenFailure.Algorithm, $"the token's algorithm '{Cut(token.Alg ?? "")}' is not accepted; expected one of {string.Join(", ", _algorithms)}");
+        }
+
+        var candidates = key is null ? keys.Find(token.Alg, token.Kid) : [key];
+        if (candidates.Count == 0 || !TokenAlgorithm.Fits(candidates[0], token.Alg))
+            return UnknownKey(token);
         try
         {
-            return await JudgeAsync(token);
+            var result = await VerifyAsync(token, candidates);
+            return result.Holder is { } holder ? result with { Holder = holder with { Issuer = issuer?.Name ?? "" } } : result;
         }
         catch (InvalidOperationException)
         {
-            // What System.Text.Json throws for text that no string can hold: bytes that are no UTF-8, half a surrogate pair.
-            return TokenResult.Refused(TokenFailure.Malformed, "the token's claims contain invalid Unicode");
+            return TokenResult.Refused(TokenFailure.Malformed, InvalidUnicode);
         }
     }
 
-    private ValueTask<TokenResult> JudgeAsync(string token)
+    private static string? FindMalformed(string token, out JsonWebToken? parsed)
     {
-        if (Mistyped(token) is { } mistyped)
-            return Refused(TokenFailure.Malformed, mistyped);
-
-        JsonWebToken parsed;
+        parsed = null;
+        if (token.Length > MaxTokenLength)
+            return $"the token has {token.Length} characters; the limit is {MaxTokenLength}";
         try
         {
-            parsed = _handler.ReadJsonWebToken(token);
+            if (Mistyped(token) is { } mistyped)
+                return mistyped;
+            parsed = Handler.ReadJsonWebToken(token);
+            if (parsed.IsEncrypted)
+                return "the token is encrypted (JWE); it must be a signed JWT";
+            _ = (parsed.Alg, parsed.Kid, parsed.Issuer); // these are decoded at their first use, which can throw
+
+            // RFC 7515, section 4.1.11: who does not understand what the header calls critical must not take the token.
+            return parsed.TryGetHeaderValue<object>("crit", out _) ? "the token's header contains 'crit': extensions are not supported" : null;
         }
         catch (Exception e) when (e is ArgumentException or SecurityTokenException or JsonException or FormatException)
         {
-            return Refused(TokenFailure.Malformed, "the token is not a signed JWT (three base64url parts separated by dots)");
+            return "the token is not a signed JWT (three base64url parts separated by dots)";
         }
-
-        if (parsed.IsEncrypted)
-            return Refused(TokenFailure.Malformed, "the token is encrypted (JWE); it must be a signed JWT");
-
-        // RFC 7515, section 4.1.11: who does not understand what the header calls critical must not take the token.
-        if (parsed.TryGetHeaderValue<object>("crit", out _))
-            return Refused(TokenFailure.Malformed, "the token's header contains 'crit': extensions are not supported");
-
-        // Compared with case, as RFC 7515 says: 'Rs256' is another algorithm, and so is 'RSA256'.
-        if (!_algorithms.Contains(parsed.Alg))
+        catch (InvalidOperationException)
         {
-            return Refused(
-                TokenFailure.Algorithm, $"the token's algorithm '{Cut(parsed.Alg ?? "")}' is not accepted; expected one of {string.Join(", ", _algorithms)}");
+            return InvalidUnicode;
         }
-
-        return VerifyAsync(parsed);
-
-        static ValueTask<TokenResult> Refused(TokenFailure failure, string reason) => ValueTask.FromResult(TokenResult.Refused(failure, reason));
     }
 
-    private async ValueTask<TokenResult> VerifyAsync(JsonWebToken token)
+    private async ValueTask<TokenResult> VerifyAsync(JsonWebToken token, IReadOnlyList<SecurityKey> candidates)
     {
-        var candidates = keys.Find(token.Alg, token.Kid);
-        if (candidates.Count == 0)
-            return TokenResult.Refused(TokenFailure.UnknownKey, $"no key on this server matches the token (alg {token.Alg}, kid '{Cut(token.Kid ?? "")}')");
-        var result = await _handler.ValidateTokenAsync(token, Parameters(candidates));
+        var result = await Handler.ValidateTokenAsync(token, Parameters(candidates));
         if (!result.IsValid)
             return await RefuseAsync(token, candidates, result.Exception);
         audience?.Look(token.Audiences);
@@ -109,7 +133,8 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         return TokenResult.Valid(read.Token with
         {
             Expires = read.Token.Expires > VerifiedToken.LatestExpiry ? VerifiedToken.LatestExpiry : read.Token.Expires,
-            ClockSkew = options.ClockSkew,
+            IssuedAt = DateOf(token.IssuedAt) ?? DateOf(token.ValidFrom),
+            ClockSkew = ClockSkew,
             Fingerprint = Fingerprint(token),
             Names = names,
             Principal = principal,
@@ -128,7 +153,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         signatureOnly.LifetimeValidator = null;
         signatureOnly.ValidateLifetime = signatureOnly.ValidateIssuer = signatureOnly.ValidateAudience = false;
 #pragma warning restore CA5404
-        var signed = await _handler.ValidateTokenAsync(token, signatureOnly);
+        var signed = await Handler.ValidateTokenAsync(token, signatureOnly);
         if (!signed.IsValid)
             return Refusal(signed.Exception);
         var read = Read(token);
@@ -154,9 +179,9 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     private SecurityTokenException? FindUntimely(DateTime? notBefore, DateTime? expires)
     {
         var now = time.GetUtcNow().UtcDateTime;
-        if (expires is { } end && now - options.ClockSkew >= end)
+        if (expires is { } end && now - ClockSkew >= end)
             return new SecurityTokenExpiredException { Expires = end };
-        return notBefore is { } begin && begin - now > options.ClockSkew ? new SecurityTokenNotYetValidException { NotBefore = begin } : null;
+        return notBefore is { } begin && begin - now > ClockSkew ? new SecurityTokenNotYetValidException { NotBefore = begin } : null;
     }
 
     private TokenResult Refusal(Exception? exception) => exception switch
@@ -253,8 +278,10 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
 
     private static string Fingerprint(JsonWebToken token) => VerifiedToken.FingerprintOf(token.EncodedHeader, token.EncodedPayload);
 
+    internal static DateTimeOffset? Expires(JsonWebToken token) => DateOf(token.ValidTo);
+
     // JsonWebToken gives the earliest time when there is no claim.
-    internal static DateTimeOffset? Expires(JsonWebToken token) => token.ValidTo == DateTime.MinValue ? null : new DateTimeOffset(token.ValidTo, TimeSpan.Zero);
+    private static DateTimeOffset? DateOf(DateTime claim) => claim == DateTime.MinValue ? null : new DateTimeOffset(claim, TimeSpan.Zero);
 
     /// <summary>What strangers wrote is shown in part only.</summary>
     internal static string Cut(string text) => text.Length > 80 ? text[..80] + "…" : text;

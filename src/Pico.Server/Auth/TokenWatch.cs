@@ -3,7 +3,7 @@ namespace Pico.Server.Auth;
 /// <summary>
 /// Ends a tunnel or a request to the admin port when its token is withdrawn. <see cref="TokenGate.Watch"/> makes it, and its user disposes of it.
 /// </summary>
-internal sealed class TokenWatch(TokenGate gate, Action<TokenResult> end) : IDisposable
+internal sealed class TokenWatch(TokenGate gate, Action<TokenResult> end, Action? reviewed) : IDisposable
 {
     private readonly Lock _lock = new();
     private VerifiedToken? _token;
@@ -20,8 +20,14 @@ internal sealed class TokenWatch(TokenGate gate, Action<TokenResult> end) : IDis
     /// <summary>Ends the tunnel or request, at most once, if its token is withdrawn.</summary>
     public void Review()
     {
-        if (Volatile.Read(ref _token) is not { } token || gate.FindWithdrawal(token) is not { } withdrawal)
+        if (Volatile.Read(ref _token) is not { } token)
             return;
+        if (gate.FindWithdrawal(token) is not { } withdrawal)
+        {
+            reviewed?.Invoke();
+            return;
+        }
+
         // The lock keeps end from running after Dispose, when Kestrel may have reused the request's context.
         lock (_lock)
         {

@@ -1,4 +1,5 @@
 using Pico.Options.Customers;
+using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth;
 
@@ -20,8 +21,14 @@ internal sealed record VerifiedToken
     /// <summary>Who holds it: issuer, subject, and a ServiceAccount's pod. A renewed token has the same. Nodes of all versions must agree on it.</summary>
     public string Principal { get; init; } = "";
 
-    /// <summary>The name of the entry in <c>auth.issuers</c> whose key has verified it; empty for the port's own keys, and for secrets.</summary>
+    /// <summary>The entry of <c>auth.issuers</c> or the PicoWorkloadCluster whose key has verified it; empty for the port's own keys, and for secrets.</summary>
     public string Issuer { get; init; } = "";
+
+    /// <summary>Its PicoWorkloadCluster; null for every other token.</summary>
+    public ClusterGrant? Grant { get; init; }
+
+    /// <summary>True for a ServiceAccount of another cluster. <see cref="Issuer"/> is that cluster's name.</summary>
+    public bool IsOfWorkloadCluster => Account.Length > 0 && Namespace.Length == 0;
 
     /// <summary>Its subjects in variant spellings, such as <c>Sub</c>, which <see cref="Principal"/> leaves out.</summary>
     public string OtherSubjects { get; init; } = "";
@@ -38,6 +45,9 @@ internal sealed record VerifiedToken
     /// <summary>The hash of a customer's secret; empty for every other token.</summary>
     public string Hash { get; init; } = "";
 
+    /// <summary>Its <c>iat</c>, or else its <c>nbf</c>; null if it has neither.</summary>
+    public DateTimeOffset? IssuedAt { get; init; }
+
     /// <summary>When it expires; null: never, or when its customer's record says (<see cref="Customers.CustomerBook.ExpiryOf"/>).</summary>
     public DateTimeOffset? Expires { get; init; }
 
@@ -47,14 +57,17 @@ internal sealed record VerifiedToken
     /// <summary>When a client's open streams end: <see cref="Expires"/> if it has the claim <c>pico.cutOff</c>; else null.</summary>
     public DateTimeOffset? CutOffAt { get; init; }
 
-    /// <summary>The endpoints that it permits.</summary>
-    public required EndpointPatterns Endpoints { get; init; }
+    /// <summary>The endpoints that it permits. With a <see cref="Grant"/>, they follow the resource.</summary>
+    public required EndpointPatterns Endpoints { get => Grant?.Endpoints ?? field; init; }
 
     /// <summary>The namespace of this cluster that its ServiceAccount is of; empty for every other token, also one of another cluster.</summary>
     public string Namespace { get; init; } = "";
 
     /// <summary>Its ServiceAccount as <c>namespace/name</c>, never shortened; empty for other tokens.</summary>
     public string Account { get; init; } = "";
+
+    /// <summary>The namespace of its ServiceAccount, in whichever cluster; empty for other tokens.</summary>
+    public string AccountNamespace { get; init; } = "";
 
     /// <summary>
     /// True for a ServiceAccount that comes as a client (<see cref="ClientAccounts"/>). It reaches only what a record lists it for, and there only

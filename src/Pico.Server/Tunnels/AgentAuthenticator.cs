@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Auth;
 using Pico.Server.Upstreams;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Tunnels;
@@ -10,13 +11,16 @@ namespace Pico.Server.Tunnels;
 /// <summary>Checks an agent's credential when its tunnel begins or renews it, and ends the tunnel when that credential is withdrawn.</summary>
 internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmission admission, ILogger<AgentAuthenticator> logger)
 {
+    /// <summary>How long a handshake waits for keys. An agent whose handshake times out would blame its network, so it is told to retry first.</summary>
+    public static readonly TimeSpan KeyWait = TimeSpan.FromSeconds(2);
+
     /// <summary>Returns the request's verified token, or null after writing a refusal to the response.</summary>
     public async ValueTask<VerifiedToken?> AuthenticateAsync(HttpContext context)
     {
         string? authorization = context.Request.Headers.Authorization;
         if (!gates.Upstream.Judges(authorization))
             return VerifiedToken.Anonymous;
-        var result = await gates.Upstream.VerifyAsync(authorization, context.RequestAborted);
+        var result = await gates.Upstream.VerifyAsync(authorization, KeyWait, context.RequestAborted);
         if (result.IsValid)
             return result.Token;
 
@@ -40,17 +44,26 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
     /// <inheritdoc cref="TokenGate.FindWithdrawal"/>
     public TokenResult? FindWithdrawal(VerifiedToken token) => gates.Upstream.FindWithdrawal(token);
 
+    /// <summary>Why a workload cluster's token that was verified a moment ago may no longer begin, resume or renew a tunnel; otherwise null.</summary>
+    public TokenResult? FindLateRefusal(VerifiedToken token) => token.IsOfWorkloadCluster ? FindWithdrawal(token) ?? token.Grant?.FindMissingKey() : null;
+
+    /// <summary>What an agent is told when <paramref name="withdrawal"/> ends its tunnel or its handshake.</summary>
+    public static TunnelEnd EndFor(TokenResult withdrawal) => new(
+        withdrawal.Failure == TokenFailure.Expired ? TunnelError.TokenExpired : TunnelError.Unauthorized,
+        $"{char.ToUpperInvariant(withdrawal.Reason[0])}{withdrawal.Reason[1..]}.");
+
     /// <summary>Returns a watch that dismisses <paramref name="tunnel"/> when the credential that it follows is withdrawn; null if none can be.</summary>
-    public TokenWatch? Watch(TunnelRecord tunnel) => gates.Upstream.Watch(withdrawal => Dismiss(tunnel, withdrawal));
+    public TokenWatch? Watch(TunnelRecord tunnel, Action? reviewed) => gates.Upstream.Watch(withdrawal => Dismiss(tunnel, withdrawal), reviewed);
 
     /// <summary>Ends <paramref name="tunnel"/> and its streams now.</summary>
     public void Dismiss(TunnelRecord tunnel, TokenResult withdrawal)
     {
         var agent = tunnel.Connection.Remote;
         LogWithdrawn(agent.Name, agent.Id, withdrawal.Reason);
-        var error = withdrawal.Failure == TokenFailure.Expired ? TunnelError.TokenExpired : TunnelError.Unauthorized;
-        tunnel.Connection.BreaksStreamsWith = withdrawal.Failure == TokenFailure.Suspended ? StreamError.CustomerSuspended : StreamError.AccessWithdrawn;
-        tunnel.End(error, $"{char.ToUpperInvariant(withdrawal.Reason[0])}{withdrawal.Reason[1..]}.");
+        var isSuspendedCustomer = withdrawal.Failure == TokenFailure.Suspended && tunnel.Token.Customer.Length > 0;
+        tunnel.Connection.BreaksStreamsWith = isSuspendedCustomer ? StreamError.CustomerSuspended : StreamError.AccessWithdrawn;
+        var end = EndFor(withdrawal);
+        tunnel.End(end.Error, end.Message);
     }
 
     private void Report(TokenResult result, IPAddress? address)

@@ -14,6 +14,9 @@ internal sealed record AgentRefusal(string Who, string Why, IEnumerable<string>?
     /// </summary>
     public int? Untold { get; init; }
 
+    /// <summary>The named issuer whose key has signed the agent's token; empty if none has.</summary>
+    public string Issuer { get; init; } = "";
+
     /// <summary>The endpoints that the agent's token permits, if known. An agent that mistyped an ID meant one of these.</summary>
     public IEnumerable<string>? Permitted { get; init; }
 }

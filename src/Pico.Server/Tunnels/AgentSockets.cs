@@ -52,6 +52,8 @@ internal sealed partial class AgentSockets(
             var handshake = new Handshake(transport, _options, time);
             var agent = await handshake.ReceiveAsync(CancellationToken.None);
             _limits.Follow(transport, agent.Id);
+            if (acceptor.FindLateRefusal(offer.Token) is { } refusal)
+                await handshake.RefuseAsync(refusal.Error, refusal.Message, CancellationToken.None);
             // Refuse to replace a tunnel to an unknown node. That node may be in another cluster, which would lose this agent.
             if (agent.Replaces.Length > 0 && agent.Replaces != acceptor.NodeId && !others.Knows(agent.Replaces))
                 await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"Server {agent.Replaces} belongs to another cluster.", CancellationToken.None);

@@ -1,7 +1,9 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Ownership;
+using Pico.Server.Auth.WorkloadClusters;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
@@ -9,24 +11,28 @@ using Pico.Tunnel;
 namespace Pico.Server.Tunnels;
 
 /// <summary>
-/// Keeps running registrations true to who has which endpoint ID (<see cref="IEndpointClaims"/>, <see cref="CustomerBook"/>): when that changes,
-/// those that would be refused now are ended, with the reason; the agent asks again from time to time. <see cref="OpenStreams"/> then judges what is open.
+/// Keeps running registrations true to who has which endpoint ID (<see cref="IEndpointClaims"/>, <see cref="CustomerBook"/>, <see cref="WorkloadClusterBook"/>):
+/// when that changes, those that would be refused now are ended, with the reason; the agent asks again from time to time.
+/// <see cref="OpenStreams"/> then judges what is open.
 /// </summary>
 internal sealed partial class RegistrationKeeper(
-    UpstreamOptions options, CustomerBook customers, TunnelAdmission admission, RouteTable routes, OpenStreams streams,
+    UpstreamOptions options, AuthGates gates, TunnelAdmission admission, RouteTable routes, OpenStreams streams,
     TimeProvider time, ILogger<RegistrationKeeper> logger) : IDisposable
 {
     /// <summary>How long the start waits for the claims: agents that come before those are known are refused, and ask again later.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(5);
 
+    private readonly CustomerBook _customers = gates.Upstream.Customers;
+    private readonly WorkloadClusterBook _clusters = gates.Upstream.Clusters;
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<string> _changed = Channel.CreateUnbounded<string>(new UnboundedChannelOptions { SingleReader = true });
 
     /// <summary>Begins to follow the claims and the customers' records, where there are any, and waits a while for them to be known.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        customers.EndpointChanged += Note;
-        customers.UnknownIdsChanged += NoteAllOf;
+        _customers.EndpointChanged += Note;
+        _customers.UnknownIdsChanged += NoteAllOf;
+        _clusters.RulesChanged += NoteMatching;
         _ = KeepAsync().LogFaultAsync(logger, "enforcing endpoint ownership");
         if (options.Claims is { } claims)
         {
@@ -34,10 +40,10 @@ internal sealed partial class RegistrationKeeper(
             _ = RunAsync(claims);
         }
 
-        var (claimsKnown, customersKnown) = (options.Claims?.Known ?? Task.CompletedTask, customers.IsEnabled ? customers.Known : Task.CompletedTask);
+        var (claimsKnown, customersKnown) = (options.Claims?.Known ?? Task.CompletedTask, _customers.IsEnabled ? _customers.Known : Task.CompletedTask);
         try
         {
-            await Task.WhenAll(claimsKnown, customersKnown).WaitAsync(StartPatience, time, cancellationToken);
+            await Task.WhenAll(claimsKnown, customersKnown, _clusters.Known).WaitAsync(StartPatience, time, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -45,6 +51,8 @@ internal sealed partial class RegistrationKeeper(
                 LogNotKnown();
             if (!customersKnown.IsCompleted)
                 LogCustomersNotKnown();
+            if (!_clusters.IsKnown)
+                LogClustersNotKnown();
         }
     }
 
@@ -53,8 +61,9 @@ internal sealed partial class RegistrationKeeper(
     {
         if (options.Claims is { } claims)
             claims.Changed -= Note;
-        customers.EndpointChanged -= Note;
-        customers.UnknownIdsChanged -= NoteAllOf;
+        _customers.EndpointChanged -= Note;
+        _customers.UnknownIdsChanged -= NoteAllOf;
+        _clusters.RulesChanged -= NoteMatching;
         _changed.Writer.TryComplete();
         _stop.Cancel();
         _stop.Dispose();
@@ -67,6 +76,16 @@ internal sealed partial class RegistrationKeeper(
         var prefix = $"{customer}-";
         foreach (var endpoint in routes.Endpoints.Where(endpoint => endpoint.EndpointId.StartsWith(prefix, StringComparison.Ordinal)))
             Note(endpoint.EndpointId);
+    }
+
+    // Streams can outlive their registration, so an endpoint without a route may still have some.
+    private void NoteMatching(EndpointPatterns patterns)
+    {
+        foreach (var endpointId in routes.Endpoints.Select(static endpoint => endpoint.EndpointId).Concat(streams.EndpointIds))
+        {
+            if (patterns.Permit(endpointId))
+                Note(endpointId);
+        }
     }
 
     private async Task RunAsync(IEndpointClaims claims)
@@ -152,6 +171,9 @@ internal sealed partial class RegistrationKeeper(
     [LoggerMessage(2766, LogLevel.Warning, "Cannot read PicoCustomers yet, so customers' agents get 503. The server needs the verbs list and watch on "
         + "picocustomers (pico.dev); will keep trying.")]
     private partial void LogCustomersNotKnown();
+
+    [LoggerMessage(2784, LogLevel.Warning, "Cannot read PicoWorkloadClusters yet, so agents with an unknown key get 503. Will keep trying.")]
+    private partial void LogClustersNotKnown();
 
     [LoggerMessage(2323, LogLevel.Error, "Watching PicoEndpoints failed and has stopped; endpoint ownership is no longer updated.")]
     private partial void LogFailed(Exception exception);

@@ -41,6 +41,9 @@ internal sealed partial class TunnelAcceptor(
         context.Features.GetRequiredFeature<HttpPhase>().Become(new TunnelOffer(token, TunnelUpgrade.AddressOf(context))); // 3
     }
 
+    /// <summary>Why a HELLO must be refused although <paramref name="token"/> was accepted at the upgrade; otherwise null.</summary>
+    public TunnelEnd? FindLateRefusal(VerifiedToken token) => authenticator.FindLateRefusal(token) is { } refusal ? AgentAuthenticator.EndFor(refusal) : null;
+
     /// <summary>Answers an agent's HELLO, and starts its tunnel. Throws <see cref="TunnelException"/> if it is not admitted.</summary>
     /// <param name="transport">The agent's connection.</param>
     /// <param name="options">The tunnel's bounds.</param>

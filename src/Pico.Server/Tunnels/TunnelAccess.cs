@@ -24,6 +24,9 @@ internal sealed partial class TunnelAccess(
     /// <summary>The least time between two verifications for one tunnel. An earlier renewal waits, since a refusal would cost its streams.</summary>
     public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long a tunnel outlasts the removal of its key from a PicoWorkloadCluster, so that the kubelet can bring it a new token.</summary>
+    public static readonly TimeSpan RemovedKeyGrace = TimeSpan.FromHours(1);
+
     /// <summary>A verification can wait for an issuer's keys, or for the customers file.</summary>
     private static readonly TimeSpan VerifyTimeout = TimeSpan.FromSeconds(30);
 
@@ -36,6 +39,7 @@ internal sealed partial class TunnelAccess(
     private DateTimeOffset? _expires = TunnelExpiry.EndOf(tunnel.Token, time.GetUtcNow());
     private CancellationTokenSource? _expiry;
     private TokenWatch? _watch;
+    private ITimer? _removedKeyTimer;
     private bool _isOver;
 
     /// <summary>Begins to watch the credential. Call it once the tunnel runs.</summary>
@@ -80,6 +84,7 @@ internal sealed partial class TunnelAccess(
         {
             _isOver = true;
             _watch?.Dispose();
+            _removedKeyTimer?.Dispose();
             CancelExpiry();
         }
     }
@@ -110,7 +115,8 @@ internal sealed partial class TunnelAccess(
     {
         if (_isOver || _expires <= time.GetUtcNow() || tunnel.Connection.End is not null)
             return Over;
-        return authenticator.FindWithdrawal(tunnel.Token)?.Reason ?? RenewalRule.FindDifference(tunnel.Token, renewed);
+        var refusal = authenticator.FindWithdrawal(tunnel.Token) ?? authenticator.FindLateRefusal(renewed);
+        return refusal?.Reason ?? RenewalRule.FindDifference(tunnel.Token, renewed);
     }
 
     // When a claim takes an ID, open streams continue until the tunnel expires. Renewals would let the former owner keep them for ever.
@@ -143,13 +149,41 @@ internal sealed partial class TunnelAccess(
 
     private void Follow()
     {
-        _watch ??= authenticator.Watch(tunnel);
+        _watch ??= authenticator.Watch(tunnel, tunnel.Token.Grant is null ? null : FollowKey);
         _watch?.Follow(tunnel.Token);
         CancelExpiry();
         if (_expires is not { } expires)
             return;
         _expiry = new();
         _ = ExpireAsync(expires, _expiry.Token);
+    }
+
+    // Whoever has the removed key can sign any expiry, so the token's own is not enough.
+    private void FollowKey()
+    {
+        lock (_lock)
+        {
+            if (tunnel.Token.Grant!.FindMissingKey() is null)
+            {
+                _removedKeyTimer?.Dispose();
+                _removedKeyTimer = null;
+            }
+            else if (!_isOver)
+            {
+                _removedKeyTimer ??= time.CreateTimer(_ => EndForRemovedKey(), null, RemovedKeyGrace, Timeout.InfiniteTimeSpan);
+            }
+        }
+    }
+
+    private void EndForRemovedKey()
+    {
+        lock (_lock)
+        {
+            _removedKeyTimer?.Dispose();
+            _removedKeyTimer = null;
+            if (tunnel.Token.Grant!.FindMissingKey() is { } refusal)
+                authenticator.Dismiss(tunnel, refusal);
+        }
     }
 
     private void CancelExpiry()

@@ -27,7 +27,7 @@ internal sealed class TunnelAdmission(
     private int _count; // under _counting
     private readonly long[] _refusals = new long[(int)TunnelError.HandshakeTimeout + 1]; // by reason
 
-    /// <summary>Raised when a tunnel or registration is refused: always for a customer's secret, else within the rate.</summary>
+    /// <summary>Raised when a tunnel or registration is refused: always for a customer's secret or a workload cluster's token, else within the rate.</summary>
     public event Action<AgentRefusal>? Refused;
 
     /// <summary>Why nothing new is taken while the node drains.</summary>
@@ -142,11 +142,11 @@ internal sealed class TunnelAdmission(
     {
         var hasSecret = token is { Customer.Length: > 0 };
         var customer = hasSecret ? token!.Customer : FindCustomer(token, endpoints);
-        var refusal = new AgentRefusal(who, why, endpoints, customer ?? "", address) { Permitted = token?.Endpoints.Items };
+        var refusal = new AgentRefusal(who, why, endpoints, customer ?? "", address) { Permitted = token?.Endpoints.Items, Issuer = token?.Issuer ?? "" };
         if (!_refusalsTold.TryTake(ref _toldUntil, time.GetTimestamp()))
         {
             Interlocked.Increment(ref _untold);
-            if (hasSecret)
+            if (hasSecret || token is { IsOfWorkloadCluster: true })
                 Refused?.Invoke(refusal with { Untold = null });
             return null;
         }

@@ -22,6 +22,9 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
     /// <summary>The tunnel's token and age, for the status.</summary>
     public TunnelRecord? Record { get; init; }
 
+    /// <summary>True if the agent's token named the endpoint in full when this upstream was made.</summary>
+    public bool WasNamed { get; init; }
+
     /// <summary>The agent's number for this upstream.</summary>
     public uint RegistrationId { get; } = registration.Id;
 
@@ -65,6 +68,7 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
         new(tunnel.Connection, new Registration { Id = 0, EndpointId = endpointId, Protocol = EndpointProtocol.Tcp }, time, share: tunnel.Share)
         {
             Record = tunnel,
+            WasNamed = tunnel.Token.Endpoints.Name(endpointId),
             Traits = tunnel.Token.Customer.Length > 0 ? UpstreamTraits.OfCustomer : UpstreamTraits.None,
         };
 

@@ -21,6 +21,7 @@ internal static class UpstreamServices
             defaults.ConnectTimeout, provider.GetRequiredService<ServerMetrics>(), provider.GetRequiredService<TimeProvider>(), defaults.RestartWait))
         .AddSingleton(provider => new PolicyWarnings(provider.GetRequiredService<AuthGates>(), defaults))
         .AddSingleton(provider => provider.GetRequiredService<AuthGates>().Upstream.Customers)
+        .AddSingleton(provider => provider.GetRequiredService<AuthGates>().Upstream.Clusters)
         .AddSingleton(provider => new EndpointOwnership(options.Claims, options.Unclaimed, provider.GetRequiredService<CustomerBook>()))
         .AddSingleton<OpenStreams>();
 }

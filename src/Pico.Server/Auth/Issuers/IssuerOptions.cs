@@ -1,3 +1,5 @@
+using Pico.Model.WorkloadClusters;
+
 namespace Pico.Server.Auth.Issuers;
 
 /// <summary>
@@ -7,7 +9,7 @@ namespace Pico.Server.Auth.Issuers;
 public sealed class IssuerOptions
 {
     /// <summary>The audience that is asked for where none is given: that of the agents' ServiceAccount tokens.</summary>
-    public const string DefaultAudience = "pico";
+    public const string DefaultAudience = WorkloadClusterSpec.DefaultAudience;
 
     /// <summary>What it is called here, in logs and refusals.</summary>
     public required string Name { get; init; }
@@ -28,6 +30,9 @@ public sealed class IssuerOptions
     internal static IssuerOptions OfThisCluster(string audience) =>
         new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true, Tokens = { Audience = audience } };
 
+    /// <summary>True for a PicoWorkloadCluster, which admits only ServiceAccounts even if it has no rules.</summary>
+    internal bool IsResource { get; init; }
+
     /// <summary>True if its tokens are those of ServiceAccounts.</summary>
-    internal bool IsOfServiceAccounts => IsLocal || Namespaces.Count > 0;
+    internal bool IsOfServiceAccounts => IsLocal || IsResource || Namespaces.Count > 0;
 }

@@ -1,17 +1,24 @@
 using Pico.Options.Definitions;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Auth.Issuers;
 
 /// <summary>Checks issuers without opening a file.</summary>
 internal static class IssuerRules
 {
-    private const int MaxIssuers = 100;
+    /// <summary>The most characters in an issuer's name.</summary>
+    public const int MaxNameLength = 63;
+
+    private const int MaxIssuers = 1000;
+
+    /// <summary>True if a rule for <paramref name="name"/> can apply to some namespace.</summary>
+    public static bool IsNamespace(string name) => name == "*" || (EndpointId.IsValid(name) && !name.Any(char.IsUpper));
 
     /// <summary>Adds what is wrong to <paramref name="errors"/>.</summary>
     public static void Check(IReadOnlyList<IssuerOptions> issuers, string key, List<OptionError> errors)
     {
         if (issuers.Count > MaxIssuers)
-            errors.Add(new(key, $"{issuers.Count} issuers", $"at most {MaxIssuers}"));
+            errors.Add(new(key, $"{issuers.Count} issuers", $"at most {MaxIssuers}; use PicoWorkloadClusters for more clusters"));
         foreach (var same in issuers.GroupBy(i => i.Name, StringComparer.Ordinal).Where(g => g.Count() > 1))
             errors.Add(new(key, same.Key, "a unique name for each issuer"));
         foreach (var issuer in issuers)

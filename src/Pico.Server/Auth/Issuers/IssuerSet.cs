@@ -1,108 +1,155 @@
 using Microsoft.Extensions.Logging;
-using Pico.Tunnel.Protocol;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth.Issuers;
 
 /// <summary>
-/// The issuers that a port accepts: (1) the port's own keys, (2) the named issuers. The verifying key identifies a token's issuer. If no key matches,
-/// the keys are reloaded and the token is checked again. Issuers reload independently, so an unreachable one blocks no other.
+/// The issuers that a port accepts: (1) the port's own keys, (2) the named issuers, (3) the PicoWorkloadClusters. The verifying key identifies a token's
+/// issuer, and the first that accepts it wins. If no key matches, the issuers whose <c>iss</c> could match reload their keys, and the token is checked again.
+/// They reload independently, so an unreachable one blocks no other.
 /// </summary>
 internal sealed class IssuerSet : IAsyncDisposable
 {
-    private readonly (TokenKeys Keys, TokenVerifier Verifier)[] _issuers;
-    private readonly List<(string Name, TokenAuthOptions Rules, TokenKeys Keys)> _described = [];
+    private readonly ConfiguredIssuer[] _issuers;
+    private readonly TimeProvider _time;
+    private int _keysVersion;
 
     /// <summary>Reads nothing yet; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
     public IssuerSet(
-        TokenAuthOptions options, IReadOnlyList<IssuerOptions> named, Func<CancellationToken, Task<string>>? platformKeys, string prefix, TimeProvider time, ILogger logger)
+        TokenAuthOptions options, IReadOnlyList<IssuerOptions> named, Func<CancellationToken, Task<string>>? platformKeys, string prefix, TimeProvider time,
+        ILogger logger, string clientAudience = "")
     {
-        var issuers = new List<(TokenKeys, TokenVerifier)>();
+        var issuers = new List<ConfiguredIssuer>();
         if (options.HasKeys || named.Count == 0)
             Add(options, prefix, null, null); // 1
         foreach (var issuer in named) // 2
             Add(issuer.Tokens, $"{prefix}.issuers[{issuer.Name}]", issuer, issuer.HasPlatformKeys ? platformKeys : null);
 
         _issuers = [.. issuers];
+        _time = time;
+        var port = new ClusterPort(AsksForTokens: options.IsEnabled || named.Count > 0, _issuers, options.ClockSkew, clientAudience);
+        Clusters = new(options.WorkloadClusterSource, port, time, logger); // 3
         // Such a rule leaves its namespace to the rule for "*".
         foreach (var issuer in named)
         {
-            foreach (var name in issuer.Namespaces.Keys.Where(name => name != "*" && (!EndpointId.IsValid(name) || name.Any(char.IsUpper))))
+            foreach (var name in issuer.Namespaces.Keys.Where(name => !IssuerRules.IsNamespace(name)))
                 AuthLog.NoNamespace(logger, $"{prefix}.issuers[{issuer.Name}]", name);
         }
 
         void Add(TokenAuthOptions rules, string name, IssuerOptions? issuer, Func<CancellationToken, Task<string>>? otherKeys)
         {
             var keys = new TokenKeys(rules, name, time, logger, otherKeys);
-            _described.Add((name, rules, keys));
-            issuers.Add((keys, new TokenVerifier(rules, keys, time, issuer, new AudienceCheck(rules.Audience, $"{name}.audience", logger))));
+            keys.Changed += () => Interlocked.Increment(ref _keysVersion);
+            var audience = new AudienceCheck(rules.Audience, $"{name}.audience", logger);
+            issuers.Add(new(name, issuer, rules, keys, new TokenVerifier(rules, keys, time, issuer, audience) { MinClockSkew = options.ClockSkew }));
         }
     }
 
-    /// <summary>Each issuer: the prefix of its options, what it asks of a token, and its keys.</summary>
-    public IReadOnlyList<(string Name, TokenAuthOptions Rules, TokenKeys Keys)> Issuers => _described;
+    /// <summary>The issuers in the options.</summary>
+    public IReadOnlyList<ConfiguredIssuer> Issuers => _issuers;
 
-    /// <summary>Another number whenever an issuer has other keys.</summary>
-    public int KeysVersion
-    {
-        get
-        {
-            var version = 0;
-            foreach (var (keys, _) in _issuers)
-                version += keys.Version;
-            return version;
-        }
-    }
+    /// <summary>The issuers that are resources.</summary>
+    public WorkloadClusterBook Clusters { get; }
 
-    /// <summary>True once some issuer had a key: another's that cannot be reached is no reason to serve nobody.</summary>
-    public bool HasKeys => Array.Exists(_issuers, static i => i.Keys.HadKeys);
+    /// <summary>Another number whenever an issuer in the options has other keys.</summary>
+    public int KeysVersion => Volatile.Read(ref _keysVersion);
 
-    /// <summary>Reads the keys. Throws <see cref="FormatException"/> that names the option when one is wrong, or when there is no key at all.</summary>
+    /// <summary>
+    /// True once some issuer had a key: another's that cannot be reached is no reason to serve nobody.
+    /// Also true if there are only broken key files of workload clusters, since no fetch is worth waiting for then.
+    /// </summary>
+    public bool HasKeys => Array.Exists(_issuers, static i => i.Keys.HadKeys) || Clusters.HadKeys || (HasWorkloadCluster && AllLackKeys);
+
+    private bool HasWorkloadCluster => Array.Exists(_issuers, static i => i.IsWorkloadCluster);
+
+    private bool AllLackKeys => Array.TrueForAll(_issuers, static i => i.Keys.Lack is not null);
+
+    /// <summary>
+    /// Reads the keys. Throws <see cref="FormatException"/> that names the option when one is wrong, or when there is no key at all.
+    /// A workload cluster's keys neither fail nor delay the start.
+    /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        await Task.WhenAll(_issuers.Select(i => i.Keys.StartAsync(cancellationToken)));
+        Clusters.Start();
+        foreach (var issuer in _issuers.Where(static i => i.IsWorkloadCluster))
+            issuer.Keys.StartInBackground();
+        await Task.WhenAll(_issuers.Where(static i => !i.IsWorkloadCluster).Select(i => i.Keys.StartAsync(cancellationToken)));
         // One issuer whose keys were all taken back must not keep the server from starting for the others.
-        if (Array.TrueForAll(_issuers, static i => i.Keys.Lack is not null))
+        if (AllLackKeys && !HasWorkloadCluster)
             throw new FormatException(string.Join("; ", _issuers.Select(i => i.Keys.Lack)));
     }
 
-    /// <summary>Verifies a token (without <c>Bearer</c>).</summary>
-    public async ValueTask<TokenResult> VerifyAsync(string token, CancellationToken cancellationToken)
+    /// <summary>Verifies a token (without <c>Bearer</c>), and waits for keys as long as their fetch takes.</summary>
+    public ValueTask<TokenResult> VerifyAsync(string token, CancellationToken cancellationToken) =>
+        VerifyAsync(token, Timeout.InfiniteTimeSpan, cancellationToken);
+
+    /// <summary>Verifies a token (without <c>Bearer</c>). After <paramref name="keyWait"/>, the result is <see cref="TokenResult.LacksKeys"/>.</summary>
+    public async ValueTask<TokenResult> VerifyAsync(string token, TimeSpan keyWait, CancellationToken cancellationToken)
     {
-        var versions = Array.ConvertAll(_issuers, static i => i.Keys.Version);
-        TokenResult? failure = null;
-        foreach (var (_, verifier) in _issuers)
+        if (!TokenVerifier.TryParse(token, out var parsed, out var malformed))
+            return malformed;
+        var awaitsResources = !Clusters.IsKnown && ClusterIndex.CouldAccept(parsed); // read first, since the list may arrive meanwhile
+        var tried = (KeysVersion, Clusters.Snapshot);
+        var result = await TryVerifyAsync(parsed);
+        if (result.IsValid)
+            return result;
+
+        TokenKeys[] sources = [.. FindKeysToRefresh(parsed, result)];
+        using var timeout = new CancellationTokenSource(keyWait, _time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        try
         {
-            var result = await verifier.TryVerifyAsync(token);
-            if (result.IsValid)
-                return result;
-            failure = failure is { } other ? MoreTelling(other, result) : result;
+            await foreach (var _ in Task.WhenEach(sources.Select(static keys => keys.RefreshForUnknownKeyAsync())).WithCancellation(either.Token))
+            {
+                var current = (KeysVersion, Clusters.Snapshot);
+                if (current == tried)
+                    continue;
+                tried = current;
+                result = await TryVerifyAsync(parsed);
+                if (result.IsValid)
+                    return result;
+            }
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return result with { LacksKeys = result.IsKeyMissing };
         }
 
-        if (!failure!.Value.IsKeyMissing)
-            return failure.Value;
-        await foreach (var again in Task.WhenEach(_issuers.Select((_, i) => TryAgainAsync(i))).WithCancellation(cancellationToken))
-        {
-            if (await again is not { } result)
-                continue;
-            if (result.IsValid)
-                return result;
-            failure = MoreTelling(failure.Value, result);
-        }
-
-        return failure.Value with { LacksKeys = failure.Value.IsKeyMissing && Array.Exists(_issuers, static i => i.Keys.MayLackKeys) };
-
-        async Task<TokenResult?> TryAgainAsync(int index)
-        {
-            var (keys, verifier) = _issuers[index];
-            return await keys.TryRefreshAsync(versions[index], cancellationToken) ? await verifier.TryVerifyAsync(token) : null;
-        }
+        return result with { LacksKeys = result.IsKeyMissing && (awaitsResources || Array.Exists(sources, static keys => keys.MayLackKeys)) };
     }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        foreach (var (keys, _) in _issuers)
-            await keys.DisposeAsync();
+        await Clusters.DisposeAsync();
+        foreach (var issuer in _issuers)
+            await issuer.Keys.DisposeAsync();
+    }
+
+    private async ValueTask<TokenResult> TryVerifyAsync(JsonWebToken token)
+    {
+        TokenResult? failure = null;
+        foreach (var issuer in _issuers)
+        {
+            var result = await issuer.Verifier.TryVerifyAsync(token);
+            if (result.IsValid)
+                return result;
+            failure = failure is { } other ? MoreTelling(other, result) : result;
+        }
+
+        if (!Clusters.MayHaveResources || !ClusterIndex.CouldAccept(token))
+            return failure!.Value;
+        var ofResources = await Clusters.Snapshot.Index.VerifyAsync(token);
+        return ofResources.IsValid ? ofResources : MoreTelling(failure!.Value, ofResources);
+    }
+
+    private IEnumerable<TokenKeys> FindKeysToRefresh(JsonWebToken token, TokenResult refusal)
+    {
+        var configured = _issuers.Where(issuer => refusal.IsKeyMissing && issuer.Rules.AcceptsIssuer(token.Issuer)).Select(static issuer => issuer.Keys);
+        // Any cluster's URL can publish another's new key. That must not keep the key's owner from fetching it.
+        var mayBeAnothers = refusal.IsKeyMissing || refusal.Failure is TokenFailure.Issuer or TokenFailure.Audience;
+        return mayBeAnothers && ClusterIndex.CouldAccept(token) ? configured.Concat(Clusters.Snapshot.Index.UrlsOf(token.Issuer)) : configured;
     }
 
     // Whose key verified it knows more of the token than whose key did not, and he more than who has no such key.

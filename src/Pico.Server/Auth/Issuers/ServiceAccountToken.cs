@@ -32,12 +32,13 @@ internal static class ServiceAccountToken
             Expires = TokenVerifier.Expires(token),
             Namespace = issuer.IsLocal ? @namespace : "",
             Account = $"{@namespace}/{account}",
+            AccountNamespace = @namespace,
             Endpoints = issuer.IsLocal ? EndpointPatterns.All : EndpointsOf(issuer, @namespace),
         });
     }
 
-    // A rule for the namespace in another spelling only narrows, as a claim in another spelling does.
-    private static EndpointPatterns EndpointsOf(IssuerOptions issuer, string @namespace) => issuer.Namespaces
+    /// <summary>What a namespace may register. A rule for it in another spelling only narrows, as a claim in another spelling does.</summary>
+    public static EndpointPatterns EndpointsOf(IssuerOptions issuer, string @namespace) => issuer.Namespaces
         .Where(rule => rule.Key != @namespace && rule.Key.Trim().Equals(@namespace, StringComparison.OrdinalIgnoreCase))
         .Aggregate(
             Parse(issuer.Namespaces.GetValueOrDefault(@namespace) ?? issuer.Namespaces.GetValueOrDefault("*")),

@@ -30,6 +30,7 @@ internal sealed partial class OpenStreams
     private readonly RouteTable _routes;
     private readonly TokenGate _clients;
     private readonly CustomerBook? _accountLists; // null if no ServiceAccount can be a client
+    private readonly bool _followsClusters;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private LogThrottle _cutOffLines;
@@ -39,6 +40,7 @@ internal sealed partial class OpenStreams
     {
         (_routes, _clients, _time, _logger) = (routes, gates.Proxy, time, logger);
         _accountLists = gates.Accounts is null ? null : gates.Upstream.Customers;
+        _followsClusters = gates.Upstream.Clusters.IsEnabled;
         _clients.Revoked.Changed += ReviewAll;
     }
 
@@ -46,9 +48,12 @@ internal sealed partial class OpenStreams
     public event Action<IReadOnlyCollection<string>, IReadOnlySet<string>>? Reviewed;
 
     /// <summary>
-    /// False on a node without records, PicoEndpoints or revoked clients. There a stream can lose access only when a <c>pico.cutOff</c> token expires.
+    /// False on a node without records, resources or revoked clients. There a stream can lose access only when a <c>pico.cutOff</c> token expires.
     /// </summary>
-    public bool IsEnabled => _routes.Policies.HasDeclarations || _clients.CanWithdraw;
+    public bool IsEnabled => _routes.Policies.HasDeclarations || _clients.CanWithdraw || _followsClusters;
+
+    /// <summary>The endpoints that have watched streams.</summary>
+    public IEnumerable<string> EndpointIds => _endpoints.Select(static entry => entry.Key);
 
     /// <summary>True if a ServiceAccount can be a client of this node.</summary>
     public bool AdmitsAccounts => _accountLists is not null;

@@ -13,6 +13,9 @@ namespace Pico.Server.Upstreams.Access;
 /// <param name="IsClosed">Its customer is suspended, or its entry has a mistake.</param>
 internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, bool IsClosed)
 {
+    /// <summary>True if a PicoEndpoint of this cluster claims the ID.</summary>
+    public bool IsClaimed { get; init; }
+
     /// <summary>Why the endpoint is closed; null unless it <see cref="IsClosed"/>. A valid entry is closed only by a suspension.</summary>
     public Withdrawal? Closure => !IsClosed ? null : Entry is null ? Withdrawal.WrongEntry : Withdrawal.Suspended;
 
@@ -21,6 +24,8 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
     {
         if (IsClosed)
             return Closure;
+        if (upstream is LocalUpstream local && HasLostRule(local))
+            return Withdrawal.NoRule;
         // An agent that registered here with a customer's secret needed a matching entry. If none matches now, its permission was withdrawn.
         var isPermitted = Entry is not null && (Entry.Protocol is null || Entry.IsTcp == (upstream.Protocol == EndpointProtocol.Tcp));
         return upstream.IsOfCustomer && !isPermitted ? Withdrawal.NoEntry : null;
@@ -31,4 +36,13 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
 
     /// <summary>True if only the endpoint's own ports, and tokens that name it without a wildcard, may lead to <paramref name="upstream"/>.</summary>
     public bool IsPrivate(Upstream upstream) => upstream.IsOfCustomer && Entry is not { IsPublic: true };
+
+    // An ID that belongs to somebody else must be named in full. So there, a rule that turns its name into a prefix has narrowed.
+    private bool HasLostRule(LocalUpstream upstream)
+    {
+        if (upstream.Record?.Token.Grant?.Endpoints is not { } permitted)
+            return false;
+        var needsName = upstream.WasNamed && (IsClaimed || Entry is not null);
+        return needsName ? !permitted.Name(upstream.EndpointId) : !permitted.Permit(upstream.EndpointId);
+    }
 }

@@ -22,6 +22,9 @@ internal sealed record Withdrawal(EndCause Cause, string Reason)
     /// <summary>The endpoint's entry is gone, or has another protocol.</summary>
     public static readonly Withdrawal NoEntry = new(EndCause.AccessWithdrawn, "the PicoCustomer no longer permits it");
 
+    /// <summary>The rule for the agent's namespace has narrowed.</summary>
+    public static readonly Withdrawal NoRule = new(EndCause.AccessWithdrawn, "the PicoWorkloadCluster no longer permits it");
+
     /// <summary>The client is a ServiceAccount, and the stream's agent has not logged in with the customer's secret.</summary>
     public static readonly Withdrawal OtherAgent = new(EndCause.AccessWithdrawn, "a ServiceAccount can reach only agents that use the customer's secret");
 

@@ -31,7 +31,10 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? c
     {
         // Only an invalid PicoEndpoint admits nobody. It refuses new clients, but nobody has meant it to end a session.
         var claimed = claims?.PolicyOf(endpointId) is { Access.Networks: null or [_, ..] } valid ? valid : EndpointPolicy.None;
-        return new(WithEntry(claimed, endpointId).Access, ownership?.FindWrittenEntry(endpointId), ownership?.IsClosed(endpointId) == true);
+        return new(WithEntry(claimed, endpointId).Access, ownership?.FindWrittenEntry(endpointId), ownership?.IsClosed(endpointId) == true)
+        {
+            IsClaimed = claims?.OwnerOf(endpointId) is not null,
+        };
     }
 
     /// <summary>The policy for <paramref name="upstreams"/>, which are of one endpoint and at least one.</summary>

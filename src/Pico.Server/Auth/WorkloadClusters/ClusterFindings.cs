@@ -1,0 +1,107 @@
+using Pico.Model;
+using Pico.Model.WorkloadClusters;
+using Pico.Options;
+using Pico.Server.Auth.Issuers;
+
+namespace Pico.Server.Auth.WorkloadClusters;
+
+/// <summary>Says for the status what is wrong with each workload cluster's definition. It has no side effects.</summary>
+internal static class ClusterFindings
+{
+    /// <summary>The reason for a cluster whose key goes to another issuer.</summary>
+    public const string KeyInUse = "KeyInUse";
+
+    /// <summary>The reason for a cluster that takes precedence over another issuer with its key.</summary>
+    public const string KeyShared = "KeyShared";
+
+    /// <summary>A key server or a spec can cause any number of problems, and each status report carries the message.</summary>
+    private const int MaxDetailLength = 600;
+
+    /// <summary>For each resource of a port that asks for no token.</summary>
+    public static WorkloadClusterFinding AuthenticationOff { get; } = new(
+        "AuthenticationOff",
+        "The upstream port requires no token, so this resource has no effect, and any agent can connect. "
+        + "Set auth.serviceAccounts.enabled in the chart, or give the port a key.");
+
+    /// <summary>For the newest resources, if there are too many.</summary>
+    public static WorkloadClusterFinding OverLimit { get; } = new(
+        "OverLimit", $"The servers accept only the oldest {WorkloadClusterResource.MaxCount} PicoWorkloadClusters. Delete those that are no longer needed.");
+
+    /// <summary>For a resource with the name of an issuer in the options.</summary>
+    public static WorkloadClusterFinding NameInUse { get; } = new(
+        "NameInUse", "An issuer in the servers' options has this name. Give the resource another name.");
+
+    /// <summary>Describes each workload cluster once. An issuer and the resource that waits for its name are one cluster.</summary>
+    /// <param name="configured">The issuers in the options, in their order of precedence.</param>
+    /// <param name="resources">The resources, in their order of precedence.</param>
+    public static IEnumerable<WorkloadClusterSetup> Describe(IReadOnlyList<ConfiguredIssuer> configured, IReadOnlyList<ClusterTerms> resources)
+    {
+        var inOptions = configured.Where(static issuer => issuer.IsWorkloadCluster).ToArray();
+        if (inOptions.Length == 0 && resources.Count == 0)
+            yield break;
+        var rivals = new KeyRivals(configured, resources.Where(static terms => terms.Exclusion is null));
+        var byName = resources.ToDictionary(static terms => terms.Resource.Name);
+        foreach (var issuer in inOptions)
+        {
+            var setup = AddFindings(new(issuer.Named!.Name, IsResource: false), issuer.Keys, issuer.Named, rivals);
+            yield return byName.Remove(setup.Name, out var waiting) ? AddResource(setup, waiting) with { Waiting = ExplainWait(waiting, issuer) } : setup;
+        }
+
+        foreach (var (name, terms) in byName)
+        {
+            var setup = AddResource(new(name, IsResource: true) { Fault = terms.Exclusion ?? FindInSpec(terms) }, terms);
+            yield return terms.Exclusion is null ? AddFindings(setup, terms.Keys?.Source, terms.Issuer, rivals) : setup;
+        }
+    }
+
+    private static WorkloadClusterSetup AddResource(WorkloadClusterSetup setup, ClusterTerms terms) =>
+        setup with { Uid = terms.Resource.Uid, Generation = terms.Resource.Generation, IsSuspended = terms.Resource.Spec.IsSuspended };
+
+    private static WorkloadClusterSetup AddFindings(WorkloadClusterSetup setup, TokenKeys? keys, IssuerOptions issuer, KeyRivals rivals)
+    {
+        setup = Add(setup, rivals.Find(issuer, out var isShutOut), isShutOut);
+        foreach (var source in keys?.Sources ?? [])
+        {
+            var isBrokenHere = source is not RemoteKeySource && source.Failure is not null;
+            setup = Add(setup, FindInKeys(source), isFault: isBrokenHere || !keys!.All.Any());
+        }
+
+        return setup;
+    }
+
+    private static WorkloadClusterSetup Add(WorkloadClusterSetup setup, WorkloadClusterFinding? finding, bool isFault) =>
+        isFault ? setup with { Fault = setup.Fault ?? finding } : setup with { Warning = setup.Warning ?? finding };
+
+    private static WorkloadClusterFinding? FindInSpec(ClusterTerms terms) =>
+        terms.Problems.Count == 0 ? null : new("InvalidSpec", $"The resource is invalid: {Join(terms.Problems)}.");
+
+    private static WorkloadClusterFinding? FindInKeys(KeySource source)
+    {
+        if (source.Failure is { } failure)
+        {
+            var kept = source.Keys.Count > 0 ? " The previous keys stay in use." : "";
+            return new(source is RemoteKeySource ? "KeysUnreachable" : "InvalidKeys", $"Cannot read the keys from {source.Name}: {Join([failure])}.{kept}");
+        }
+
+        return source.IsUnread || source.Keys.Count > 0
+            ? null
+            : new("InvalidKeys", $"There is no usable key in {source.Name}: {Join(source.Skipped.DefaultIfEmpty("it is empty or missing"))}.");
+    }
+
+    // A mistake in the resource would otherwise show only after the issuer is gone.
+    private static WorkloadClusterFinding ExplainWait(ClusterTerms waiting, ConfiguredIssuer issuer)
+    {
+        var message = "An issuer in auth.issuers has this name. Until that is removed, only the resource's 'suspended' applies.";
+        if (!waiting.AcceptsAudience([issuer.Rules.Audience]))
+            message += $" First set spec.audience to the issuer's audience, '{issuer.Rules.Audience}'.";
+        if ((FindInSpec(waiting) ?? waiting.Keys?.Source.Sources.Select(FindInKeys).Single()) is { } fault)
+            message += $" {fault.Message}";
+        return NameInUse with { Message = message };
+    }
+
+    private static string Join(IEnumerable<string> details)
+    {
+        var text = string.Join("; ", details).TrimEnd('.');
+        return PrintableText.Of(text.Length > MaxDetailLength ? $"{text[..MaxDetailLength]}…" : text);
+    }
+}

@@ -1,0 +1,34 @@
+using Pico.Model;
+using Pico.Server.Auth.Issuers;
+
+namespace Pico.Server.Auth.WorkloadClusters;
+
+/// <summary>The workload clusters after one change. Its parts are built at their first use, so a burst of changes does not build them each time.</summary>
+internal sealed class ClusterSnapshot
+{
+    private readonly Lazy<ClusterIndex> _index;
+    private readonly Lazy<WorkloadClusterSetup[]> _setups;
+    private readonly Lazy<Dictionary<string, WorkloadClusterSetup>> _setupsByName;
+
+    /// <summary>Takes the issuers in the options and the resources, each in their order of precedence.</summary>
+    public ClusterSnapshot(IReadOnlyList<ConfiguredIssuer> configured, (WorkloadCluster Cluster, ClusterTerms Terms)[] ranked)
+    {
+        Ranked = ranked;
+        _index = new(() => new(ranked));
+        _setups = new(() =>
+            [.. ClusterFindings.Describe(configured, [.. ranked.Select(entry => entry.Terms)]).OrderBy(setup => setup.Name, StringComparer.Ordinal)]);
+        _setupsByName = new(() => Setups.ToDictionary(setup => setup.Name));
+    }
+
+    /// <summary>The resources, in their order of precedence.</summary>
+    public (WorkloadCluster Cluster, ClusterTerms Terms)[] Ranked { get; }
+
+    /// <summary>Finds the resources by their keys.</summary>
+    public ClusterIndex Index => _index.Value;
+
+    /// <summary>All workload clusters for the status, sorted by name.</summary>
+    public IReadOnlyList<WorkloadClusterSetup> Setups => _setups.Value;
+
+    /// <summary>One of the <see cref="Setups"/>; null if there is none of that name.</summary>
+    public WorkloadClusterSetup? Find(string name) => _setupsByName.Value.GetValueOrDefault(name);
+}

@@ -1,0 +1,278 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Pico.Model;
+using Pico.Model.WorkloadClusters;
+using Pico.Tunnel;
+
+namespace Pico.Server.Auth.WorkloadClusters;
+
+/// <summary>
+/// Holds a port's PicoWorkloadClusters, and describes them together with the workload clusters in its options. For each list from the source:
+/// <code>
+///   1 read the resources that have changed ─▶ 2 publish a snapshot ─▶ 3 have open tunnels and streams judged ─▶ 4 fetch new URLs
+/// </code>
+/// A token may be verified with an outdated snapshot, because its <see cref="ClusterGrant"/> is then checked against the current resource.
+/// </summary>
+internal sealed partial class WorkloadClusterBook : IAsyncDisposable
+{
+    private readonly IWorkloadClusterSource? _source;
+    private readonly ClusterPort _port;
+    private readonly HashSet<string> _issuerNames;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly TaskCompletionSource _listed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Channel<bool> _unreported = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Dictionary<(string Jwks, string Url), ClusterKeySet> _keySets = []; // only the source's thread uses it
+    private readonly Lock _publishing = new();
+    private volatile Dictionary<string, WorkloadCluster> _byName = []; // replaced, never changed
+    private volatile ClusterSnapshot _snapshot; // written under _publishing
+    private volatile bool _hadKeys;
+    private Task _following = Task.CompletedTask;
+
+    /// <summary>Reads nothing yet. <paramref name="source"/> is null outside of Kubernetes, and at all ports but the agents'.</summary>
+    public WorkloadClusterBook(IWorkloadClusterSource? source, ClusterPort port, TimeProvider time, ILogger logger)
+    {
+        _source = source;
+        _port = port;
+        _time = time;
+        _logger = logger;
+        _issuerNames = [.. port.Issuers.Select(static issuer => issuer.Named?.Name).OfType<string>()];
+        _snapshot = new(port.Issuers, []);
+        Known = IsEnabled ? Task.WhenAny(_listed.Task, source!.Denied) : Task.CompletedTask;
+    }
+
+    /// <summary>Raised on the thread pool after <see cref="All"/> may have changed. Several changes can cause one event.</summary>
+    public event Action? Changed;
+
+    /// <summary>Raised when tokens that were admitted may have lost their access, or lost or regained their key.</summary>
+    public event Action? AccessChanged;
+
+    /// <summary>Raised after namespace rules have changed, with all endpoints that the former rules permitted.</summary>
+    public event Action<EndpointPatterns>? RulesChanged;
+
+    /// <summary>True if resources can admit agents at this port.</summary>
+    public bool IsEnabled => _source is not null && _port.AsksForTokens;
+
+    /// <summary>Completes when verification need not wait for a first list any more.</summary>
+    public Task Known { get; }
+
+    /// <summary>False only while the first list is awaited.</summary>
+    public bool IsKnown => HasList || Known.IsCompleted;
+
+    /// <summary>True once the resources have been read.</summary>
+    public bool HasList => _listed.Task.IsCompleted;
+
+    /// <summary>True if there are resources, or it is not yet known whether there are.</summary>
+    public bool MayHaveResources => !IsKnown || _byName.Count > 0;
+
+    /// <summary>True once a resource has had a key.</summary>
+    public bool HadKeys => _hadKeys;
+
+    /// <summary>The current state. Each change of a resource or of its keys replaces it.</summary>
+    public ClusterSnapshot Snapshot => _snapshot;
+
+    /// <summary>The resources, and the issuers with <c>namespaces</c>, sorted by name.</summary>
+    public IReadOnlyList<WorkloadClusterSetup> All => _snapshot.Setups;
+
+    /// <summary>The workload cluster of that name; null if there is none.</summary>
+    public WorkloadClusterSetup? Find(string name) => _snapshot.Find(name);
+
+    /// <inheritdoc cref="IWorkloadClusterSource.StoredOf"/>
+    public WorkloadClusterConnection? StoredOf(string name) => _source?.StoredOf(name);
+
+    /// <summary>Begins to follow the source, and the keys of the issuers in the options.</summary>
+    public void Start()
+    {
+        if (_source is null && !_port.Issuers.Any(static issuer => issuer.IsWorkloadCluster))
+            return;
+        foreach (var issuer in _port.Issuers)
+            issuer.Keys.StatusChanged += Publish;
+        _ = ReportAsync().LogFaultAsync(_logger, "reporting on workload clusters");
+        if (_source is not null)
+            _following = _source.RunAsync(resources => TryRun(() => Apply(resources)), _stop.Token).LogFaultAsync(_logger, "watching PicoWorkloadClusters");
+    }
+
+    /// <summary>Why the tunnels of <paramref name="token"/> must close; null if they may stay, or it is no workload cluster's.</summary>
+    public TokenResult? FindWithdrawal(VerifiedToken token)
+    {
+        if (!token.IsOfWorkloadCluster)
+            return null;
+        var withdrawal = token.Grant is { } grant ? grant.FindWithdrawal() : FindSuspension(token.Issuer);
+        return withdrawal is { } refusal ? refusal with { Holder = token } : null;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        if (!_unreported.Writer.TryComplete())
+            return;
+        await _stop.CancelAsync();
+        await _following;
+        _stop.Dispose();
+        foreach (var keys in _keySets.Values)
+            keys.Source.Dispose();
+    }
+
+    // A resource can suspend the issuer in the options whose name it has.
+    private TokenResult? FindSuspension(string issuer) =>
+        _byName.GetValueOrDefault(issuer) is { Terms.Resource.Spec.IsSuspended: true } ? ClusterGrant.Suspended(issuer) : null;
+
+    private void Apply(IReadOnlyCollection<WorkloadClusterResource> resources)
+    {
+        var before = _snapshot.Ranked;
+        var newUrls = new List<TokenKeys>();
+        var ranked = resources // 1
+            .OrderBy(static resource => resource.CreatedAt)
+            .ThenBy(static resource => resource.Name, StringComparer.Ordinal)
+            .Select((resource, older) => Read(resource, FindExclusion(resource, older), newUrls))
+            .OrderBy(static entry => entry.Terms.Keys is { IsRemote: true })
+            .ToArray();
+
+        var byName = ranked.ToDictionary(static entry => entry.Terms.Resource.Name, static entry => entry.Cluster); // 2
+        foreach (var (cluster, terms) in before)
+            cluster.IsDeleted = byName.GetValueOrDefault(terms.Resource.Name) != cluster;
+        foreach (var (cluster, terms) in ranked)
+            cluster.Terms = terms;
+        _byName = byName;
+        lock (_publishing)
+            _snapshot = new(_port.Issuers, ranked);
+        if (_listed.TrySetResult() && ranked.Length > 0)
+            LogLoaded(_logger, ranked.Length);
+        _unreported.Writer.TryWrite(true);
+
+        Raise(AccessChanged); // 3
+        var formerRules = before.Where(static entry => entry.Terms != entry.Cluster.Terms && !entry.Terms.HasRulesOf(entry.Cluster.Terms));
+        string[] formerIds = [.. formerRules.SelectMany(static entry => entry.Terms.Issuer.Namespaces.Values).SelectMany(static ids => ids).Distinct()];
+        if (formerIds.Length > 0 && EndpointPatterns.TryParse(formerIds, out var concerned, out _))
+            TryRun(() => RulesChanged?.Invoke(concerned));
+
+        foreach (var keys in newUrls) // 4
+            keys.StartInBackground();
+        DropKeysExcept([.. ranked.Select(static entry => entry.Terms.Keys)]);
+    }
+
+    private WorkloadClusterFinding? FindExclusion(WorkloadClusterResource resource, int older)
+    {
+        if (!_port.AsksForTokens)
+            return ClusterFindings.AuthenticationOff;
+        if (older >= WorkloadClusterResource.MaxCount)
+            return ClusterFindings.OverLimit;
+        return _issuerNames.Contains(resource.Name) ? ClusterFindings.NameInUse : null;
+    }
+
+    private (WorkloadCluster Cluster, ClusterTerms Terms) Read(WorkloadClusterResource resource, WorkloadClusterFinding? exclusion, List<TokenKeys> newUrls)
+    {
+        var known = _byName.GetValueOrDefault(resource.Name) is { } namesake && namesake.Terms.Resource.Uid == resource.Uid ? namesake : null;
+        if (known is not null && known.Terms.Resource == resource && known.Terms.Exclusion == exclusion)
+            return (known, known.Terms);
+        // A resource that waits for its name admits nobody, but its status tells whether its keys will work.
+        var needsKeys = exclusion is null || exclusion == ClusterFindings.NameInUse;
+        var terms = new ClusterTerms(resource, needsKeys ? KeysOf(resource, newUrls) : null, _port, _time) { Exclusion = exclusion };
+        return (known ?? new(terms), terms);
+    }
+
+    private ClusterKeySet? KeysOf(WorkloadClusterResource resource, List<TokenKeys> newUrls)
+    {
+        var origin = (resource.Spec.Jwks, resource.Spec.JwksUrl);
+        if (origin is ("", ""))
+            return null;
+        if (_keySets.TryGetValue(origin, out var known))
+            return known;
+        var keys = _keySets[origin] = new ClusterKeySet(resource.Spec, _time);
+        var name = resource.Name;
+        keys.Source.Changed += () => OnKeysParsed(name, keys);
+        if (keys.IsRemote)
+        {
+            keys.Source.StatusChanged += Publish;
+            newUrls.Add(keys.Source);
+        }
+        else
+        {
+            keys.Source.StartInBackground();
+        }
+
+        return keys;
+    }
+
+    private void OnKeysParsed(string name, ClusterKeySet keys)
+    {
+        LogParsed(_logger, keys.Current.Count, name);
+        if (keys.Current.Count > 0)
+            _hadKeys = true;
+        if (keys.IsRemote)
+            Raise(AccessChanged);
+    }
+
+    private void DropKeysExcept(HashSet<ClusterKeySet?> used)
+    {
+        foreach (var (origin, keys) in _keySets.Where(entry => !used.Contains(entry.Value)).ToArray())
+        {
+            _keySets.Remove(origin);
+            keys.Source.Dispose();
+        }
+    }
+
+    private void Publish()
+    {
+        lock (_publishing)
+            _snapshot = new(_port.Issuers, _snapshot.Ranked);
+        _unreported.Writer.TryWrite(true);
+    }
+
+    private async Task ReportAsync()
+    {
+        var reported = new ClusterSnapshot([], []);
+        await foreach (var _ in _unreported.Reader.ReadAllAsync())
+        {
+            var current = _snapshot;
+            foreach (var setup in current.Setups)
+                LogChange(reported.Find(setup.Name), setup);
+            reported = current;
+            Raise(Changed);
+        }
+    }
+
+    private void LogChange(WorkloadClusterSetup? before, WorkloadClusterSetup after)
+    {
+        if (before == after)
+            return;
+        foreach (var finding in new[] { after.Fault, after.Warning }.Except([before?.Fault, before?.Warning]).OfType<WorkloadClusterFinding>())
+        {
+            // An issuer in the options logs the trouble with its keys itself.
+            if (after.IsResource || finding.Reason is ClusterFindings.KeyInUse or ClusterFindings.KeyShared)
+                LogFinding(_logger, after.Name, finding.Reason, finding.Message);
+        }
+    }
+
+    // An exception in one handler must neither hide a withdrawal from the other handlers nor end the watch.
+    private void Raise(Action? handlers)
+    {
+        foreach (var handler in Delegate.EnumerateInvocationList(handlers))
+            TryRun(handler);
+    }
+
+    private void TryRun(Action step)
+    {
+        try
+        {
+            step();
+        }
+        catch (Exception exception)
+        {
+            LogNotApplied(_logger, exception);
+        }
+    }
+
+    [LoggerMessage(2780, LogLevel.Information, "Loaded {Count} PicoWorkloadClusters.")]
+    private static partial void LogLoaded(ILogger logger, int count);
+
+    [LoggerMessage(2781, LogLevel.Debug, "Parsed {Count} keys for PicoWorkloadCluster {WorkloadCluster}.")]
+    private static partial void LogParsed(ILogger logger, int count, string workloadCluster);
+
+    [LoggerMessage(2782, LogLevel.Warning, "Workload cluster {WorkloadCluster} has a problem ({Reason}): {Message}")]
+    private static partial void LogFinding(ILogger logger, string workloadCluster, string reason, string message);
+
+    [LoggerMessage(2783, LogLevel.Error, "Internal error while applying a change to the workload clusters.")]
+    private static partial void LogNotApplied(ILogger logger, Exception exception);
+}
