@@ -55,6 +55,7 @@ internal static class ReferenceData
             ["resources"] = Keyed(resources, r => r.Key, r => KubectlNames(r.Value)),
             ["picoEndpoint"] = Fields(resources["PicoEndpoint"]),
             ["picoCustomer"] = Fields(resources["PicoCustomer"]),
+            ["picoWorkloadCluster"] = Fields(resources["PicoWorkloadCluster"]),
             ["chart"] = SchemaNames.Of(JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(repository, "charts", "pico", "values.schema.json")))!.AsObject()),
         };
         return document.ToJsonString(Format) + "\n";

@@ -38,6 +38,7 @@ internal sealed class ClusterView
             foreach (var endpointId in key.Namespace == Claims.Home ? Claims.NoteHolds(before, after) : [])
                 HoldChanged?.Invoke(endpointId);
         };
+        WorkloadClusters.Changed += (key, before, after) => Remote.NoteUse(key, before is not null, after is not null);
         Endpoints.Changed += (key, before, after) =>
         {
             Claims.Note(before, after);
@@ -67,6 +68,8 @@ internal sealed class ClusterView
                 client, ResourceTypes.PicoCustomers, everything, PicoCustomer.Trim, Customers.Resources, time, logger, _ => failed.TrySetResult()));
             if (@namespace is null || @namespace == Claims.Home)
                 _customersTried = Task.WhenAny(_informers[^1].Synced, failed.Task);
+            // No other work depends on these, so a missing CRD or permission delays nothing.
+            Watch(ResourceTypes.PicoWorkloadClusters, everything, Trim, WorkloadClusters);
             // Only audits read these, so nothing waits for them.
             Watch(ResourceTypes.Deployments, everything, Workload.Of, deployments);
             Watch(ResourceTypes.StatefulSets, everything, Workload.Of, statefulSets);
@@ -117,6 +120,9 @@ internal sealed class ClusterView
 
     /// <summary>The PicoCustomers.</summary>
     public CustomerView Customers { get; }
+
+    /// <summary>The PicoWorkloadClusters, without their specs, which the servers judge.</summary>
+    public ObjectStore<PicoWorkloadCluster> WorkloadClusters { get; } = new();
 
     public ObjectStore<AgentPod> Pods { get; } = new();
 
@@ -178,6 +184,12 @@ internal sealed class ClusterView
         endpoint.Metadata.ManagedFields = null;
         endpoint.Metadata.Annotations = null;
         return endpoint;
+    }
+
+    private static PicoWorkloadCluster? Trim(PicoWorkloadCluster cluster)
+    {
+        cluster.Spec = null;
+        return PicoWorkloadCluster.Trim(cluster);
     }
 
     private static V1ConfigMap Trim(V1ConfigMap map)

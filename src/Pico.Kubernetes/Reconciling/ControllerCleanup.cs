@@ -8,13 +8,14 @@ using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.WorkloadClusters;
 
 namespace Pico.Kubernetes.Reconciling;
 
 /// <summary>
 /// What an uninstallation leaves to do. (1) If the controllers' Deployment is named, it is scaled to none, and waited for: a controller would make everything anew. (2) What
 /// this release has made in the namespaces of users is removed, (3) and what it has made in its own.
-/// PicoEndpoints and PicoCustomers stay, and say that they are not ready. A removal that is refused holds up no other.
+/// Pico's custom resources stay, and say that they are not ready. A removal that is refused holds up no other.
 /// </summary>
 public sealed partial class ControllerCleanup : IDisposable
 {
@@ -89,6 +90,7 @@ public sealed partial class ControllerCleanup : IDisposable
         var ofRemotes = new ListQuery(_options.Namespace, LabelSelector: PicoNames.ManagedSelector);
         await RemoveAsync(ResourceTypes.Services, ofRemotes, s => RemoteObjects.OwnerOf(s) is not null && IsOurs(s), isOptional: true);
         await RemoveAsync(ResourceTypes.NetworkPolicies, ofRemotes, p => RemoteObjects.IsManagedPolicy(p) && IsOurs(p), isOptional: true);
+        await TryAsync("write the status of PicoWorkloadClusters", () => MarkWorkloadClustersUnservedAsync(cancellationToken), isOptional: true);
         return _failures.Count == 0 ? removed.Count
             : throw new IOException(
                 $"{removed.Count} objects removed from the cluster at {_client.Address}, but some steps failed: {string.Join("; ", _failures)}");
@@ -215,6 +217,16 @@ public sealed partial class ControllerCleanup : IDisposable
         var customers = await _client.ListAllAsync(ResourceTypes.PicoCustomers, new(_options.Namespace), cancellationToken);
         foreach (var customer in customers.Where(c => c.Status?.Release == Release.NameOf(_options)))
             await CustomerReconciler.WriteAsync(_client, customer, CustomerFindings.Unserved(customer, Uninstalled, _time.GetUtcNow()), cancellationToken);
+    }
+
+    private async Task MarkWorkloadClustersUnservedAsync(CancellationToken cancellationToken)
+    {
+        var clusters = await _client.ListAllAsync(ResourceTypes.PicoWorkloadClusters, new(_options.Namespace), cancellationToken);
+        foreach (var cluster in clusters.Where(c => c.Status?.Release == Release.NameOf(_options)))
+        {
+            var status = new WorkloadClusterConditions(cluster, _time.GetUtcNow()).Unserved(Uninstalled);
+            await WorkloadClusterReconciler.WriteAsync(_client, cluster, status, cancellationToken);
+        }
     }
 
     [LoggerMessage(6541, LogLevel.Information, "Removed {Kind} {Key}")]

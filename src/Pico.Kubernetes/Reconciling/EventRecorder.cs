@@ -18,6 +18,9 @@ internal readonly record struct EventTarget(string ApiVersion, string Kind, Obje
     public static EventTarget Of(PicoCustomer customer) =>
         new(ResourceTypes.PicoCustomers.ApiVersion, ResourceTypes.PicoCustomers.Kind, customer.Key, customer.Metadata.Uid ?? "");
 
+    public static EventTarget Of(PicoWorkloadCluster cluster) =>
+        new(ResourceTypes.PicoWorkloadClusters.ApiVersion, ResourceTypes.PicoWorkloadClusters.Kind, cluster.Key, cluster.Metadata.Uid ?? "");
+
     public static EventTarget Of(AgentPod pod) => new(ResourceTypes.Pods.ApiVersion, ResourceTypes.Pods.Kind, pod.Key, pod.Uid);
 }
 

@@ -8,6 +8,7 @@ using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
+using Pico.Kubernetes.WorkloadClusters;
 
 namespace Pico.Kubernetes.Reconciling;
 
@@ -35,6 +36,7 @@ internal sealed partial class LeaderTerm(
         var endpoints = new EndpointReconciler(client, view, gateways, events, options, time);
         var remotes = new RemoteReconciler(client, view, new ServiceReconciler(client, view.Remote, releases.Own, logger), events, options, time);
         var customers = new CustomerReconciler(client, view, new CustomerEndpoints(new(client, releases.Own, logger), view), events, time);
+        var workloadClusters = new WorkloadClusterReconciler(client, view, events, time);
         var pods = options.TouchPods ? new PodAnnotator(client, view, logger) : null;
         var namespaces = new NamespaceReconciler(client, view, pods, time, logger);
         var pullSecrets = new PullSecretCopier(client, view, options, logger);
@@ -94,6 +96,8 @@ internal sealed partial class LeaderTerm(
                     return await remotes.ReconcileAsync(item.Key, token);
                 case WorkKind.Customer:
                     return await customers.ReconcileAsync(item.Key, token);
+                case WorkKind.WorkloadCluster:
+                    return await workloadClusters.ReconcileAsync(item.Key, token);
                 case WorkKind.Namespace:
                     return await namespaces.ReconcileAsync(item.Key.Name, token);
                 case WorkKind.PullSecrets:

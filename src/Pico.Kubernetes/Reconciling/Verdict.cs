@@ -5,10 +5,10 @@ namespace Pico.Kubernetes.Reconciling;
 /// <summary>Whether a PicoEndpoint takes part, and if not, what to change.</summary>
 internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
 {
-    /// <summary>The verdict on every PicoCustomer and remote PicoEndpoint in a workload cluster.</summary>
+    /// <summary>The verdict on every PicoCustomer, PicoWorkloadCluster and remote PicoEndpoint in a workload cluster.</summary>
     public static readonly Verdict NoServers = new(
         false, "NoServers",
-        "This release runs no Pico servers (server.enabled is false). Create PicoCustomers and remote PicoEndpoints in the server cluster.");
+        "This release runs no Pico servers (server.enabled is false). Create this resource in the server cluster.");
 
     public static Verdict Of(PicoEndpoint endpoint, EndpointIndex index)
     {

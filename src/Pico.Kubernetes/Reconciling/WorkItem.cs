@@ -14,6 +14,9 @@ internal enum WorkKind
     /// <summary>A PicoCustomer.</summary>
     Customer,
 
+    /// <summary>A PicoWorkloadCluster.</summary>
+    WorkloadCluster,
+
     /// <summary>A namespace's ConfigMap; the key is the namespace.</summary>
     Namespace,
 

@@ -13,6 +13,9 @@ internal sealed class WorkPlanner
     /// <summary>An agent connects, registers and makes its PicoEndpoints ready in quick steps; a customer's status is written once for all of them.</summary>
     private static readonly TimeSpan CustomerSettling = TimeSpan.FromMilliseconds(300);
 
+    /// <summary>Servers report a change at slightly different moments; a workload cluster's status is written once for all of them.</summary>
+    private static readonly TimeSpan WorkloadClusterSettling = TimeSpan.FromMilliseconds(300);
+
     /// <summary>An audit reads everything, so one covers all changes of this time.</summary>
     private static readonly TimeSpan AuditSettling = TimeSpan.FromSeconds(2);
 
@@ -35,7 +38,11 @@ internal sealed class WorkPlanner
             foreach (var customer in id is null ? view.Customers.Resources.In(view.Claims.Home) : [])
                 AddCustomer(customer.Key);
             AddCustomer(view.Customers.KeyOf(id));
+            foreach (var cluster in id is null ? view.WorkloadClusters.In(view.Claims.Home) : [])
+                AddWorkloadCluster(cluster.Key);
         };
+        view.Remote.Survey.WorkloadClusters.Changed += name => AddWorkloadCluster(new(view.Claims.Home, name));
+        view.WorkloadClusters.Changed += (key, _, _) => AddWorkloadCluster(key);
         view.Remote.Survey.CustomerChanged += name => AddCustomer(new ObjectKey(view.Claims.Home, name));
         view.Customers.Changed += key => _queue.Add(new WorkItem(WorkKind.Customer, key));
         view.HoldChanged += id => AddClaimants(view.Claims.Claimants(id));
@@ -66,6 +73,8 @@ internal sealed class WorkPlanner
             Add(endpoint.Key, endpoint);
         foreach (var customer in Of(_view.Customers.Resources))
             AddCustomer(customer.Key);
+        foreach (var cluster in Of(_view.WorkloadClusters))
+            AddWorkloadCluster(cluster.Key);
         foreach (var name in Of(_view.ConfigMaps).Select(m => m.Metadata.NamespaceProperty).Union(Of(_view.Endpoints).Select(e => e.Key.Namespace)))
             _queue.Add(WorkItem.OfNamespace(name));
         foreach (var pod in Of(_view.Pods))
@@ -166,6 +175,8 @@ internal sealed class WorkPlanner
         if (key is { } known)
             _queue.AddAfter(new WorkItem(WorkKind.Customer, known), CustomerSettling);
     }
+
+    private void AddWorkloadCluster(ObjectKey key) => _queue.AddAfter(new WorkItem(WorkKind.WorkloadCluster, key), WorkloadClusterSettling);
 
     private void AddRemote(string? name)
     {

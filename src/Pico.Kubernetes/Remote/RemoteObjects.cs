@@ -61,6 +61,17 @@ internal sealed class RemoteObjects(RemoteOptions options, string release)
     public static JsonObject? Patch(PicoEndpoint existing, PicoEndpoint wanted) =>
         Patch(existing.Metadata, wanted.Metadata, Json(existing.Spec), Json(wanted.Spec));
 
+    /// <summary>The merge patch that replaces a resource's status; null if it is right.</summary>
+    public static JsonObject? StatusPatch(V1ObjectMeta resource, object existing, object wanted)
+    {
+        var (have, want) = (Json(existing), Json(wanted));
+        if (JsonNode.DeepEquals(have, want))
+            return null;
+        RemoveSurplus(have, want);
+        // The new status derives from the cached status, so resourceVersion makes the patch fail if the cache is stale.
+        return new() { ["metadata"] = new JsonObject { ["resourceVersion"] = resource.ResourceVersion }, ["status"] = want };
+    }
+
     /// <summary>The Service that leads to <paramref name="port"/> of the servers.</summary>
     public V1Service Service(PicoEndpoint endpoint, int port)
     {

@@ -75,7 +75,7 @@ internal sealed class RemoteView
         : !Synced.IsCompleted && _refusal is { } refusal ? new(false, Programming.Refused, $"The controller lacks a permission: {refusal}")
         : null;
 
-    /// <summary>True while the namespace has a remote endpoint or a customer.</summary>
+    /// <summary>True while the namespace has a remote endpoint, a customer or a workload cluster.</summary>
     public bool IsInUse => Volatile.Read(ref _count) > 0;
 
     /// <summary>The servers' running pods.</summary>

@@ -67,7 +67,8 @@ internal sealed class ServerMessages(Stream body, TimeProvider time)
         var answer = JsonSerializer.Deserialize(ref json, PortChanges.Json);
         var hasPorts = answer?.Items?.All(port => port?.Endpoint is not null) == true;
         var hasCustomers = (answer?.Customers ?? []).All(customer => customer is { Name: not null, Agents: not null });
-        return hasPorts && hasCustomers ? answer! : throw new InvalidDataException("the response is not a list of ports");
+        var hasClusters = (answer?.WorkloadClusters ?? []).All(cluster => cluster is { Setup.Name: not null });
+        return hasPorts && hasCustomers && hasClusters ? answer! : throw new InvalidDataException("the response is not a list of ports");
     }
 
     private SequencePosition ReadLines(ReadOnlySequence<byte> buffer, Action<PortChanges> onAnswer)

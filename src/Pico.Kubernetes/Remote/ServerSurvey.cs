@@ -48,6 +48,9 @@ internal sealed class ServerSurvey(TimeProvider time)
     /// <summary>The ports that any server has, also one that has missed a deletion.</summary>
     public IReadOnlySet<int> BoundPorts => _boundPorts;
 
+    /// <summary>What the servers report on PicoWorkloadClusters.</summary>
+    public WorkloadClusterSurvey WorkloadClusters { get; } = new(time);
+
     /// <summary>What is known of an endpoint.</summary>
     public RemoteFacts Of(string endpointId) => _endpoints.Of(endpointId);
 
@@ -61,6 +64,7 @@ internal sealed class ServerSurvey(TimeProvider time)
         (_silentSince, _doubtsSilence) = (null, false);
         _endpoints.Clear();
         _customers.Clear();
+        WorkloadClusters.Note([]);
     }
 
     /// <summary>Takes the latest report of every running server.</summary>
@@ -90,6 +94,7 @@ internal sealed class ServerSurvey(TimeProvider time)
                 CustomerChanged?.Invoke(name);
         }
 
+        WorkloadClusters.Note(answers.SelectMany(r => r.Answer!.WorkloadClusters ?? []));
         var state = Judge(sorted.FindAll(r => r.Server.IsReady), answers.Count > 0) with { WithoutRecords = fleet.NodeWithoutRecords };
         if (state == _state)
             return;

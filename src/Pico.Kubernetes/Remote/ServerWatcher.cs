@@ -6,7 +6,7 @@ using Pico.Resilience;
 namespace Pico.Kubernetes.Remote;
 
 /// <summary>
-/// Watches every server while remote endpoints or customers exist, and passes their reports to <see cref="ServerSurvey"/>. A silent server delays no other.
+/// Watches every server while a resource needs their reports, and passes these to <see cref="ServerSurvey"/>. A silent server delays no other.
 /// The loop runs only when a server reports a change, a pod changes, or a problem awaits confirmation.
 /// </summary>
 internal sealed partial class ServerWatcher(RemoteView view, TimeProvider time, ILogger logger)

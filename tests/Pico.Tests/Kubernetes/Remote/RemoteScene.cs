@@ -43,6 +43,9 @@ internal sealed class RemoteScene : IAsyncDisposable
     /// <summary>What the server knows of customers; null as from a released server.</summary>
     public CustomerPresence[]? Customers { get; set; }
 
+    /// <summary>What the server knows of workload clusters; null as from a released server.</summary>
+    public WorkloadClusterReport[]? WorkloadClusters { get; set; }
+
     /// <summary>True if the server has never read the records.</summary>
     public bool AwaitsCustomers { get; set; }
 
@@ -121,6 +124,7 @@ internal sealed class RemoteScene : IAsyncDisposable
             Port((string)e["spec"]!["endpointId"]!, (int?)e["status"]?["targetPort"] ?? 0, "listening", agents.Length, agents))])
         {
             Customers = Customers,
+            WorkloadClusters = WorkloadClusters,
             AwaitsCustomers = AwaitsCustomers,
         };
     }

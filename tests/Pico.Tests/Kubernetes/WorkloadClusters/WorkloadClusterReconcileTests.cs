@@ -1,0 +1,121 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Kubernetes.Reconciling;
+using Pico.Model;
+using Pico.Tests.Kubernetes.Remote;
+
+namespace Pico.Tests.Kubernetes.WorkloadClusters;
+
+/// <summary>What a leading controller makes of PicoWorkloadClusters. <see cref="WorkloadClusterTimingTests"/> covers what takes time.</summary>
+public sealed class WorkloadClusterReconcileTests : IAsyncLifetime
+{
+    private const string Clusters = "/apis/pico.dev/v1alpha1/namespaces/pico/picoworkloadclusters/";
+
+    private static readonly WorkloadClusterSetup Setup = new("edge", IsResource: true) { Uid = "edge", Generation = 1 };
+    private static readonly WorkloadClusterReport Connected = new(Setup) { ConnectedSince = new(2026, 1, 1, 12, 0, 0, 500, TimeSpan.Zero) };
+
+    private readonly RemoteScene _scene = new() { Customers = [], WorkloadClusters = [Connected] };
+
+    private FakeApiServer Api => _scene.Api;
+
+    public async ValueTask InitializeAsync()
+    {
+        await _scene.StartAsync();
+        Api.Put(Clusters + "edge", Manifests.Parse("{metadata: {uid: edge}, spec: {}}"));
+    }
+
+    public ValueTask DisposeAsync() => _scene.DisposeAsync();
+
+    [Fact]
+    public async Task Status_FollowsTheServers_FromNewToRefusedToConnectedToSuspended()
+    {
+        _scene.WorkloadClusters = [new(Setup)];
+        await using var leader = _scene.Lead();
+        await UntilAsync("Accepted True Accepted", "Connected False NeverConnected", "Ready False NeverConnected");
+
+        _scene.WorkloadClusters = [new(Setup) { LastRefusal = new(PacedClock.Shared.GetUtcNow(), "The audience is wrong.", "192.0.2.1") }];
+        await UntilAsync("Ready False Refused", "Connected False NeverConnected");
+
+        _scene.WorkloadClusters = [Connected];
+        var status = await UntilAsync("Ready True Ready", "Connected True AgentsConnected");
+        Assert.Equal("2026-01-01T12:00:00Z", (string?)status["conditions"]![1]!["lastTransitionTime"]);
+        await leader.EventAsync("edge", "Connected");
+
+        _scene.WorkloadClusters = [new(Setup with { IsSuspended = true })];
+        await UntilAsync("Ready False Suspended", "Connected False Suspended", "Accepted True Accepted");
+    }
+
+    [Fact]
+    public async Task Findings_OfTheServers_BecomeConditionsAndEvents_WhileAgentsStayConnected()
+    {
+        _scene.WorkloadClusters = [Connected with { Setup = Setup with { Fault = new("Invalid", "No keys.") } }];
+        await using var leader = _scene.Lead();
+        await UntilAsync("Accepted False Invalid", "Ready False Invalid", "Connected True AgentsConnected");
+        Assert.Equal("No keys.", await leader.EventAsync("edge", "Invalid"));
+
+        _scene.WorkloadClusters = [Connected with { Setup = Setup with { Warning = new("SharedKey", "A clone has this key.") } }];
+        await UntilAsync("Warning True SharedKey", "Ready True Ready");
+        await leader.EventAsync("edge", "SharedKey");
+
+        _scene.WorkloadClusters = [Connected with { Setup = Setup with { IsResource = false, Waiting = new("NameInUse", "An issuer has this name.") } }];
+        var status = await UntilAsync("Accepted False NameInUse", "Ready False NameInUse");
+        Assert.Equal(3, status["conditions"]!.AsArray().Count);
+    }
+
+    [Fact]
+    public async Task Resource_InAnotherNamespace_IsToldWhyItHasNoEffect()
+    {
+        const string Tenant = "/apis/pico.dev/v1alpha1/namespaces/shop/picoworkloadclusters/";
+        Api.Put(Tenant + "edge", Manifests.Parse("spec: {}"));
+        await using var leader = _scene.Lead();
+
+        await _scene.UntilAsync("edge", "Accepted False WrongNamespace", Tenant);
+        await UntilAsync("Ready True Ready");
+    }
+
+    [Theory]
+    [InlineData(false, "Accepted False NoServers")]
+    [InlineData(true, "Ready Unknown StatusDisabled")]
+    public async Task Controller_ThatQueriesNoServers_SaysSo(bool hasServers, string condition)
+    {
+        await using var leader = new RunningLeader(Api, new() { HasLocalServers = hasServers });
+
+        await UntilAsync(condition);
+    }
+
+    [Theory]
+    [InlineData(HttpStatusCode.NotFound)]
+    [InlineData(HttpStatusCode.Forbidden)]
+    public async Task Controller_WithoutTheCrdOrThePermission_DoesItsOtherWork_AndCatchesUpWithoutARestart(HttpStatusCode refusal)
+    {
+        Api.Intercept = request =>
+            request.RequestUri!.AbsolutePath.EndsWith("/picoworkloadclusters", StringComparison.Ordinal) ? FakeApiServer.Fail(refusal, "no") : null;
+        _scene.Put("db");
+        await using var leader = _scene.Lead();
+        await _scene.UntilAsync("db", "Programmed True ServiceCreated");
+
+        Api.Intercept = _ => null;
+
+        await UntilAsync("Ready True Ready");
+    }
+
+    [Fact]
+    public async Task Cleanup_LeavesTheResource_WhichNoLongerClaimsToBeConnected()
+    {
+        await using (_scene.Lead())
+            await UntilAsync("Ready True Ready");
+        using var cleanup = new ControllerCleanup(new() { Namespace = "pico" }, "", Api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance);
+
+        await cleanup.RunAsync(TestContext.Current.CancellationToken);
+
+        Assert.Null((await UntilAsync("Ready False Uninstalled", "Connected Unknown Uninstalled"))["release"]);
+    }
+
+    private async Task<JsonNode> UntilAsync(params string[] conditions)
+    {
+        foreach (var condition in conditions)
+            await _scene.UntilAsync("edge", condition, Clusters);
+        return Api.Get(Clusters + "edge")!["status"]!;
+    }
+}
