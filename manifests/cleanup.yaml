@@ -103,8 +103,8 @@ metadata:
     app.kubernetes.io/part-of: pico
     pico.dev/component: cleanup
 rules:
-  - {apiGroups: [pico.dev], resources: [picocustomers], verbs: [list]}
-  - {apiGroups: [pico.dev], resources: [picocustomers/status], verbs: [patch]}
+  - {apiGroups: [pico.dev], resources: [picocustomers, picoworkloadclusters], verbs: [list]}
+  - {apiGroups: [pico.dev], resources: [picocustomers/status, picoworkloadclusters/status], verbs: [patch]}
   - {apiGroups: [""], resources: [services], verbs: [list, delete]}
   - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, delete]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [pico-controller], verbs: [list, delete]}

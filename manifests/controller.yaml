@@ -31,6 +31,7 @@ rules:
     resources:
     - picoendpoints
     - picocustomers
+    - picoworkloadclusters
     verbs:
     - list
     - watch
@@ -39,6 +40,7 @@ rules:
     resources:
     - picoendpoints/status
     - picocustomers/status
+    - picoworkloadclusters/status
     verbs:
     - patch
   - apiGroups:

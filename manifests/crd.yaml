@@ -1066,3 +1066,185 @@ spec:
     storage: true
     subresources:
       status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false
+    helm.sh/resource-policy: keep
+  labels:
+    app.kubernetes.io/part-of: pico
+  name: picoworkloadclusters.pico.dev
+spec:
+  group: pico.dev
+  names:
+    categories:
+    - pico
+    kind: PicoWorkloadCluster
+    listKind: PicoWorkloadClusterList
+    plural: picoworkloadclusters
+    shortNames:
+    - pwc
+    singular: picoworkloadcluster
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .status.conditions[?(@.type=="Connected")].status
+      name: Connected
+      type: string
+    - description: Time since the cluster connected or disconnected.
+      jsonPath: .status.conditions[?(@.type=="Connected")].lastTransitionTime
+      name: Since
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Status
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Reason
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: Another Kubernetes cluster whose pods may register endpoints
+          with their ServiceAccount tokens. Changes apply without restarting the servers.
+          Deleting or suspending it disconnects the cluster's agents. It holds no
+          secret, and takes effect only in Pico's own namespace.
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            properties:
+              audience:
+                description: The audience (aud) that tokens must have, which is the
+                  workload cluster's injector.agent.tokenAudience. Defaults to pico.
+                maxLength: 2048
+                minLength: 1
+                type: string
+              issuer:
+                description: The issuer (iss) that tokens must have. Required with
+                  `jwksUrl`.
+                maxLength: 2048
+                minLength: 1
+                type: string
+              jwks:
+                description: 'The cluster''s public keys, as a string: the output
+                  of `kubectl get --raw /openid/v1/jwks`. Update it when the keys
+                  change. A removed key admits no new agents, and its tunnels close
+                  within an hour unless they get a valid token.'
+                maxLength: 65536
+                type: string
+              jwksUrl:
+                description: The HTTPS URL of the cluster's public keys, instead of
+                  `jwks`. The servers follow their rotation, and keep the last keys
+                  while the URL is unreachable.
+                maxLength: 2048
+                type: string
+              namespaces:
+                additionalProperties:
+                  items:
+                    description: An endpoint ID, or a prefix that ends with "*".
+                    maxLength: 63
+                    pattern: ^([a-z0-9][-a-z0-9]*)?[a-z0-9*]$
+                    type: string
+                  type: array
+                description: 'The endpoint IDs that the pods of each namespace may
+                  register, such as {shop: [catalog, "store-17-*"]}. The key "*" applies
+                  to namespaces without their own rule. Without a rule, no ID is permitted.
+                  Removing an ID closes its connections.'
+                maxProperties: 1000
+                type: object
+                x-kubernetes-validations:
+                - message: each key must be the name of a namespace, or "*" for all
+                    others; prefixes such as "shop-*" are valid only for endpoint
+                    IDs
+                  rule: self.all(name, name == '*' || name.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$'))
+              suspended:
+                description: If true, the cluster's agents are disconnected and cannot
+                  reconnect. A suspended cluster raises no alert.
+                type: boolean
+            type: object
+            x-kubernetes-validations:
+            - message: specify exactly one of 'jwks' or 'jwksUrl'
+              rule: has(self.jwks) != has(self.jwksUrl)
+            - message: jwks must be a JSON Web Key Set with at least one key, as printed
+                by 'kubectl get --raw /openid/v1/jwks' in the workload cluster
+              rule: '!has(self.jwks) || self.jwks.matches(r''(?s)^\x{FEFF}?\s*\{.*"keys"\s*:\s*\[\s*\{.*"kty".*\}\s*\].*\}\s*$'')'
+            - message: jwks contains a private or symmetric key; it must contain only
+                public keys
+              rule: '!has(self.jwks) || !self.jwks.matches(r''"(d|p|q|dp|dq|qi|k)"\s*:\s*"[^"]'')'
+            - message: each key in jwks must have a key ID ('kid')
+              rule: '!has(self.jwks) || size(self.jwks.findAll(r''"kid"\s*:\s*"[^"]''))
+                >= size(self.jwks.findAll(r''"kty"\s*:''))'
+            - message: jwksUrl must be an https:// URL without a user name or password
+              rule: '!has(self.jwksUrl) || self.jwksUrl.matches(r''^https://[^/?#@\s]+([/?]\S*)?$'')'
+            - message: jwksUrl requires 'issuer', as printed by 'kubectl get --raw
+                /.well-known/openid-configuration' in the workload cluster
+              rule: '!has(self.jwksUrl) || has(self.issuer)'
+          status:
+            properties:
+              conditions:
+                description: Accepted, Connected and Ready, plus Warning while a warning
+                  applies.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    reason:
+                      maxLength: 1024
+                      minLength: 1
+                      type: string
+                    status:
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      maxLength: 316
+                      type: string
+                  required:
+                  - type
+                  - status
+                  - lastTransitionTime
+                  - reason
+                  - message
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              observedGeneration:
+                description: The generation of the spec that this status describes.
+                format: int64
+                type: integer
+              release:
+                description: The Pico release that manages this resource.
+                type: string
+            type: object
+        required:
+        - spec
+        type: object
+        x-kubernetes-validations:
+        - message: the name must be at most 63 characters
+          rule: size(self.metadata.name) <= 63
+    served: true
+    storage: true
+    subresources:
+      status: {}

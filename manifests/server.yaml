@@ -157,6 +157,13 @@ rules:
   - apiGroups:
     - pico.dev
     resources:
+    - picoworkloadclusters
+    verbs:
+    - list
+    - watch
+  - apiGroups:
+    - pico.dev
+    resources:
     - picocustomers
     verbs:
     - list

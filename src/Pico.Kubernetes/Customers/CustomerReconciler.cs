@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using k8s.Models;
 using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Remote;
@@ -51,12 +50,8 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
     /// <summary>Writes the status unless the resource has it already. True if it has written.</summary>
     public static async Task<bool> WriteAsync(KubeClient client, PicoCustomer customer, PicoCustomerStatus status, CancellationToken stop)
     {
-        var (have, want) = (RemoteObjects.Json(customer.Status ?? new()), RemoteObjects.Json(status));
-        if (JsonNode.DeepEquals(have, want))
+        if (RemoteObjects.StatusPatch(customer.Metadata, customer.Status ?? new(), status) is not { } patch)
             return false;
-        RemoteObjects.RemoveSurplus(have, want);
-        // The new status derives from the cached status, so resourceVersion makes the patch fail if the cache is stale.
-        var patch = new JsonObject { ["metadata"] = new JsonObject { ["resourceVersion"] = customer.Metadata.ResourceVersion }, ["status"] = want };
         await client.MergeAsync(ResourceTypes.PicoCustomers, customer.Key, "status", patch, stop);
         return true;
     }
