@@ -27,12 +27,12 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
     /// Builds the ring; <paramref name="prefix"/> is the options' prefix for logs, such as <c>upstream.auth</c>. <paramref name="platformKeys"/> gives one more JSON Web Key Set.
     /// </summary>
     public TokenKeys(TokenAuthOptions options, string prefix, TimeProvider time, ILogger logger, Func<CancellationToken, Task<string>>? platformKeys = null)
-        : this([.. SourcesOf(options, prefix, time, platformKeys)], prefix, time, logger)
+        : this(prefix, [.. SourcesOf(options, prefix, time, platformKeys)], time, logger)
     {
     }
 
     /// <summary>Builds the ring from <paramref name="sources"/>, which it then owns.</summary>
-    public TokenKeys(KeySource[] sources, string prefix, TimeProvider time, ILogger logger)
+    public TokenKeys(string prefix, KeySource[] sources, TimeProvider time, ILogger logger)
     {
         _sources = sources;
         _prefix = prefix;

@@ -23,7 +23,7 @@ internal sealed class ClusterKeySet
             ? new UrlKeySource("spec.jwksUrl", new Uri(spec.JwksUrl), time) { Parse = KeyParser.PublicJwks }
             : new TextKeySource("spec.jwks", skipped => Parse(jwks, skipped));
         // The book logs the problems, with the name of each resource that they concern.
-        Source = new TokenKeys([source], "upstream.auth", time, NullLogger.Instance);
+        Source = new TokenKeys("upstream.auth", [source], time, NullLogger.Instance);
         Source.Changed += () => _current = [.. Source.All.Select(static key => new ClusterKey(key))];
     }
 
