@@ -30,6 +30,10 @@ public static class AgentVersions
         return new Version(version.Major, version.Minor, Math.Max(version.Build, 0));
     }
 
+    /// <summary>Lists each of <paramref name="software"/> once, the oldest version first.</summary>
+    public static IReadOnlyList<string> Order(IEnumerable<string> software) =>
+        [.. software.Distinct().OrderBy(Of).ThenBy(static text => text, StringComparer.Ordinal)];
+
     /// <summary>What an agent of <paramref name="version"/> lacks, in whole sentences; null unless it is older than <see cref="Current"/>.</summary>
     public static string? Explain(Version? version)
     {

@@ -1,12 +1,19 @@
+using Pico.Model.Customers;
+
 namespace Pico.Model;
 
 /// <summary>Finds warnings about a customer's connected agents.</summary>
 public static class AgentWarnings
 {
     /// <summary>The causes that are warnings, the most urgent first.</summary>
-    public static IReadOnlyList<HealthCause> Causes { get; } = [HealthCause.ClonedAgent, HealthCause.ServedByToken, HealthCause.OldAgent];
+    public static IReadOnlyList<HealthCause> Causes { get; } =
+        [HealthCause.CredentialExpiring, HealthCause.ClonedAgent, HealthCause.ServedByToken, HealthCause.OldAgent];
 
-    /// <summary>Returns at most one warning per cause. The messages contain no timestamps, so they change only when the agents do.</summary>
+    /// <summary>Returns at most one warning per cause.</summary>
+    public static IReadOnlyList<HealthFinding> Of(CustomerRecord record, CustomerPresence presence, DateTimeOffset now) =>
+        ExpiringCredential.FindWarning(record, presence, now) is { } expiry ? [expiry, .. Of(presence)] : Of(presence);
+
+    /// <summary>Returns the warnings that follow from the agents alone. They contain no timestamps, so they change only when the agents do.</summary>
     public static IReadOnlyList<HealthFinding> Of(CustomerPresence presence) =>
         [.. new[] { FindClones(presence), FindToken(presence), FindOldest(presence) }.OfType<HealthFinding>()];
 

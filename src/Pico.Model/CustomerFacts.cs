@@ -38,7 +38,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
             : (CustomerState.Connected, (HealthCause.None, null));
         var since = HasAgent ? Presence.Agents[0].ConnectedAt : IsServed ? null : LastLoss?.Since ?? Presence.LastSeen?.At;
         var ofConnections = Record.IsSuspended || Troubles.Count == 0 ? [] : TcpWarnings.Of(Troubles);
-        return new CustomerHealth(state, cause, reason, since, endpoints, [.. ofConnections, .. AgentWarnings.Of(Presence)]);
+        return new CustomerHealth(state, cause, reason, since, endpoints, [.. ofConnections, .. AgentWarnings.Of(Record, Presence, now)]);
     }
 
     private static (HealthCause, string?) WhyRefused(Refusal refusal) => refusal.IsOutdated

@@ -86,6 +86,9 @@ public sealed record PresentAgent(
     /// <summary>True if each of its tunnels has been silent for <see cref="UnresponsiveAfter"/>. Nodes before 0.7.0 do not report that.</summary>
     public bool IsUnresponsive { get; init; }
 
+    /// <summary>When its long-lived token expires; null for a secret or a short-lived token, and from nodes before 0.10.0.</summary>
+    public DateTimeOffset? TokenExpiresAt { get; init; }
+
     /// <summary>Merges per-tunnel entries into one per agent. The address and credential come from the newest tunnel.</summary>
     public static IReadOnlyList<PresentAgent> Merge(IEnumerable<PresentAgent> tunnels) =>
     [
@@ -100,7 +103,7 @@ public sealed record PresentAgent(
     public bool Equals(PresentAgent? other) =>
         other is not null
         && (Id, Name, Software, Address, ConnectedAt, Credential) == (other.Id, other.Name, other.Software, other.Address, other.ConnectedAt, other.Credential)
-        && (IsSilent, IsUnresponsive) == (other.IsSilent, other.IsUnresponsive)
+        && (IsSilent, IsUnresponsive, TokenExpiresAt) == (other.IsSilent, other.IsUnresponsive, other.TokenExpiresAt)
         && Endpoints.SequenceEqual(other.Endpoints);
 
     /// <inheritdoc/>
@@ -156,6 +159,9 @@ public sealed record Departure(DateTimeOffset At, string Reason, string Agent, s
 {
     /// <summary>True if the agent closed its tunnel gracefully. Null in the report of a node before 0.7.0.</summary>
     public bool? IsOrderly { get; init; }
+
+    /// <summary>The Kubernetes cluster of the agent's ServiceAccount; null for other agents, and from nodes before 0.10.0.</summary>
+    public string? Cluster { get; init; }
 }
 
 /// <summary>A server refused an agent's tunnel or registration.</summary>

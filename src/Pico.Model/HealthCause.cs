@@ -63,6 +63,9 @@ public enum HealthCause
     /// <summary>A warning: clients of an HTTP endpoint speak another protocol, so its address probably lacks <c>tcp://</c>. Only the nodes see this.</summary>
     NotHttp,
 
+    /// <summary>A warning: an agent uses a secret or a long-lived token that is about to expire.</summary>
+    CredentialExpiring,
+
     /// <summary>A warning: two agents have one secret and one name, at different addresses.</summary>
     ClonedAgent,
 

@@ -43,11 +43,14 @@ public sealed record NodeReport(
     /// <summary>The services that fail through all of this node's tunnels. Nodes before 0.8.0 omit this.</summary>
     public IReadOnlyList<UnreachableService>? UnreachableServices { get; init; }
 
-    /// <summary>Its workload clusters. Nodes before 0.10.0 omit this, and the next member.</summary>
+    /// <summary>Its workload clusters. Nodes before 0.10.0 omit this, and the next two members.</summary>
     public IReadOnlyList<WorkloadClusterReport>? WorkloadClusters { get; init; }
 
     /// <summary>The agents of each workload cluster that has a tunnel to this node.</summary>
     public IReadOnlyList<WorkloadClusterAgents>? WorkloadAgents { get; init; }
+
+    /// <summary>The long-lived tokens of its tunnels that are in their last day.</summary>
+    public IReadOnlyList<ExpiringCredential>? ExpiringTokens { get; init; }
 
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
     [JsonIgnore]

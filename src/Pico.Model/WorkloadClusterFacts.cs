@@ -25,6 +25,9 @@ public sealed record WorkloadClusterFacts(WorkloadClusterReport Report)
     /// <summary>Until when the caller has seen reports with a responsive tunnel; null if it never has. A server that dies reports no departure.</summary>
     public DateTimeOffset? LastConnectedAt { get; init; }
 
+    /// <summary>True if its agents may be at a server that has not reported. The cluster then does not become offline.</summary>
+    public bool MayHaveAgents { get; init; }
+
     /// <summary>Judges the cluster.</summary>
     public WorkloadClusterHealth Assess(DateTimeOffset now)
     {
@@ -61,6 +64,8 @@ public sealed record WorkloadClusterFacts(WorkloadClusterReport Report)
         var setupSince = Report.SetupSince ?? now;
         if (FindNewLoss(setupSince) is { } loss)
         {
+            if (MayHaveAgents && !Report.Setup.IsSuspended)
+                return Connected(until: null);
             // After a restart of all servers, the agents need time to come back, however long ago they were cut off.
             var offlineAt = (Stored is { IsConnected: true } ? Later(loss.At, setupSince) : loss.At) + OfflineAfter;
             var mayReturn = now < offlineAt && !Report.Setup.IsSuspended;

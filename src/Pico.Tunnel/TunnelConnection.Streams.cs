@@ -19,7 +19,8 @@ public sealed partial class TunnelConnection
     public long FreeWindow => Credit.Budget.Free;
 
     /// <summary>The line at this moment. Any thread.</summary>
-    public TunnelLine Line => new(RoundTripTime, _transport.Line?.Measure(), _lineReporter.PeerFigures, IsResuming, _resumable?.Resumes ?? 0);
+    public TunnelLine Line => new(
+        RoundTripTime, _transport.Line?.Measure()?.After(Bytes.Sent), _lineReporter.PeerFigures?.After(Bytes.Received), IsResuming, _resumable?.Resumes ?? 0);
 
     /// <summary>
     /// True from a probe that went unanswered for <see cref="TunnelOptions.SilentAfter"/> until the peer is heard, and while <see cref="IsResuming"/>.

@@ -74,6 +74,31 @@ groups:
           cause: 'The sender uses a different gossip key. `not_admitted` means that it is on [an untrusted network](clustering.md#join-a-single-server).'
           remedy: 'Find the sender in the debug log. If it is your server, compare the keys. Otherwise, block it from port 8002.'
           runbook_url: 'runbook.md#picogossipdropped'
+      - alert: PicoWorkloadClusterOffline
+        expr: >-
+          max by (namespace, job, workload_cluster) (pico_workload_cluster_state{state="offline"})
+          unless max by (namespace, job, workload_cluster) (pico_workload_cluster_state{state=~"connected|suspended"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A workload cluster is offline ({{ $labels.workload_cluster }})'
+          description: 'None of its agents responds. `pico status clusters --state offline` shows since when, and why.'
+          cause: 'The cluster or its network is down, it runs no agent, its clock is wrong, or it was rebuilt and has new keys.'
+          remedy: >-
+            Run `helm test` [in that cluster](workload-clusters.md#test-the-connection). If it has new keys, update its JWKS.
+            For planned downtime, suspend its PicoWorkloadCluster.
+          runbook_url: 'runbook.md#picoworkloadclusteroffline'
+      - alert: PicoWorkloadClusterInvalid
+        expr: >-
+          max by (namespace, job, workload_cluster) (pico_workload_cluster_state{state="invalid"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A workload cluster''s configuration is invalid ({{ $labels.workload_cluster }})'
+          description: 'The servers cannot authenticate its agents. Other clusters are unaffected.'
+          cause: 'Its keys are unreadable, unreachable or used by another cluster, or its PicoWorkloadCluster was not accepted.'
+          remedy: 'Find the reason with `pico status clusters --state invalid`, and correct the resource or the key file.'
+          runbook_url: 'runbook.md#picoworkloadclusterinvalid'
       - alert: PicoCustomerOffline
         expr: >-
           count by (namespace, job, customer) (pico_customer_offline)
@@ -86,6 +111,17 @@ groups:
           cause: 'The agent is stopped, disconnected, rejected or not yet installed. Suspended customers do not trigger this alert.'
           remedy: 'See [Troubleshoot a customer](runbook.md#troubleshoot-a-customer).'
           runbook_url: 'runbook.md#picocustomeroffline'
+      - alert: PicoCredentialExpiring
+        expr: >-
+          min by (namespace, job, holder, credential) (pico_expiring_credential_remaining_seconds)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The {{ $labels.credential }} of {{ $labels.holder }} expires in {{ $value | humanizeDuration }}'
+          description: 'An agent still uses it, and will then be disconnected. `pico status` names the agent.'
+          cause: 'A customer''s secret is in its last three days, or a token issued for a week or more is in its last day.'
+          remedy: 'Ask the customer to install a [new secret](records.md#rotate-a-secret), or [replace the token](security.md#rotate-a-token).'
+          runbook_url: 'runbook.md#picocredentialexpiring'
       - alert: PicoAgentCloned
         expr: >-
           max by (namespace, job) (pico_customers_warned{cause="cloned_agent"}) > 0
@@ -339,11 +375,12 @@ groups:
       - alert: PicoAgentTokenExpires
         expr: >-
           pico_agent_token_remaining_seconds < 300
-        for: 5m
+          and pico_agent_token_remaining_seconds < 0.1 * max_over_time(pico_agent_token_remaining_seconds[1h])
+        for: 1m
         labels: {severity: warning}
         annotations:
           summary: 'An agent''s token expires within five minutes'
-          description: 'The servers will then close the agent''s tunnels.'
+          description: 'The servers will then close the agent''s tunnels. A short-lived token counts only in the last tenth of its lifetime.'
           cause: 'The agent''s `token-file` was not renewed. In Kubernetes, the kubelet should renew it at 80% of the token''s lifetime.'
           remedy: '[Replace the token](security.md#rotate-a-token), or read the kubelet''s log.'
           runbook_url: 'runbook.md#picoagenttokenexpires'

@@ -109,8 +109,9 @@ internal sealed class AgentState
     {
         var since = tunnel.GetProperty("since").GetDateTimeOffset().UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
         var text = $"to {Text(tunnel, "node")} at {Text(tunnel, "address")} since {since}, round trip {Number(tunnel, "roundTripMs"):0.#} ms";
+        var rate = Number(tunnel, "bytesPerSecond") is > 0 and var known ? $", {known * 8 / 1e6:0.#} Mbit/s" : "";
         if (Text(tunnel, "congestionControl") is { } algorithm)
-            text += $", {algorithm}, {Number(tunnel, "bytesPerSecond") * 8 / 1e6:0.#} Mbit/s, {Number(tunnel, "retransmissions")} retransmissions";
+            text += $", {algorithm}{rate}, {Number(tunnel, "retransmissions")} retransmissions";
         if (Number(tunnel, "resumes") is > 0 and var resumes)
             text += $", resumed {resumes} times";
         return text + (IsTrue(tunnel, "resuming") ? ", RESUMING" : "");

@@ -25,6 +25,8 @@ internal static class MetricLabels
         ["pico.customer.bytes"] = ["customer", "direction"],
         ["pico.customer.connections"] = ["customer"],
         ["pico.customer.agents"] = ["customer"],
+        ["pico.workload_cluster.state"] = ["workload_cluster", "state"],
+        ["pico.expiring_credential.remaining"] = ["holder", "credential"],
         ["pico.certificate.remaining"] = ["port"],
         ["pico.list.broken"] = ["list"],
         ["pico.list.digest"] = ["list"],
@@ -59,15 +61,20 @@ internal static class MetricLabels
         ("error", "the `x-pico-error` code (requests, relays) or the reason for a failure to open (streams); empty on success"),
         ("direction", "`received` or `sent`, as seen by this process"),
         ("state", "upstreams: `open` or `ejected` (temporarily skipped); members: `alive`, `suspect`, `left` or `dead`; "
-            + "customers: `connected`, `offline` or `suspended`"),
+            + "customers: `connected`, `offline` or `suspended`; workload clusters: those three, `invalid`, "
+            + "or `pending` (never seen connected, and either less than 30 s old or defined in `auth.issuers`)"),
+        ("workload_cluster", "the name of a PicoWorkloadCluster, or of an issuer with `namespaces`"),
+        ("holder", "a secret's customer; for a token, the same as `subject`"),
+        ("credential", "`secret`, or `token` for a JWT whose `exp` is at least a week after its `iat`"),
         ("customer", "the name of the customer's PicoCustomer; empty for an endpoint without one"),
-        ("cause", "warnings: `cloned_agent`, `served_by_token` or `old_agent`; failures: `unreachable`, `limit`, `not_admitted` or `address`; "
+        ("cause", "warnings: `credential_expiring`, `cloned_agent`, `served_by_token` or `old_agent`; "
+            + "failures: `unreachable`, `limit`, `not_admitted` or `address`; "
             + "cuts: `agent_lost`, `node_lost`, `node_stopped` or `withdrawn`"),
         ("list", "the option that specifies the list's file, or `customers` for PicoCustomers from Kubernetes"),
         ("subject", "the token's `sub` if present, otherwise the agent's name"),
         ("reason", "the cause: `ping_timeout`, `token_expired`, …"),
         ("kind", "events: the kind in `/events`, with underscores; reconciliations: `endpoint`, `remote`, `customer`, `namespace`, `pod`, "
-            + "`pull_secrets`, `leftovers` or `cluster`; the controller's problems: the kind of problem, as in the runbook"),
+            + "`workload_cluster`, `pull_secrets`, `leftovers` or `cluster`; the controller's problems: the kind of problem, as in the runbook"),
         ("port", "`proxy`, `upstream` or `admin`; also `ingress`, for the certificate that agents last saw in front of the server"),
         ("limit", "the option that sets the limit"),
         ("result", "`ok` or `error`; for syncs, `complete` or `failed`"),

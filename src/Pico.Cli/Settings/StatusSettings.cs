@@ -22,6 +22,7 @@ internal enum StatusSection
     Agents,
     Events,
     Connections,
+    Clusters,
 }
 
 /// <summary>How <c>pico status</c> shows it.</summary>
@@ -42,7 +43,7 @@ internal sealed class StatusSettings
         ("customers", StatusSection.Customers), ("customer", StatusSection.Customer), ("agents", StatusSection.Agents), ("events", StatusSection.Events),
         ("nodes", StatusSection.Nodes), ("endpoints", StatusSection.Endpoints), ("endpoint", StatusSection.Endpoint), ("upstreams", StatusSection.Upstreams),
         ("tunnels", StatusSection.Tunnels), ("ports", StatusSection.Ports), ("gossip", StatusSection.Gossip), ("connections", StatusSection.Connections),
-        ("all", StatusSection.Overview));
+        ("clusters", StatusSection.Clusters), ("servers", StatusSection.Nodes), ("all", StatusSection.Overview));
 
     public static OptionSet<StatusSettings> Definitions { get; } = new OptionSet<StatusSettings>()
         .Include(AdminSettings.Definitions, s => s.Admin)
@@ -56,13 +57,13 @@ internal sealed class StatusSettings
             "Refresh on every change until Ctrl-C. With JSON or YAML output, each update is one line or document.")
         .Add(
             "search", OptionTypes.AnyText, s => s.Search, (s, v) => s.Search = v,
-            "Only rows whose name contains this text. For agents and tunnels, it also searches CLUSTER/NAMESPACE. "
+            "Only rows whose name contains this text. For agents and tunnels, it also searches CLUSTER/NAMESPACE, and cluster=NAME selects one cluster. "
             + "For connections, it searches the subject, the destination and the client's address.")
         .Add("zone", OptionTypes.AnyText, s => s.Zone, (s, v) => s.Zone = v, "Only servers, agents or tunnels in this availability zone.")
         .Add("protocol", Words("http", "h2c", "tcp"), s => s.Protocol, (s, v) => s.Protocol = v, "Only endpoints of this protocol.")
         .Add(
-            "state", Words("healthy", "degraded", "failing", "unavailable", "unhealthy", "offline", "connected", "suspended"),
-            s => s.State, (s, v) => s.State = v, "Only endpoints or customers in this state. 'unhealthy' matches any problem.")
+            "state", Words("healthy", "degraded", "failing", "unavailable", "unhealthy", "offline", "connected", "suspended", "invalid"),
+            s => s.State, (s, v) => s.State = v, "Only endpoints, workload clusters or customers in this state. 'unhealthy' matches any problem.")
         .Add("customer", OptionTypes.AnyText, s => s.Customer, (s, v) => s.Customer = v, "Only agents, events or connections of this customer.")
         .Add("level", Words("info", "warning", "error"), s => s.Level, (s, v) => s.Level = v, "Only events of at least this severity.")
         .Add("holder", OptionTypes.AnyText, s => s.Holder, (s, v) => s.Holder = v, "Only endpoints with an upstream on this server (node ID).")

@@ -40,6 +40,19 @@ internal static class FleetColumns
         new("REASON", c => c.Reason ?? (c.Warnings is [var first, ..] ? first.Reason : "")) { Least = 30 },
     ];
 
+    public static IReadOnlyList<Column<WorkloadClusterStatus>> Clusters(DateTimeOffset now) =>
+    [
+        new("CLUSTER", c => c.Name) { Least = 24 },
+        new("STATE", c => c.State) { Colour = StatusColumns.ColourOf },
+        new("FOR", c => Age(now, c.Since)) { IsNumber = true },
+        new("AGENTS", c => ConsoleText.Number(c.Agents)) { IsNumber = true, Rank = 1 },
+        new("ENDPOINTS", c => ConsoleText.Number(c.EndpointCount)) { IsNumber = true, Rank = 2 },
+        new("SOFTWARE", c => string.Join(',', c.Software)) { Least = 17, Rank = 3 },
+        new("SINCE", c => ConsoleText.Time(c.Since)) { IsWide = true },
+        new("SOURCE", c => c.Source) { IsWide = true },
+        new("REASON", c => $"{c.Reason} {c.Warning}".Trim()) { Least = 30, IsWhole = true },
+    ];
+
     public static IReadOnlyList<Column<PermittedEndpoint>> PermittedEndpoints { get; } =
     [
         new("ENDPOINT", e => e.Id) { Least = 24 },
@@ -88,7 +101,7 @@ internal static class FleetColumns
         new("NODE", e => e.Node ?? "") { Least = 12, Rank = 2 },
         new("CUSTOMER", e => e.Customer ?? "") { Least = 16, Rank = 1 },
         new("KIND", e => System.Text.Json.JsonNamingPolicy.CamelCase.ConvertName(e.Kind.ToString())) { IsWide = true },
-        new("MESSAGE", e => e.Suppressed > 0 ? $"{e.Message} (and {e.Suppressed} similar earlier events)" : e.Message) { Least = 60 },
+        new("MESSAGE", e => e.Suppressed > 0 ? $"{e.Message} (and {e.Suppressed} similar earlier events)" : e.Message) { Least = 60, IsWhole = true },
     ];
 
     public static IReadOnlyList<Column<EndpointAtNode>> EndpointByNode { get; } =

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Spectre.Console;
 
 namespace Pico.Cli.Status;
@@ -7,7 +8,7 @@ namespace Pico.Cli.Status;
 /// <param name="Width">How many columns a line has; null if it may be as long as it likes, since nobody looks at it there.</param>
 /// <param name="Height">How many lines can be seen at once; null if all.</param>
 /// <param name="HasColour">True if colours are understood, and wanted.</param>
-internal sealed record Screen(TextWriter Out, int? Width, int? Height, bool HasColour)
+internal sealed partial record Screen(TextWriter Out, int? Width, int? Height, bool HasColour)
 {
     // Wider than any table; lines are trimmed.
     private const int Unlimited = 100_000;
@@ -42,4 +43,20 @@ internal sealed record Screen(TextWriter Out, int? Width, int? Height, bool HasC
 
     /// <summary>The same without width: for what is wanted whole.</summary>
     public Screen Wide() => this with { Width = null };
+
+    /// <summary>The first of <paramref name="lines"/> that fit above the cursor. A line that wraps takes several rows.</summary>
+    public IEnumerable<string> TakeVisible(IEnumerable<string> lines)
+    {
+        var rows = 0;
+        foreach (var line in lines)
+        {
+            rows += 1 + (Math.Max(0, Colours().Replace(line, "").Length - 1) / (Width ?? Unlimited));
+            if (rows >= Height)
+                yield break;
+            yield return line;
+        }
+    }
+
+    [GeneratedRegex(@"\e\[[\d;]*m")]
+    private static partial Regex Colours();
 }

@@ -126,7 +126,7 @@ internal static class StatusColumns
     {
         "healthy" or "ready" or "open" or "alive" or "up" or "listening" or "connected" => Color.Green,
         "degraded" or "draining" or "starting" or "suspect" or "leaving" or "closed" or "refusing" or "resuming" or "silent" or "warning" => Color.Yellow,
-        "failing" or "unavailable" or "failed" or "dead" or "ejected" or "down" or "offline" or "differs" => Color.Red,
+        "failing" or "unavailable" or "failed" or "dead" or "ejected" or "down" or "offline" or "differs" or "invalid" => Color.Red,
         _ => null,
     };
 

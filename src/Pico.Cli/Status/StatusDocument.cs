@@ -13,7 +13,7 @@ internal static class StatusDocument
     public static IReadOnlyList<JsonNode>? ItemsOf(StatusSection section, JsonNode page) => section switch
     {
         StatusSection.Nodes or StatusSection.Endpoints or StatusSection.Tunnels or StatusSection.Ports
-            or StatusSection.Customers or StatusSection.Agents or StatusSection.Events or StatusSection.Connections =>
+            or StatusSection.Customers or StatusSection.Agents or StatusSection.Events or StatusSection.Connections or StatusSection.Clusters =>
             [.. page["items"]!.AsArray().Select(i => i!.DeepClone())],
         StatusSection.Upstreams => [.. page["items"]!.AsArray().SelectMany(e => Upstreams(e!))],
         _ => null,

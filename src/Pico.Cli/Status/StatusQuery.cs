@@ -29,6 +29,7 @@ internal sealed class StatusQuery(StatusSettings settings)
         StatusSection.Ports => "/status/ports",
         StatusSection.Gossip => "/status/gossip",
         StatusSection.Customers or StatusSection.Customer => "/status/customers",
+        StatusSection.Clusters => "/status/clusters",
         StatusSection.Agents => "/status/agents",
         StatusSection.Events => "/status/events",
         StatusSection.Connections => "/status/connections",
@@ -37,7 +38,7 @@ internal sealed class StatusQuery(StatusSettings settings)
 
     /// <summary>True if the answer is pages of things.</summary>
     public bool IsPaged => settings.Section is StatusSection.Endpoints or StatusSection.Upstreams or StatusSection.Tunnels
-        or StatusSection.Customers or StatusSection.Agents or StatusSection.Events or StatusSection.Connections;
+        or StatusSection.Customers or StatusSection.Agents or StatusSection.Events or StatusSection.Connections or StatusSection.Clusters;
 
     /// <summary>What the overview's tables ask: what is not well comes first.</summary>
     public string Overview => $"{At(InOverview)}&sort=state";
@@ -48,6 +49,7 @@ internal sealed class StatusQuery(StatusSettings settings)
         StatusSection.Endpoints or StatusSection.Upstreams => ["search", "protocol", "state", "holder", "sort"],
         StatusSection.Tunnels => ["search", "zone", "endpoint"],
         StatusSection.Customers => ["search", "state", "cause", "selector", "sort"],
+        StatusSection.Clusters => ["search", "state"],
         StatusSection.Agents => ["search", "customer", "zone", "endpoint"],
         StatusSection.Events => ["search", "customer", "level"],
         StatusSection.Connections => ["subject", "endpoint", "customer", "search"],

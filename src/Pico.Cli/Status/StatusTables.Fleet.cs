@@ -37,6 +37,13 @@ internal sealed partial class StatusTables
         screen.Out.WriteLine();
     }
 
+    private void Clusters(StatusPage<WorkloadClusterStatus> page)
+    {
+        Page(FleetColumns.Clusters(Now), page);
+        if (page.Continue is null && page.Items.FirstOrDefault(static cluster => cluster.Agents > 0) is { } example)
+            screen.Out.WriteLine($"For a cluster's agents: pico status agents --search cluster={ConsoleText.Printable(example.Name)}");
+    }
+
     private void Customer(CustomerStatus customer)
     {
         Facts(

@@ -43,6 +43,9 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
             case StatusSection.Gossip:
                 Gossip(Read(answer, StatusJson.Default.GossipStatus));
                 break;
+            case StatusSection.Clusters:
+                Clusters(Read(answer, StatusJson.Default.StatusPageWorkloadClusterStatus));
+                break;
             case StatusSection.Customers:
                 Page(FleetColumns.Customers(Now, Sort), Read(answer, StatusJson.Default.StatusPageCustomerStatus));
                 break;
@@ -103,6 +106,10 @@ internal sealed partial class StatusTables(Screen screen, bool isWide, TimeProvi
         Facts(
             ("node", $"{status.Node}, {ConsoleText.Time(status.At)}"),
             ("traffic", $"{ConsoleText.Figure(totals.RequestsPerSecond)} requests/s, {ConsoleText.Figure(totals.ErrorsPerSecond)} errors/s, {totals.RequestsInFlight} in flight, {totals.ClientConnections} client connections"),
+            ("clusters", cluster is { WorkloadClusters: > 0 }
+                ? $"{cluster.WorkloadClusters}, of which {cluster.WorkloadClustersOffline} offline, {cluster.WorkloadClustersInvalid} invalid: "
+                    + "pico status clusters"
+                : ""),
             ("customers", cluster is { Customers: > 0 }
                 ? $"{cluster.Customers}, of which {cluster.CustomersOffline} offline, {cluster.CustomersDegraded} degraded"
                 : ""),

@@ -78,7 +78,7 @@ internal sealed class StatusWatch(AdminClient client, StatusSettings settings, S
         if (Redraws)
         {
             // Over the old, line by line: clearing it first would flicker.
-            var lines = text.TrimEnd().Split('\n').Take(screen.Height!.Value - 1);
+            var lines = screen.TakeVisible(text.TrimEnd().Split('\n'));
             screen.Out.Write(Home + string.Join(ClearLine + "\n", lines) + ClearLine + "\n" + ClearBelow);
         }
         else

@@ -22,6 +22,7 @@ internal static class StatusVerb
             Examples =
             [
                 ("An overview, from the server on this host", "pico status"),
+                ("Which workload clusters are offline or invalid?", "pico status clusters --state unhealthy"),
                 ("Who is offline, since when, and why?", "pico status customers --state offline"),
                 ("The ten customers with the most traffic", "pico status customers --sort traffic | head -11"),
                 ("Whose agents are older than the servers?", "pico status customers --cause old_agent --sort version"),
@@ -42,8 +43,8 @@ internal static class StatusVerb
         RunAsync)
         .Argument(
             "what", StatusSettings.Sections, s => s.Section, (s, v) => s.Section = v,
-            "One of: customers, customer NAME, agents, connections, events, nodes, endpoints, endpoint ID, upstreams, tunnels, ports, gossip, "
-            + "or all (the default overview).",
+            "One of: clusters, customers, customer NAME, agents, connections, events, servers (or nodes), endpoints, endpoint ID, upstreams, tunnels, "
+            + "ports, gossip, or all (the default overview).",
             required: false)
         .Argument("id", OptionTypes.AnyText, s => s.Id, (s, v) => s.Id = v, "The endpoint ID ('status endpoint') "
             + "or customer name ('status customer').", required: false)

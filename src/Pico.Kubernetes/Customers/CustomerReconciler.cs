@@ -94,7 +94,10 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
     private TimeSpan? UntilNextExpiry(PicoCustomer customer)
     {
         var now = time.GetUtcNow();
-        return customer.Record.Credentials.Select(credential => credential.Expires - now).Where(left => left > TimeSpan.Zero && left < LongestWait).Min();
+        var inUse = ExpiringCredential.Of(customer.Record, view.Remote.Survey.PresenceOf(customer.Key.Name));
+        var untilWarnings = inUse.Select(credential => (TimeSpan?)credential.UntilDue(now));
+        var untilExpiries = customer.Record.Credentials.Select(credential => credential.Expires - now);
+        return untilExpiries.Concat(untilWarnings).Where(left => left > TimeSpan.Zero && left < LongestWait).Min();
     }
 
     // Customers come by the thousand, so a new one gets no Event until an agent connects or something is wrong.

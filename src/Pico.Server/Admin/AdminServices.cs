@@ -35,6 +35,7 @@ internal static class AdminServices
     {
         services.AddMetrics();
         services.AddSingleton<ServerMetrics>().AddSingleton<NodeMetrics>().AddSingleton<CustomerMetrics>().AddSingleton<HealthMetrics>();
+        services.AddSingleton<OwnWorkloadClusters>().AddSingleton<WorkloadClusterPages>().AddSingleton<WorkloadClusterMetrics>();
         services.AddSingleton<EventLog>().AddSingleton<EventSources>();
         services
             .AddSingleton<NodeReporter>()
@@ -50,6 +51,7 @@ internal static class AdminServices
             .AddSingleton<AgentHistory>()
             .AddSingleton<OwnCustomers>()
             .AddSingleton<OwnCertificates>()
+            .AddSingleton<OwnCredentials>()
             .AddSingleton<OwnLists>()
             .AddSingleton<OwnSetup>()
             .AddSingleton<OwnReport>()

@@ -156,6 +156,7 @@ internal static class ServerComposition
         services.GetRequiredService<NodeMetrics>();
         services.GetRequiredService<CustomerMetrics>();
         services.GetRequiredService<HealthMetrics>();
+        services.GetRequiredService<WorkloadClusterMetrics>();
         services.GetRequiredService<UpstreamMetrics>();
         services.GetRequiredService<TcpSeries>();
         services.GetRequiredService<AuthMetrics>();

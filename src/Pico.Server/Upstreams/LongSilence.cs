@@ -5,7 +5,7 @@ namespace Pico.Server.Upstreams;
 /// <summary>Notices when a tunnel has been silent for <see cref="PresentAgent.UnresponsiveAfter"/>. Only a silent tunnel has a timer. Any thread.</summary>
 internal sealed class LongSilence
 {
-    private TaskCompletionSource? _silence; // completes when the present silence ends; null while the agent answers
+    private TaskCompletionSource? _silence; // completes when the present silence ends, and has its start as state; null while the agent answers
     private volatile TaskCompletionSource? _lastLong;
 
     /// <summary>Raised when <see cref="IsReached"/> may have changed.</summary>
@@ -14,10 +14,13 @@ internal sealed class LongSilence
     /// <summary>True once the silence has lasted <c>UnresponsiveAfter</c>, until the agent answers.</summary>
     public bool IsReached => _lastLong is { Task.IsCompleted: false };
 
+    /// <summary>When the present silence was noticed, however short it is; null while the agent answers.</summary>
+    public DateTimeOffset? Since => (DateTimeOffset?)Volatile.Read(ref _silence)?.Task.AsyncState;
+
     /// <summary>Records the tunnel's state. A silent tunnel that then loses its connection is still in the same silence.</summary>
     public void Record(bool isSilent, TimeProvider time)
     {
-        var silence = isSilent ? new TaskCompletionSource() : null;
+        var silence = isSilent ? new TaskCompletionSource(state: time.GetUtcNow()) : null;
         if (silence is null)
         {
             Interlocked.Exchange(ref _silence, null)?.SetResult();

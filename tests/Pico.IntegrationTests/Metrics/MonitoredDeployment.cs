@@ -42,7 +42,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
             return; // the tests say so
         string[] hosts = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"];
         var (proxy, upstream, admin, gossip, tls) = (Ports.Free(), Ports.Free(), Ports.Free(), Ports.Free(), Ports.Free());
-        var agents = Enumerable.Range(0, 3).Select(_ => Ports.Free()).ToArray();
+        var agents = Enumerable.Range(0, 4).Select(_ => Ports.Free()).ToArray();
         var controllers = Enumerable.Range(0, 2).Select(_ => Ports.Free()).ToArray();
         var webhook = Ports.Free();
         Prometheus = await PrometheusProcess.StartAsync(
@@ -63,8 +63,14 @@ public sealed class MonitoredDeployment : IAsyncLifetime
             {apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {name: quiet}, spec: {endpoints: [{name: db}] } }
             ---
             {apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {name: twin},
-              spec: {credentials: [{sha256: '{{CustomerSecret.Hash(secret)}}'}], endpoints: [{name: web}] } }
+              spec: {credentials: [{sha256: '{{CustomerSecret.Hash(secret)}}', expires: '{{TimeProvider.System.GetUtcNow().AddDays(1):s}}Z'}],
+                endpoints: [{name: web}] } }
             """);
+        using var store = new TokenIssuer("store");
+        var clusters = $$"""
+            [{"name": "store", "jwks-file": "{{_folder.Write("store.json", TokenIssuer.Jwks(store))}}", "namespaces": {"shop": ["obs-web"]} },
+             {"name": "keyless", "jwks-file": "{{_folder.File("missing.json")}}", "namespaces": {"shop": ["obs-web"]} }]
+            """;
         string[] neglect =
         [
             .. EndingCertificate.Options(_folder, "proxy", days: -1), .. EndingCertificate.Options(_folder, "upstream", days: 5),
@@ -75,15 +81,14 @@ public sealed class MonitoredDeployment : IAsyncLifetime
             ServerAddresses.Of(host, proxy, upstream, admin),
             new Surroundings { Host = host },
             ["--node-id", $"node-{i + 1}", "--cluster.bind-addr", $"{host}:{gossip}", "--cluster.key", key, "--upstream.auth.jwks-file", keys, "--proxy.max-request-head-size", "8KiB",
-            "--upstream.auth.customers-file", customers,
+            "--upstream.auth.customers-file", customers, "--upstream.auth.issuers", clusters,
             "--grace-period", "10m", "--proxy.restart-wait", "0", "--cluster.zone", "here", "--proxy.tls-passthrough-bind-addr", $"{host}:{tls}",
             .. i < 3 ? new[] { "--cluster.join", $"{hosts[0]}:{gossip}" }
                 : ["--cluster.join", $"127.0.0.5:{gossip}", "--cluster.join-timeout", "1h", .. neglect]]))).ToArray();
         await StartControllersAsync(controllers, webhook);
         await WaitForAsync("three nodes are a cluster", "sum(pico_node_ready) == 3 and sum(pico_cluster_peers == 2) == 6");
 
-        // The token that is about to expire goes to the agent that is killed, so that no other loses its tunnels to a slow machine.
-        var (token, ending) = (issuer.Mint(TimeSpan.FromHours(1), "obs-*"), issuer.Mint(TimeSpan.FromSeconds(299), "obs-*"));
+        var token = issuer.Mint(TimeSpan.FromHours(1), "obs-*");
         var (dead, flappy) = (Ports.Free(), Ports.Free());
         var web = Keep(await WebService.StartAsync(Map));
         var tcp = Keep(RawService.Start(static connection => connection.ReadHeadAsync()));
@@ -94,7 +99,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         Keep(Agent(agents[0], nodes[0].Upstream, endpoints, "--connections", "1", "--token", token));
         var lost = Keep(Agent(
             agents[1], nodes[1].Upstream, $"obs-dead/http://127.0.0.1:{dead},obs-held/tcp://127.0.0.1:{silent.Port}",
-            "--connections", "4", "--token", ending, "--reconnect.min-delay", "100ms", "--reconnect.max-delay", "200ms"));
+            "--connections", "4", "--token", token, "--reconnect.min-delay", "100ms", "--reconnect.max-delay", "200ms"));
         Keep(Agent(agents[2], nodes[2].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", token));
         await WaitForAsync("everything is registered", $"min(pico_agent_registrations{{instance=\"127.0.0.1:{agents[0]}\"}} == 5) and on () sum(pico_tunnels{{instance=\"{hosts[1]}:{admin}\"}}) == 4 and on () sum(pico_tunnels{{instance=\"{hosts[2]}:{admin}\"}}) >= 1");
 
@@ -104,7 +109,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         await WaitForAsync("an upstream is left out", "sum(pico_upstream_ejections_total{endpoint=\"obs-flappy\"}) > 0");
         Keep(RawService.Start(Answer, flappy));
         await WaitForAsync("streams are refused to other nodes", "sum(pico_relays_refused_total) > 0 and sum(pico_request_retries_total) > 0");
-        await WaitForAsync("a connection can be cut", "pico_endpoint_in_flight{endpoint=\"obs-held\"} > 0 and on () pico_agent_token_remaining_seconds < 300");
+        await WaitForAsync("a connection can be cut", "pico_endpoint_in_flight{endpoint=\"obs-held\"} > 0");
 
         nodes[2].Process.Signal(Sigkill);
         lost.Signal(Sigkill);
@@ -123,6 +128,10 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         var guest = Keep(Agent(port, nodes[0].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", token));
         await guest.WaitUntilAsync("it is ready", cancel => Readiness.IsOkAsync(new($"http://127.0.0.1:{port}/ready"), cancel), Patience);
         guest.Signal(Sigterm);
+
+        // Nobody renews the token of this workload cluster's only agent.
+        var ending = store.MintForAccount("shop", "web", lifetime: TimeSpan.FromSeconds(10));
+        Keep(Agent(agents[3], nodes[0].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", ending));
 
         await WaitForAsync("the fourth node has read its list", $"pico_node_info{{instance=\"{hosts[3]}:{admin}\"}}");
         File.Delete(_folder.File("revoked"));

@@ -21,6 +21,7 @@ public sealed class FirstScreenTests(Browser browser)
         await status.ShowsAsync("#customers tbody tr:first-child[data-state=connected]", BackgroundProcess.StartPatience);
 
         await Eventually.TrueAsync("the tab counts all tunnels", BackgroundProcess.StartPatience, _ => page.EvaluateAsync<bool>(TunnelCountsAgree));
+        Assert.False(await page.IsVisibleAsync("#tab-clusters") || await page.IsVisibleAsync(".total:has-text('Clusters')"));
         var border = await page.Locator("#lists").EvaluateAsync<string>("panel => getComputedStyle(panel).borderTopColor");
         Assert.Equal(border, await page.Locator(".spark.bad polyline").EvaluateAsync<string>("line => getComputedStyle(line).stroke"));
 

@@ -45,36 +45,46 @@ public sealed class PicturesTests(Browser browser)
     }
 
     [Fact]
-    public async Task Picture_OfPodsInTwoClusters_ShowsWhereEachRuns()
+    public async Task Pictures_OfPodsInThreeClusters_ShowWhereEachRuns_AndTheClusterThatIsOffline()
     {
-        using var folder = new TempFolder();
-        using var berlin = new TokenIssuer("berlin");
-        using var lisbon = new TokenIssuer("lisbon");
-        await using var nginx = await NginxService.StartAsync("location / { return 200 ok; }");
-        await using var server = await ServerProcess.StartAsync(
-            "--node-id", "pico-0", "--upstream.auth.issuers", $"[{Issuer("berlin", berlin)},{Issuer("lisbon", lisbon)}]");
-        await using var first = await StartPodAsync("orders-dbfcb5578-chh24", berlin, "shop");
-        await using var second = await StartPodAsync("orders-dbfcb5578-x7k2p", berlin, "shop");
-        await using var third = await StartPodAsync("orders-6c9f7d4b8-m4wzq", lisbon, "shop");
-        await using var fourth = await StartPodAsync("stock-7b5d86c9f-t9nqg", lisbon, "warehouse");
-        await using var page = await browser.OpenAsync(server.Admin, ColorScheme.Light, Width, Height);
+        await using var fleet = new WorkloadFleet();
+        Array.ForEach(["berlin", "lisbon", "oslo"], name => fleet.Apply(name));
+        await fleet.StartAsync(servers: 3);
+        await fleet.ConnectAsync("berlin", "catalog-dbfcb5578-chh24", "catalog");
+        await fleet.ConnectAsync("berlin", "catalog-dbfcb5578-x7k2p", "catalog");
+        await fleet.ConnectAsync("lisbon", "catalog-6c9f7d4b8-m4wzq", "catalog");
+        await fleet.ConnectAsync("lisbon", "stock-7b5d86c9f-t9nqg", "lisbon-stock", "warehouse");
+        await fleet.ConnectAsync("oslo", "orders-58d4c7f6b-r2vjd", "oslo-orders");
+        using var http = new HttpClient { DefaultRequestHeaders = { { "x-pico-endpoint", "catalog" } } };
+        await using var load = SteadyLoad.Start(perSecond: 40, number => http.GetStringAsync(fleet.Servers[number % 3].Proxy), maxOpen: 8);
+        await using var page = await browser.OpenAsync(fleet.Servers[0].Admin, ColorScheme.Light, Width, Height);
 
-        await page.Page.ClickAsync("#endpoints .link:text-is('orders')");
+        await page.Page.ClickAsync("#clusters a:text-is('catalog') >> nth=0");
         await page.ShowsAsync("#details dd:text-is('berlin with 2 agents, lisbon with 1 agent')", Patience);
         await page.ShowsAsync("#details .agents td:has-text('cluster lisbon')", Patience);
-        await TakeAsync(page, "status-clusters.png");
         await page.Page.ClickAsync("#details-close");
-        await page.Page.ClickAsync("#tab-agents");
-        await page.ShowsAsync("#agents td:has-text('lisbon') .sub:text-is('warehouse')", Patience);
+        await page.Page.ClickAsync("#clusters tr:has-text('oslo') a:text-is('1 agent')");
+        await page.ShowsAsync("#agents tbody tr:only-child:has-text('r2vjd')", Patience);
         await page.Page.FillAsync("#search", "lisbon/shop");
         await page.ShowsAsync("#agents tbody tr:only-child:has-text('m4wzq')", Patience);
+        await page.Page.FillAsync("#search", "");
+        await page.Page.ClickAsync("#tab-agents");
+        await page.ShowsAsync("#agents td:has-text('lisbon') .sub:text-is('warehouse')", Patience);
+        if (Kept is not null)
+            await Task.Delay(History, TimeProvider.System, TestContext.Current.CancellationToken);
+        await TakeAsync(page, "status-pods.png");
+
+        await fleet.StopAsync("oslo");
+        await page.Page.ClickAsync("#problem-list li:only-child a:text-is('oslo')");
+        await page.ShowsAsync("#clusters tr[data-state=offline]:only-child", Patience);
+        await page.Page.ClickAsync("#tab-clusters");
+        await page.ShowsAsync("#clusters tr[data-state=connected]:nth-child(3)", Patience);
+        await TakeAsync(page, "status-clusters.png");
+        await page.Page.SetViewportSizeAsync(390, Height);
+        Assert.True(await page.Page.EvaluateAsync<bool>("() => document.documentElement.scrollWidth <= innerWidth"));
+        await page.Page.ScreenshotAsync(new() { Path = "/tmp/v-phone.png", FullPage = true }); // LOOK
+        await page.AssertIsAccessibleAsync("clusters on a phone");
         page.AssertIsClean();
-
-        string Issuer(string name, TokenIssuer keys) =>
-            $$$"""{"name":"{{{name}}}","jwks-file":"{{{folder.Write(name, TokenIssuer.Jwks(keys))}}}","namespaces":{"*":["orders","stock"]}}""";
-
-        Task<AgentProcess> StartPodAsync(string pod, TokenIssuer cluster, string @namespace) => AgentProcess.StartAsync(
-            server.Upstream, $"{pod.Split('-')[0]}/{nginx.Port}", "--name", pod, "--token", cluster.MintForAccount(@namespace, "default"));
     }
 
     private static Task<byte[]> TakeAsync(StatusPage page, string name) =>

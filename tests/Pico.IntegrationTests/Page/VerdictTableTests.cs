@@ -31,6 +31,10 @@ public sealed class VerdictTableTests(Browser browser)
         },
         new("token", (s, n) => s.Connect(n, s.Nodes[0].Upstream, byToken: true).WhenReady, "connected", "served_by_token", "1/1", "served with a token",
             $"{Ready} ServedByToken") { NeedsNewController = true },
+        new("late", UseExpiringSecretAsync, "connected", "credential_expiring", "1/1", "credential expiring", $"{Ready} CredentialExpiring")
+        {
+            NeedsNewController = true,
+        },
         new("cloned", CloneAsync, "connected", "cloned_agent", "1/1", "cloned agent", $"{Ready} ClonedAgent") { NeedsNewController = true },
         new("old", LaunchOldAsync, "connected", "old_agent", "1/1", "old agent", $"{Ready} OldAgent") { NeedsNewController = true },
         new("resumed", ResumeAsync, "offline", "record_changed", "0/1", "suspension was lifted", "Connected=False NotConnected 0/1 NotConnected")
@@ -109,6 +113,13 @@ public sealed class VerdictTableTests(Browser browser)
             scene.Put(row.Name);
         await scene.StartAsync(secondNode, controller);
         await Task.WhenAll(Customers.Select(row => row.Arrange(scene, row.Name))).WaitAsync(Patience, TestContext.Current.CancellationToken);
+    }
+
+    // The warning begins after the agent has connected, with no event to announce it.
+    private static Task UseExpiringSecretAsync(VerdictScene scene, string name)
+    {
+        scene.Put(name, credential: $"expires: '{TimeProvider.System.GetUtcNow().AddDays(3).AddSeconds(20):s}Z'");
+        return scene.Connect(name, scene.Nodes[0].Upstream).WhenReady;
     }
 
     private static async Task AssertRoutesAsync(VerdictScene scene, int node)

@@ -47,6 +47,7 @@ internal static partial class RunbookParts
 
         // Prometheus puts a label's value there. The manual writes a placeholder in capitals.
         return Label().Replace(text.ToString(), label => label.Groups["name"].Value.ToUpperInvariant())
+            .Replace("{{ $value | humanizeDuration }}", "DURATION", StringComparison.Ordinal)
             .Replace("](runbook.md#", "](#", StringComparison.Ordinal);
     }
 

@@ -41,6 +41,11 @@ internal sealed record AdminParameter(string Name, string Summary)
         Choices = ["connected", "degraded", "offline", "suspended", Unhealthy],
     };
 
+    public static AdminParameter WorkloadClusterState { get; } = new("state", "Only workload clusters in this state. 'unhealthy' matches every problem.")
+    {
+        Choices = ["connected", "offline", "suspended", "invalid", Unhealthy],
+    };
+
     public static AdminParameter Cause { get; } = new("cause", "Only customers whose status, endpoints or warnings report this cause.")
     {
         Choices = [.. HealthCauses.OfCustomers.Select(MetricLabel.Of)],

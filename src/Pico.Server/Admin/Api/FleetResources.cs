@@ -5,7 +5,8 @@ namespace Pico.Server.Admin.Api;
 
 /// <summary>The resources of the Admin API that can show the whole cluster.</summary>
 internal sealed class FleetResources(
-    ClusterViews views, StatusReporter status, EndpointList endpoints, EndpointResource endpoint, CustomerPages customers, FleetLists lists)
+    ClusterViews views, StatusReporter status, EndpointList endpoints, EndpointResource endpoint, CustomerPages customers, WorkloadClusterPages clusters,
+    FleetLists lists)
 {
     public IReadOnlyList<AdminResource> All { get; } =
     [
@@ -21,6 +22,8 @@ internal sealed class FleetResources(
             [AdminParameter.Scope], endpoint.PrepareAsync),
         new("/status/customers", "The cluster's customers. By default, those with problems come first.", typeof(StatusPage<CustomerStatus>),
             CustomerPages.Parameters, views.Always((query, cluster) => AdminAnswer.Of(customers.List(query, cluster)))),
+        new("/status/clusters", "The workload clusters. Those with problems come first.", typeof(StatusPage<WorkloadClusterStatus>),
+            WorkloadClusterPages.Parameters, views.Always((query, view) => AdminAnswer.Of(clusters.List(query, view)))),
         .. lists.All,
     ];
 }

@@ -27,6 +27,7 @@ internal sealed class EventSources(EventLog log)
         services.GetRequiredService<AgentHistory>().Listen();
         services.GetRequiredService<ResumeTable>().OutageBegan += services.GetRequiredService<AgentHistory>().RecordOutage;
         services.GetRequiredService<OwnCustomers>().Listen();
+        services.GetRequiredService<OwnWorkloadClusters>().Listen();
         services.GetRequiredService<OwnLists>().Listen();
         var outcomes = services.GetRequiredService<TcpOutcomes>();
         services.GetRequiredService<CustomerBook>().Recreating += outcomes.Forget;
@@ -46,12 +47,15 @@ internal sealed class EventSources(EventLog log)
         services.GetRequiredService<NodeLifecycle>().DrainBegan += () => log.Add(EventKind.NodeDraining, EventLevel.Warning, node.Id, "Server is draining.");
     }
 
+    /// <summary>A refusal's reason without the address. Behind a balancer, one agent's tries come from many addresses, and would all look new.</summary>
+    public static string WithoutAddress(AgentRefusal refusal) => refusal.Why.Replace($" at {refusal.Address}:", ":", StringComparison.Ordinal);
+
     private void OnRefused(AgentRefusal refusal)
     {
         if (refusal.Untold is not { } untold)
             return;
-        // Behind a balancer, one agent's tries come from many addresses, and would all look new. The customer's status has the last address.
-        var reason = refusal.Customer.Length > 0 ? refusal.Why.Replace($" at {refusal.Address}:", ":", StringComparison.Ordinal) : refusal.Why;
+        // The customer's status has the last address.
+        var reason = refusal.Customer.Length > 0 ? WithoutAddress(refusal) : refusal.Why;
         if (log.CountIfRepeated(refusal.Who, reason, refusal.Endpoints, refusal.Customer))
             return;
         var why = untold == 0 ? reason : $"{reason} ({untold} earlier refusals were not reported.)";

@@ -4,6 +4,7 @@ using Pico.Model;
 using Pico.Model.Customers;
 using Pico.Options;
 using Pico.Server.Admin.Events;
+using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
@@ -27,7 +28,7 @@ internal sealed class AgentHistory(
     private static readonly TimeSpan StopTime = TimeSpan.FromMinutes(1);
 
     /// <summary>A refused agent tries again within this time, so an identical refusal within it counts as a retry.</summary>
-    private static readonly TimeSpan RetryTime = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan RetryTime = TimeSpan.FromMinutes(5);
 
     /// <summary>A lost tunnel is attributed to a mass disconnect unless its agent was still heard this long after the disconnect was detected.</summary>
     private static readonly TimeSpan OutageSpread = TimeSpan.FromSeconds(2);
@@ -161,7 +162,8 @@ internal sealed class AgentHistory(
         }
     }
 
-    private string ReasonOf(TunnelRecord tunnel)
+    /// <summary>Why a tunnel has ended, as a sentence.</summary>
+    public string ReasonOf(TunnelRecord tunnel)
     {
         var end = tunnel.Connection.Completion.IsCompletedSuccessfully ? tunnel.Connection.Completion.Result : null;
         return end?.Error switch
@@ -188,10 +190,15 @@ internal sealed class AgentHistory(
             ? departure with { Reason = Suspension.Lifted }
             : departure;
 
-    private Departure DepartureOf(TunnelRecord tunnel, string reason, bool isOrderly = false)
+    /// <summary>Describes a tunnel's agent as leaving now.</summary>
+    public Departure DepartureOf(TunnelRecord tunnel, string reason, bool isOrderly = false)
     {
         var agent = tunnel.Connection.Remote;
-        return new Departure(time.GetUtcNow(), reason, agent.Name, agent.Software, HostOf(tunnel.Connection.RemoteAddress)) { IsOrderly = isOrderly };
+        return new Departure(time.GetUtcNow(), reason, agent.Name, agent.Software, HostOf(tunnel.Connection.RemoteAddress))
+        {
+            IsOrderly = isOrderly,
+            Cluster = AgentOrigin.Of(tunnel.Token)?.Cluster,
+        };
     }
 
     private void OnEnded(TunnelRecord tunnel)

@@ -12,11 +12,20 @@ public sealed record ClusterSummary(
 {
     /// <summary>The number of customers with an agent older than the answering node. These are not listed as problems.</summary>
     public int CustomersWithOldAgents { get; init; }
+
+    /// <summary>How many workload clusters there are.</summary>
+    public int WorkloadClusters { get; init; }
+
+    /// <summary>How many of them are <c>offline</c> although they should be connected.</summary>
+    public int WorkloadClustersOffline { get; init; }
+
+    /// <summary>How many of them are <c>invalid</c>.</summary>
+    public int WorkloadClustersInvalid { get; init; }
 }
 
 /// <summary>One problem in the cluster. Problems of a customer's endpoints are listed under the customer.</summary>
-/// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>client</c>, <c>port</c>, <c>file</c>, <c>option</c> or <c>certificate</c>;
-/// <c>customers</c> or <c>endpoints</c> for many.</param>
+/// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>client</c>, <c>port</c>, <c>file</c>, <c>option</c>, <c>certificate</c>,
+/// <c>token</c> or <c>cluster</c> (a workload cluster); <c>clusters</c>, <c>customers</c> or <c>endpoints</c> for many.</param>
 /// <param name="Name">The subject's name, or a count for a group.</param>
 /// <param name="State">The subject's state, such as <c>offline</c>; <c>warning</c> if nothing fails yet.</param>
 /// <param name="Reason">A human-readable explanation; null if unknown.</param>

@@ -11,6 +11,10 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
 {
     public CustomerHealth Assess(CustomerRecord record, ClusterView cluster) => FactsOf(record, Look(record, cluster), cluster).Assess(time.GetUtcNow());
 
+    /// <summary>The warnings about a customer's agents; none if its record is gone.</summary>
+    public IReadOnlyList<HealthFinding> WarningsOf(CustomerPresence presence, CustomerList customers) =>
+        customers.Find(presence.Name) is { } record ? AgentWarnings.Of(record, presence, time.GetUtcNow()) : [];
+
     public CustomerStatus Describe(CustomerRecord record, ClusterView cluster)
     {
         var views = Look(record, cluster);

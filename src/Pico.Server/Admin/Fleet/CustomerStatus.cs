@@ -75,7 +75,8 @@ public sealed record PermittedEndpoint(string Id, string Protocol, bool IsPublic
 
 /// <summary>A warning about a customer or an endpoint.</summary>
 /// <param name="Cause">
-/// <c>client_not_admitted</c>, <c>connections_cut</c>, <c>not_http</c>, <c>cloned_agent</c>, <c>served_by_token</c> or <c>old_agent</c>.
+/// <c>client_not_admitted</c>, <c>connections_cut</c>, <c>not_http</c>, <c>credential_expiring</c>, <c>cloned_agent</c>,
+/// <c>served_by_token</c> or <c>old_agent</c>.
 /// </param>
 /// <param name="Reason">A human-readable explanation.</param>
 public sealed record CustomerWarning(string Cause, string Reason)

@@ -5,17 +5,19 @@ namespace Pico.Server.Admin.Fleet;
 
 /// <summary>Copies the other nodes' history of lost agents at startup, so that each outage's start and reason survive a rolling restart.</summary>
 internal sealed class Inheritance(
-    PeerReports peers, Expectations expectations, AgentHistory history, RouteTable routes, NodeLifecycle lifecycle, TimeProvider time)
+    PeerReports peers, Expectations expectations, AgentHistory history, RouteTable routes, NodeLifecycle lifecycle, OwnWorkloadClusters clusters,
+    TimeProvider time)
 {
     private const int MaxAttempts = 10;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Queries the other nodes once this node knows the routes. Does nothing if no record or port expects an endpoint.</summary>
+    /// <summary>Queries the other nodes once this node knows the routes. Does nothing if no endpoint or workload cluster is expected.</summary>
     public async Task RunAsync()
     {
         await lifecycle.TakesClients.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        if (expectations.Refresh().Count == 0)
+        clusters.RecordStart();
+        if (expectations.Refresh().Count == 0 && !clusters.Exist)
             return;
 
         // Retry, because a peer refuses the link until gossip has brought it this node's certificate.
@@ -34,6 +36,7 @@ internal sealed class Inheritance(
             history.Adopt(report);
         }
 
+        clusters.Assess(survey); // remembers what the others know
         return survey.Unanswered.Count == 0;
     }
 }

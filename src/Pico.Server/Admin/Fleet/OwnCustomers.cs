@@ -75,6 +75,7 @@ internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers,
         {
             IsSilent = tunnel.Connection.IsSilent,
             IsUnresponsive = tunnel.LongSilence.IsReached,
+            TokenExpiresAt = OwnCredentials.ExpiryOfLongLived(tunnel.Token),
         };
     }
 

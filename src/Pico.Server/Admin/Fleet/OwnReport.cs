@@ -24,6 +24,7 @@ internal sealed class OwnReport(
         return facts with
         {
             Endpoints = [.. views.Where(IsNoteworthy).Select(view => endpoints.Describe(view, mostUpstreams: 0).At(facts.Node))],
+            WorkloadClusters = setup.Clusters.Report(),
             UnreachableServices = new UnreachableServices(history, peers: []).ListHere(routes),
             Outages = [.. facts.Outages.Where(static outage => outage.WasServed || outage.LastRefusal is not null)],
             // Drop LastSeen for connected customers. It is not needed, and responses to peers have a size limit.
@@ -48,6 +49,8 @@ internal sealed class OwnReport(
             EmptyKeys = setup.Auth.EmptyKeys,
             Troubles = setup.Outcomes.Troubles,
             UnknownEndpoints = setup.Outcomes.UnknownEndpoints,
+            WorkloadAgents = setup.Clusters.ReportAgents(),
+            ExpiringTokens = [.. setup.Credentials.Due().Where(static credential => !credential.IsSecret)],
         };
     }
 
@@ -86,4 +89,5 @@ internal sealed class OwnReport(
 }
 
 /// <summary>Groups the report's sources for the operator's configuration and the outcomes of TCP connections.</summary>
-internal sealed record OwnSetup(OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes, AuthSettings Auth);
+internal sealed record OwnSetup(
+    OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes, AuthSettings Auth, OwnWorkloadClusters Clusters, OwnCredentials Credentials);

@@ -5,9 +5,11 @@ using Pico.Server.Node;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>
-/// Lists the cluster's problems in this order: nodes and files, recent outages, failing endpoints, and customers or endpoints that never connected.
+/// Lists the cluster's problems in this order: nodes and files, workload clusters, recent outages, failing endpoints,
+/// and customers or endpoints that never connected.
 /// </summary>
-internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter endpoints, IPortList ports, TimeProvider time)
+internal sealed class ProblemFinder(
+    CustomerReporter customers, EndpointReporter endpoints, OwnWorkloadClusters workloadClusters, IPortList ports, TimeProvider time)
 {
     private const int MaxProblems = 10;
 
@@ -17,15 +19,20 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
     /// <summary>
     /// The warnings that count as problems. Warnings about outdated agents, or agents that log in with tokens, are left out as intentional or too numerous.
     /// </summary>
-    public static IReadOnlyList<HealthCause> Warnings { get; } = [.. TcpWarnings.Causes, HealthCause.ClonedAgent];
+    public static IReadOnlyList<HealthCause> Warnings { get; } = [.. TcpWarnings.Causes, HealthCause.CredentialExpiring, HealthCause.ClonedAgent];
 
     /// <summary>Sums up the cluster. <paramref name="unhealthy"/> are all endpoints that are not healthy.</summary>
     public ClusterSummary Summarize(ClusterView cluster, IReadOnlyList<NodeStatus> nodes, IReadOnlyList<EndpointView> unhealthy)
     {
         var verdicts = cluster.Customers.All.Select(record => (record.Name, Health: customers.Assess(record, cluster))).ToList();
-        var ofEndpoints = unhealthy.Where(view => cluster.CustomerOf(view.Id) is null).Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
+        var workloads = new WorkloadClusterProblems(workloadClusters.Assess(cluster.Others), cluster.Snapshot);
+        var ofWorkloads = workloads.List().ToLookup(static problem => problem.State == "warning");
+        var ofEndpoints = unhealthy.Where(view => cluster.CustomerOf(view.Id) is null && !workloads.Explains(view))
+            .Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
         var byUnseen = verdicts.SelectMany(static each => Of(each.Name, each.Health)).Concat(ofEndpoints).Concat(OfConnections(cluster))
             .Concat(OfClients(cluster))
+            .Concat(OfTokens(cluster.Snapshot))
+            .Concat(ofWorkloads[true])
             .OrderBy(static problem => problem.State switch { "offline" => 0, "degraded" => 2, "warning" => 3, _ => 1 })
             .ThenByDescending(static problem => problem.Since)
             .ThenBy(static problem => problem.Name, StringComparer.Ordinal)
@@ -35,6 +42,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
             .. nodes.Select(node => Of(node, cluster)).OfType<ClusterProblem>(),
             .. ClusterHealth.Assess(cluster.Snapshot, time.GetUtcNow()).Select(Of),
             .. OfPorts(),
+            .. ofWorkloads[false],
             .. byUnseen[false],
             .. byUnseen[true].GroupBy(static problem => problem.Kind).SelectMany(Condense),
         ];
@@ -43,6 +51,9 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
         return new ClusterSummary(verdicts.Count, offline, degraded, cluster.Outages.Count, all.Count, [.. all.Take(MaxProblems)])
         {
             CustomersWithOldAgents = verdicts.Count(static each => each.Health.Warnings.Any(static warning => warning.Cause == HealthCause.OldAgent)),
+            WorkloadClusters = workloads.Total,
+            WorkloadClustersOffline = workloads.Count(WorkloadClusterState.Offline),
+            WorkloadClustersInvalid = workloads.Count(WorkloadClusterState.Invalid),
         };
     }
 
@@ -70,6 +81,16 @@ internal sealed class ProblemFinder(CustomerReporter customers, EndpointReporter
     private static IEnumerable<ClusterProblem> OfClients(ClusterView cluster) =>
         UnknownEndpointRefusals.Merge(cluster.Snapshot.Reports.SelectMany(static report => report.UnknownEndpoints ?? []))
             .Select(static refusals => new ClusterProblem("client", refusals.Client, "warning", refusals.Explain(), refusals.Since));
+
+    // A token that serves a customer's endpoints is listed under that customer.
+    private static IEnumerable<ClusterProblem> OfTokens(FleetSnapshot fleet)
+    {
+        var ofCustomers = fleet.Reports.SelectMany(static report => report.Customers)
+            .SelectMany(static customer => customer.TokenAgents ?? [], static (_, agent) => agent.Credential)
+            .ToHashSet();
+        var tokens = fleet.Reports.SelectMany(static report => report.ExpiringTokens ?? []).Where(token => !ofCustomers.Contains(token.Fingerprint));
+        return ExpiringCredential.FirstOfEachHolder(tokens).Select(static token => new ClusterProblem("token", token.Holder, "warning", token.Explain()));
+    }
 
     /// <summary>Merges the warnings of one customer or endpoint into one problem. Returns null if none is listed in <c>Warnings</c>.</summary>
     private static ClusterProblem? Join(string kind, string name, IEnumerable<HealthFinding> all)

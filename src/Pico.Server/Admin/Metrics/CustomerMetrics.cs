@@ -78,7 +78,8 @@ internal sealed class CustomerMetrics
 
     private IEnumerable<Measurement<int>> MeasureWarnings()
     {
-        var counts = _own.Presence().SelectMany(AgentWarnings.Of).CountBy(static warning => warning.Cause).ToDictionary();
+        var warnings = _own.Presence().SelectMany(presence => _reporter.WarningsOf(presence, _customers.List));
+        var counts = warnings.CountBy(static warning => warning.Cause).ToDictionary();
         return AgentWarnings.Causes.Select(cause => new Measurement<int>(counts.GetValueOrDefault(cause), MetricLabel.Of("cause", cause)));
     }
 

@@ -7,7 +7,8 @@ using Pico.Server.Node;
 namespace Pico.Server.Admin.Metrics;
 
 /// <summary>
-/// Metrics of this node's certificates and lists (customers, revoked tokens, ports). A scrape queries no other node, so alert rules must compare the nodes.
+/// Metrics of this node's certificates, expiring credentials and lists (customers, revoked tokens, ports).
+/// A scrape queries no other node, so alert rules must compare the nodes.
 /// </summary>
 internal sealed class HealthMetrics
 {
@@ -15,7 +16,7 @@ internal sealed class HealthMetrics
     private readonly OwnCertificates _certificates;
     private readonly TimeProvider _time;
 
-    public HealthMetrics(IMeterFactory meters, OwnLists lists, OwnCertificates certificates, TimeProvider time)
+    public HealthMetrics(IMeterFactory meters, OwnLists lists, OwnCertificates certificates, OwnCredentials credentials, TimeProvider time)
     {
         (_lists, _certificates, _time) = (lists, certificates, time);
         var meter = ServerMeter.Of(meters);
@@ -23,6 +24,9 @@ internal sealed class HealthMetrics
         meter.CreateObservableGauge(
             "pico.list.broken", MeasureBroken, null, "1 if the server cannot fully apply a list of customers, revoked tokens or ports.");
         meter.CreateObservableGauge("pico.list.digest", MeasureDigests, null, "Checksum of a customer or revocation list, for comparing servers; 0 if empty.");
+        meter.CreateObservableGauge(
+            SeriesLimits.PerCredential, () => credentials.Due().Select(Measure), "s",
+            "Time until a credential in use expires: a customer's secret in its last three days, or a long-lived token in its last day (first 1,000).");
     }
 
     private static KeyValuePair<string, object?> List(string name) => new("list", name);
@@ -44,6 +48,10 @@ internal sealed class HealthMetrics
         if (ClusterHealth.IngressEnd(_certificates.Seen()) is { } end)
             yield return Remaining(ClusterHealth.Ingress, end);
     }
+
+    private Measurement<double> Measure(ExpiringCredential credential) => new(
+        Math.Floor((credential.ExpiresAt - _time.GetUtcNow()).TotalSeconds),
+        new("holder", credential.Holder), new("credential", credential.IsSecret ? "secret" : "token"));
 
     private Measurement<double> Remaining(string port, DateTimeOffset end) =>
         new(Math.Floor((end - _time.GetUtcNow()).TotalSeconds), new KeyValuePair<string, object?>("port", port));

@@ -10,7 +10,7 @@ namespace Pico.Server.Admin.Metrics;
 /// Answers a scrape. OpenTelemetry's exporter never frees a set of labels, and takes no new ones once it is full. So (1) it chooses the format and
 /// writes the instruments with fixed labels, and (2) this class adds the series of the endpoints, customers and subjects that exist now.
 /// </summary>
-internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics requests, TimeProvider time)
+internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics requests, WorkloadClusterMetrics clusters, TimeProvider time)
 {
     private const string Gzip = "gzip";
     private const string EndOfOpenMetrics = "# EOF";
@@ -30,6 +30,7 @@ internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics reques
             return;
 
         var isOpenMetrics = response.ContentType?.StartsWith("application/openmetrics-text", StringComparison.Ordinal) == true;
+        await clusters.RefreshAsync(aborted);
         var lines = Collect(new SeriesText(isOpenMetrics, _startedAt)); // 2
         response.ContentLength = null;
         if (compresses)

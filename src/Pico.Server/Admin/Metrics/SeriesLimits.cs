@@ -16,6 +16,12 @@ internal static class SeriesLimits
     /// <summary>The instrument whose label names offline customers.</summary>
     public const string PerCustomer = "pico.customer.offline";
 
+    /// <summary>The instrument whose label names workload clusters. It has one series for each.</summary>
+    public const string PerWorkloadCluster = "pico.workload_cluster.state";
+
+    /// <summary>The instrument whose label names the holders of credentials that are about to expire.</summary>
+    public const string PerCredential = "pico.expiring_credential.remaining";
+
     /// <summary>How many customers' traffic a node reports: those with the most bytes.</summary>
     public const int MaxCustomers = 2000;
 
@@ -31,5 +37,6 @@ internal static class SeriesLimits
     /// <summary>True if the values of its labels come and go.</summary>
     public static bool HasChangingLabels(Instrument instrument) =>
         PerEndpoint.Contains(instrument.Name)
+        || instrument.Name is PerWorkloadCluster or PerCredential
         || instrument.Name is TokenExpiryMetrics.Name or PerCustomer or CustomerBytes or CustomerConnections or CustomerAgents;
 }

@@ -7,7 +7,7 @@ const mostEndpoints = 6;
 const soon = 14 * 86400; // a secret that ends earlier is marked
 const badges = {
   client_not_admitted: "client not allowed", connections_cut: "connections dropped", not_http: "not HTTP",
-  cloned_agent: "cloned agent", served_by_token: "served with a token", old_agent: "old agent",
+  credential_expiring: "credential expiring", cloned_agent: "cloned agent", served_by_token: "served with a token", old_agent: "old agent",
 };
 
 const columns = [

@@ -1,10 +1,11 @@
 // The page: what it follows, and who shows it.
 //
 //   /status ─▶ problems, totals, nodes, endpoints             (again when search, filter, sort or page change)
-//   /status/customers, /agents, /tunnels ─▶ the tab's list    (while it is shown)
+//   /status/clusters, /customers, /agents, /tunnels ─▶ a tab  (while it is shown)
 //   /status/events ─▶ events
 //
 // The URL says what is shown: #/customers, #/customers/acme, #/endpoints/acme-db, #/agents, #/tunnels, #/codes/upstream_timeout.
+// #/clusters/store-17 searches for that workload cluster, and #/agents/store-17 for its agents.
 
 import { agentTable } from "./agents.js";
 import { Cluster } from "./cluster.js";
@@ -22,9 +23,10 @@ import { PagedTable } from "./table.js";
 import { startTheme } from "./theme.js";
 import { Totals } from "./totals.js";
 import { tunnelTable } from "./tunnels.js";
+import { workloadTable } from "./workloads.js";
 
 const patience = 150; // after the last key of a search
-const tabs = ["customers", "agents", "endpoints", "tunnels"];
+const tabs = ["clusters", "customers", "agents", "endpoints", "tunnels"];
 
 startTheme();
 const problems = new Problems();
@@ -34,6 +36,7 @@ const details = new Details((path) => pathOf(path, scope()), () => history.pushS
 const endpoints = new Endpoints(followStatus);
 const events = new Events(find("events"));
 const lists = {
+  clusters: new PagedTable(find("clusters"), workloadTable(), { all: "There are no workload clusters.", filtered: "No matching clusters." }, followList),
   customers: new PagedTable(find("customers"), customerTable(), { all: "There are no customers.", filtered: "No matching customers." }, followList),
   agents: new PagedTable(find("agents"), agentTable(), { all: "No agent is connected.", filtered: "No matching agents." }, followList),
   tunnels: new PagedTable(find("tunnels"), tunnelTable(), { all: "No agent has a tunnel to this server.", filtered: "No matching tunnels." }, followList),
@@ -43,6 +46,7 @@ const streams = { status: () => {}, list: () => {}, events: () => {} };
 let node = ""; // whose own view is shown; empty for the cluster's
 let tab = ""; // empty until the URL or the first status decides
 let followed = ""; // the tab whose list is followed
+let linkedSearch = ""; // what the URL has put into the search field
 let shownAt = null; // when the last status came
 
 const search = () => find("search").value.trim();
@@ -78,7 +82,8 @@ function followList() {
   followed = tab || (location.hash ? "" : "customers"); // the likely tab does not wait for the first status
   const list = document.hidden ? null : lists[followed];
   const chosen = (name) => (followed === "customers" ? find(`customer-${name}`).value.trim() : "");
-  const filters = { search: search(), state: chosen("state"), cause: chosen("cause"), selector: chosen("selector") };
+  const state = followed === "clusters" ? find("cluster-state").value : chosen("state");
+  const filters = { search: search(), state, cause: chosen("cause"), selector: chosen("selector") };
   const path = list && pathOf(`status/${followed}`, { ...list.query(), ...filters, sort: chosen("sort"), node: followed === "tunnels" ? node : "" });
   // The status clears its own problem with each message, so a wrong selector is told in the list.
   const problem = (refusal) => (refusal.status === 400 ? list.refuse(refusal.message) : refuse(refusal));
@@ -110,13 +115,15 @@ function showStatus(status, isFiltered) {
   loadCodes().catch(() => {}); // until then codes are plain text
   showProblem("");
   if (status.cluster) {
+    find("tab-clusters").hidden = !status.cluster.workloadClusters && tab !== "clusters";
+    setText(find("cluster-count"), number(status.cluster.workloadClusters ?? 0));
     find("tab-customers").hidden = status.cluster.customers === 0 && tab !== "customers";
     setText(find("customer-count"), number(status.cluster.customers));
     setText(find("announcer"), summaryOf(status.cluster, status.totals));
   }
 
   if (!tab)
-    showTab(status.cluster?.customers ? "customers" : "endpoints");
+    showTab(firstTab(status.cluster));
   for (const view of [problems, totals, cluster])
     view.update(status);
   endpoints.update(status, isFiltered);
@@ -131,6 +138,12 @@ function showStatus(status, isFiltered) {
   showNodes(status);
   const count = status.cluster?.problemCount ?? status.totals.endpointsFailing;
   document.title = `${count ? `(${count}) ` : ""}Pico ${node}`;
+}
+
+function firstTab(summary) {
+  if (summary?.customers)
+    return "customers";
+  return summary?.workloadClusters ? "clusters" : "endpoints";
 }
 
 // Without a fresh status the page must not say that anything is well. The lists stay, in grey, because they are the last that is known.
@@ -204,12 +217,26 @@ function showTab(name) {
 // Shows what the URL names. A dialog opens over the tab that is shown already.
 function route() {
   const [, list, name] = location.hash.match(/^#\/([a-z]+)(?:\/([\w.-]+))?$/) ?? [];
-  if (tabs.includes(list) && (!name || !tab))
+  const searches = name ? { clusters: name, agents: `cluster=${name}` } : {};
+  if (tabs.includes(list) && (!name || !tab || searches[list])) {
     showTab(list);
+    linkSearch(searches[list] ?? "");
+  }
+
   if (name && ["customers", "endpoints", "codes"].includes(list))
     details.open(list, name);
   else
     details.close();
+}
+
+// A search that a link has set ends with that link. One that was typed stays.
+function linkSearch(text) {
+  const isTyped = search() !== linkedSearch;
+  linkedSearch = text;
+  if (search() === text || (isTyped && !text))
+    return;
+  find("search").value = text;
+  followLists();
 }
 
 function chooseTab(name) {
@@ -222,7 +249,7 @@ find("search").addEventListener("input", () => {
   clearTimeout(typing);
   typing = setTimeout(followLists, patience);
 });
-for (const id of ["state", "protocol", "customer-state", "customer-cause", "customer-selector", "customer-sort"])
+for (const id of ["state", "protocol", "cluster-state", "customer-state", "customer-cause", "customer-selector", "customer-sort"])
   find(id).addEventListener("change", followLists);
 for (const name of tabs) {
   find(`tab-${name}`).addEventListener("click", () => chooseTab(name));

@@ -2,7 +2,7 @@ import { find, KeyedList, make, setAttribute, setChildren, setText } from "./dom
 import { counted, number } from "./format.js";
 import { age, explained, headline, linkTo, tag } from "./parts.js";
 
-const lists = { customer: "customers", endpoint: "endpoints", port: "endpoints" };
+const lists = { cluster: "clusters", customer: "customers", endpoint: "endpoints", port: "endpoints" };
 
 const keyOf = ({ kind, name, reason, state }) => `${kind} ${name} ${kind === "port" ? reason : state}`;
 
@@ -40,7 +40,12 @@ export function summaryOf(cluster, totals) {
     return "Everything is healthy";
   if (cluster.problemCount === 0)
     return `Everything is healthy. ${cluster.customers ? "No customer has an active endpoint" : "No agent has registered an endpoint yet"}`;
-  const groups = (cluster.customers
+  const ofClusters = [
+    [cluster.workloadClustersOffline, "cluster is offline", "clusters are offline", "cluster", ["offline"]],
+    [cluster.workloadClustersInvalid, "cluster is invalid", "clusters are invalid", "cluster", ["invalid"]],
+  ].filter(([count]) => count);
+  // The counts of endpoints include those of offline clusters, which are no problems of their own.
+  const groups = ofClusters.concat(cluster.customers || ofClusters.length
     ? [
       [cluster.customersOffline, "customer is offline", "customers are offline", "customer", ["offline"]],
       [cluster.customersDegraded, "customer is degraded", "customers are degraded", "customer", ["degraded"]],

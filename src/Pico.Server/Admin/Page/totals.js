@@ -12,11 +12,11 @@ export class Totals {
   constructor() {
     const parent = find("totals");
     for (const [key, name, spark] of [
-      ["customers", "Customers", null], ["endpoints", "Endpoints", null], ["nodes", "Servers", null],
+      ["clusters", "Clusters", null], ["customers", "Customers", null], ["endpoints", "Endpoints", null], ["nodes", "Servers", null],
       ["rate", "Requests/s", ""], ["errors", "Errors", "bad"], ["flight", "In flight", ""]]) {
       const box = { value: make("span", { class: "value", text: "–" }), note: make("span", { class: "note" }), spark: spark === null ? null : new Spark(spark) };
       box.element = make("div", { class: "total" }, make("span", { class: "name", text: name }), box.value, ...(box.spark ? [box.spark.element] : []), box.note);
-      box.element.hidden = key === "customers";
+      box.element.hidden = key === "clusters" || key === "customers";
       parent.append(box.element);
       this.#boxes[key] = box;
     }
@@ -24,6 +24,12 @@ export class Totals {
 
   update(status) {
     const { totals, nodes, cluster } = status;
+    this.#boxes.clusters.element.hidden = !cluster?.workloadClusters;
+    if (cluster?.workloadClusters) {
+      const note = listOf({ offline: cluster.workloadClustersOffline, invalid: cluster.workloadClustersInvalid });
+      this.#set("clusters", number(cluster.workloadClusters), note || "no outages", null, note ? "bad" : "");
+    }
+
     this.#boxes.customers.element.hidden = !cluster?.customers;
     if (cluster) {
       const { customersOffline: offline, customersDegraded: degraded, customersWithOldAgents: old } = cluster;

@@ -18,6 +18,8 @@ internal readonly record struct AgentOrigin(string Cluster, string Namespace)
         return new(token.Issuer, token.Account.Split('/')[0]);
     }
 
-    /// <summary>True if <c>CLUSTER/NAMESPACE</c> contains <paramref name="search"/>, in either case.</summary>
-    public bool Matches(string search) => $"{Cluster}/{Namespace}".Contains(search, StringComparison.OrdinalIgnoreCase);
+    /// <summary>True if <c>CLUSTER/NAMESPACE</c> contains <paramref name="search"/>, or the search is <c>cluster=CLUSTER</c>, in either case.</summary>
+    public bool Matches(string search) =>
+        search.Equals($"cluster={Cluster}", StringComparison.OrdinalIgnoreCase)
+        || $"{Cluster}/{Namespace}".Contains(search, StringComparison.OrdinalIgnoreCase);
 }

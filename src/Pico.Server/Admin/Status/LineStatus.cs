@@ -3,7 +3,7 @@ using Pico.Tunnel.Lines;
 namespace Pico.Server.Admin.Status;
 
 /// <summary>One direction of a tunnel's TCP connection, as its sender's kernel sees it.</summary>
-/// <param name="BytesPerSecond">The throughput when the connection was last busy.</param>
+/// <param name="BytesPerSecond">The throughput when the connection was last busy; 0 until the tunnel has carried enough to measure it.</param>
 /// <param name="Retransmissions">How many packets were sent again.</param>
 /// <param name="CongestionControl">The algorithm in use, such as <c>bbr</c>.</param>
 public sealed record LineStatus(long BytesPerSecond, long Retransmissions, string CongestionControl)

@@ -13,6 +13,7 @@ namespace Pico.Server.Admin.Status;
 [JsonSerializable(typeof(StatusPage<EndpointStatus>))]
 [JsonSerializable(typeof(StatusPage<TunnelStatus>))]
 [JsonSerializable(typeof(StatusPage<CustomerStatus>))]
+[JsonSerializable(typeof(StatusPage<WorkloadClusterStatus>))]
 [JsonSerializable(typeof(StatusPage<AgentStatus>))]
 [JsonSerializable(typeof(StatusPage<ConnectionStatus>))]
 [JsonSerializable(typeof(StatusPage<ServerEvent>))]

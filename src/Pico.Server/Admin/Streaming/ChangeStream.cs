@@ -9,10 +9,10 @@ using Pico.Server.Admin.Status;
 namespace Pico.Server.Admin.Streaming;
 
 /// <summary>
-/// The controller's stream: this node's ports and customers once in full (<c>status</c>), then only what has changed (<c>change</c>).
+/// The controller's stream: this node's ports, customers and workload clusters once in full (<c>status</c>), then only what has changed (<c>change</c>).
 /// A request header on the ports' path selects this stream, so an older node answers the same request with whole lists.
 /// </summary>
-internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetChanges changes, TimeProvider time)
+internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, OwnWorkloadClusters workloadClusters, FleetChanges changes, TimeProvider time)
 {
     /// <summary>The request header that selects this stream.</summary>
     public const string HeaderName = "Pico-Changes";
@@ -31,7 +31,7 @@ internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetCh
     public async Task RunAsync(EventStream stream, CancellationToken cancellationToken)
     {
         await stream.BeginAsync(cancellationToken);
-        var (sentPorts, sentCustomers) = (new Sent(), new Sent());
+        var (sentPorts, sentCustomers, sentClusters) = (new Sent(), new Sent(), new Sent());
         (string?, string?, bool)? sentHead = null;
         var saidAt = time.GetTimestamp();
         while (true)
@@ -45,8 +45,10 @@ internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetCh
                 static all => string.Concat(all.Select(static port => Json(port with { Connections = 0 }, StatusJson.Compact.PortStatus))));
             var (customers, removedCustomers) = sentCustomers.Compare(
                 own.Presence(), static customer => customer.Name, static customer => Json(customer, StatusJson.Compact.CustomerPresence));
+            var (clusters, removedClusters) = sentClusters.Compare(
+                workloadClusters.Report(), static cluster => cluster.Setup.Name, static cluster => Json(cluster, StatusJson.Compact.WorkloadClusterReport));
             var pause = PauseAfter(time.GetElapsedTime(began));
-            if (head != sentHead || items.Count + removed.Count + customers.Count + removedCustomers.Count > 0)
+            if (head != sentHead || items.Count + removed.Count + customers.Count + removedCustomers.Count + clusters.Count + removedClusters.Count > 0)
             {
                 var change = new PortChanges(head.ServicePorts, [.. items.SelectMany(static all => all)])
                 {
@@ -56,6 +58,8 @@ internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, FleetCh
                     Removed = removed,
                     Customers = customers,
                     RemovedCustomers = removedCustomers,
+                    WorkloadClusters = clusters,
+                    RemovedWorkloadClusters = removedClusters,
                 };
                 var line = JsonSerializer.SerializeToUtf8Bytes(change, PortChanges.Json);
                 await stream.SendAsync(sentHead is null ? "status" : "change", id: null, line, cancellationToken);

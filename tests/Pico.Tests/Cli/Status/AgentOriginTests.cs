@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Pico.Server.Auth.Issuers;
 using Pico.Tests.Server;
 using Pico.Tests.Server.Auth.Issuers;
@@ -24,12 +23,12 @@ public sealed class AgentOriginTests
         await using var elsewhere = await ConnectAsync(1, "pod-c", edge, "canary", "orders");
         await using var unrelated = await ConnectAsync(1, "pod-d", far, longNamespace, "billing");
 
-        await ShowsAsync("agents --search shop", @"\AAGENT +CLUSTER +NAMESPACE .*\npod-a +\(local\) +shop .*\npod-b +edge +shop .*\n\z");
-        await ShowsAsync("agents --search EDGE", @"\AAGENT.*\npod-b .*\npod-c +edge +canary .*\n\z");
-        await ShowsAsync("agents --search (local)/shop", @"\AAGENT.*\npod-a .*\n\z");
-        await ShowsAsync($"agents --search {longNamespace} --output wide", $@"\AAGENT.*\npod-d +{longCluster} +{longNamespace} .*\n\z");
-        await ShowsAsync("tunnels --search edge/shop", @"\AAGENT +CLUSTER +NAMESPACE .*\npod-b +edge +shop .*\n\z");
-        await ShowsAsync("endpoint orders", @"state: +healthy\nclusters: +\(local\) with 1 agent, edge with 2 agents\nrequests:");
+        await servers[0].ShowsAsync("agents --search shop", @"\AAGENT +CLUSTER +NAMESPACE .*\npod-a +\(local\) +shop .*\npod-b +edge +shop .*\n\z");
+        await servers[0].ShowsAsync("agents --search EDGE", @"\AAGENT.*\npod-b .*\npod-c +edge +canary .*\n\z");
+        await servers[0].ShowsAsync("agents --search (local)/shop", @"\AAGENT.*\npod-a .*\n\z");
+        await servers[0].ShowsAsync($"agents --search {longNamespace} --output wide", $@"\AAGENT.*\npod-d +{longCluster} +{longNamespace} .*\n\z");
+        await servers[0].ShowsAsync("tunnels --search edge/shop", @"\AAGENT +CLUSTER +NAMESPACE .*\npod-b +edge +shop .*\n\z");
+        await servers[0].ShowsAsync("endpoint orders", @"state: +healthy\nclusters: +\(local\) with 1 agent, edge with 2 agents\nrequests:");
 
         IssuerOptions Issuer(string name, Accounts accounts) => new()
         {
@@ -45,15 +44,6 @@ public sealed class AgentOriginTests
             var agent = await TestAgent.ConnectAsync(servers[server].Server.UpstreamAddress, new() { Id = pod, Name = pod, Software = "test/1" }, token: token);
             Assert.Null(await agent.RegisterAsync(endpoint));
             return agent;
-        }
-
-        // On a busy machine, the other server can be late with its part.
-        async Task ShowsAsync(string arguments, string pattern)
-        {
-            string[] words = ["status", .. arguments.Split(' '), "--server", $"http://{servers[0].Server.AdminAddress}"];
-            var output = "";
-            await Record.ExceptionAsync(() => Eventually.TrueAsync(async () => Regex.IsMatch(output = (await CommandLine.RunAsync(words)).Out, pattern)));
-            Assert.Matches(pattern, output);
         }
     }
 }

@@ -1,0 +1,143 @@
+using Pico.Model;
+using Pico.Server.Admin.Events;
+using Pico.Server.Auth.WorkloadClusters;
+using Pico.Server.Tunnels;
+using Pico.Server.Upstreams;
+
+namespace Pico.Server.Admin.Fleet;
+
+/// <summary>Follows the workload clusters' tunnels and refusals at this server, and judges the clusters with the other servers' reports. Any thread.</summary>
+internal sealed class OwnWorkloadClusters(
+    WorkloadClusterBook book, AgentTunnels tunnels, TunnelAdmission admission, AgentHistory agents, FleetChanges changes, TimeProvider time)
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, WorkloadClusterHistory> _histories = []; // under _lock
+    private volatile IReadOnlyList<WorkloadClusterSetup> _setups = []; // written under _lock; each has a history
+    private volatile bool _hasStarted;
+
+    /// <summary>True if there is any workload cluster.</summary>
+    public bool Exist => _setups.Count > 0;
+
+    /// <summary>Subscribes to events. Call once, before the server starts.</summary>
+    public void Listen()
+    {
+        book.Changed += Refresh;
+        tunnels.Added += OnAdded;
+        tunnels.Removed += OnRemoved;
+        admission.Refused += OnRefused;
+        Refresh();
+    }
+
+    /// <summary>Records that the server has started, so that the agents' time to connect begins.</summary>
+    public void RecordStart()
+    {
+        _hasStarted = true;
+        Refresh();
+    }
+
+    /// <summary>What this server knows of each cluster.</summary>
+    public IReadOnlyList<WorkloadClusterReport> Report()
+    {
+        lock (_lock)
+            return [.. _setups.Select(setup => _histories[setup.Name].Report())];
+    }
+
+    /// <summary>The agents of each cluster that has a tunnel to this server.</summary>
+    public IReadOnlyList<WorkloadClusterAgents> ReportAgents()
+    {
+        lock (_lock)
+            return [.. _histories.Values.Where(static history => history.HasTunnels).Select(static history => history.ReportAgents())];
+    }
+
+    /// <summary>Judges each cluster that this server knows, in order of name.</summary>
+    public IReadOnlyList<WorkloadClusterVerdict> Assess(Survey<NodeReport> others)
+    {
+        var reports = others.Answers.SelectMany(static report => report.WorkloadClusters ?? []).ToLookup(static report => report.Setup.Name);
+        var isIncomplete = others.Unanswered.Count > 0 || others.Answers.Any(static report => report.WorkloadClusters is null);
+        var now = time.GetUtcNow();
+        var verdicts = new List<WorkloadClusterVerdict>();
+        foreach (var setup in _setups)
+        {
+            var stored = setup.IsResource ? book.StoredOf(setup.Name) : null;
+            lock (_lock)
+            {
+                if (_histories.TryGetValue(setup.Name, out var history))
+                    verdicts.Add(history.Assess(reports[setup.Name], stored, isIncomplete, now));
+            }
+        }
+
+        return verdicts;
+    }
+
+    private void Refresh()
+    {
+        lock (_lock)
+        {
+            var setups = book.All;
+            var names = setups.Select(static setup => setup.Name).ToHashSet();
+            var now = _hasStarted ? time.GetUtcNow() : (DateTimeOffset?)null;
+            foreach (var setup in setups)
+                HistoryOf(setup).Apply(setup, now);
+            foreach (var (name, _) in _histories.Where(each => !each.Value.HasTunnels && !names.Contains(each.Key)).ToList())
+                _histories.Remove(name);
+            _setups = setups;
+        }
+
+        changes.Raise();
+    }
+
+    // The caller holds _lock. An agent can arrive before the book announces its cluster.
+    private WorkloadClusterHistory HistoryOf(WorkloadClusterSetup setup) =>
+        _histories.TryGetValue(setup.Name, out var history) ? history : _histories[setup.Name] = new(setup);
+
+    private void OnAdded(TunnelRecord tunnel)
+    {
+        if (tunnel.Token is not { IsOfWorkloadCluster: true } token || book.Find(token.Issuer) is not { } setup)
+            return;
+        lock (_lock)
+            HistoryOf(setup).Add(tunnel, setup);
+        tunnel.LongSilence.Changed += () =>
+        {
+            if (tunnel.LongSilence.IsReached)
+                RecordLoss(tunnel, "Its agents stopped responding: the cluster, its network or your load balancer is down.", hasEnded: false);
+        };
+        changes.Raise();
+    }
+
+    private void OnRemoved(TunnelRecord tunnel)
+    {
+        if (!tunnel.Token.IsOfWorkloadCluster)
+            return;
+        var isSuspended = book.Find(tunnel.Token.Issuer) is { IsSuspended: true };
+        RecordLoss(tunnel, isSuspended ? "Its agents have not reconnected since it was suspended." : agents.ReasonOf(tunnel), hasEnded: true);
+    }
+
+    private void RecordLoss(TunnelRecord tunnel, string reason, bool hasEnded)
+    {
+        lock (_lock)
+        {
+            if (!_histories.TryGetValue(tunnel.Token.Issuer, out var history))
+                return;
+            var departure = agents.DepartureOf(tunnel, reason);
+            history.RecordLoss(tunnel, departure with { At = tunnel.LongSilence.Since ?? departure.At }, now: departure.At);
+            if (hasEnded)
+                history.Remove(tunnel);
+        }
+
+        changes.Raise();
+    }
+
+    private void OnRefused(AgentRefusal refused)
+    {
+        lock (_lock)
+        {
+            if (!_histories.TryGetValue(refused.Issuer, out var history))
+                return;
+            var reason = $"{EventLog.Cut(EventSources.WithoutAddress(refused)).TrimEnd('.')}.";
+            if (!history.RecordRefusal(new(time.GetUtcNow(), reason, refused.Address)))
+                return;
+        }
+
+        changes.Raise();
+    }
+}

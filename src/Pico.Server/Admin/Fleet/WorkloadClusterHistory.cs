@@ -1,0 +1,102 @@
+using Pico.Model;
+using Pico.Server.Upstreams;
+
+namespace Pico.Server.Admin.Fleet;
+
+/// <summary>What this server remembers of one workload cluster. <see cref="OwnWorkloadClusters"/> uses it under its lock.</summary>
+internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup)
+{
+    // Each with the setup that admitted it, since the end of a deleted resource's tunnel says nothing about a new resource of that name.
+    private readonly Dictionary<TunnelRecord, WorkloadClusterSetup> _tunnels = [];
+    private WorkloadClusterReport _known = new(setup);
+    private DateTimeOffset _refusalRepeatedAt;
+    private DateTimeOffset? _lastConnectedAt;
+    private bool _wasOffline;
+
+    public bool HasTunnels => _tunnels.Count > 0;
+
+    private IEnumerable<TunnelRecord> Responsive => _tunnels.Keys.Where(static tunnel => !tunnel.LongSilence.IsReached);
+
+    /// <summary>Takes the cluster's current setup. <paramref name="now"/> is null while the server is starting.</summary>
+    public void Apply(WorkloadClusterSetup current, DateTimeOffset? now)
+    {
+        if (IsRecreated(_known.Setup, current))
+        {
+            _known = new(current);
+            _lastConnectedAt = null;
+        }
+
+        var since = WorkloadClusterReport.HaveSameEffect(_known.Setup, current) ? _known.SetupSince : null;
+        var refusal = _known.Setup == current ? _known.LastRefusal : null;
+        _known = _known with { Setup = current, SetupSince = since ?? now, LastRefusal = refusal };
+    }
+
+    public void Add(TunnelRecord tunnel, WorkloadClusterSetup admittedBy)
+    {
+        _tunnels[tunnel] = admittedBy;
+        _known = _known with { LastRefusal = null };
+    }
+
+    public void Remove(TunnelRecord tunnel) => _tunnels.Remove(tunnel);
+
+    /// <summary>Records that a tunnel has ended or become unresponsive. One that does both has the same time twice, and counts once.</summary>
+    public void RecordLoss(TunnelRecord tunnel, Departure departure, DateTimeOffset now)
+    {
+        if (!_tunnels.TryGetValue(tunnel, out var admittedBy) || IsRecreated(admittedBy, _known.Setup) || departure.At == _known.LastSeen?.At)
+            return;
+        _known = _known with { LastSeen = _known.LastSeen?.At > departure.At ? _known.LastSeen : departure, LossNoticedAt = now };
+    }
+
+    /// <summary>Keeps an outage's first refusal for as long as it recurs, so that retrying pods change no status. Returns true if it was replaced.</summary>
+    public bool RecordRefusal(Refusal refusal)
+    {
+        if (Responsive.Any())
+            return false;
+        var isCurrent = _known.LastRefusal is { } last && !(last.At < _known.LastSeen?.At) && refusal.At - _refusalRepeatedAt < AgentHistory.RetryTime;
+        if (!isCurrent)
+            _known = _known with { LastRefusal = refusal };
+        if (_known.LastRefusal?.Reason == refusal.Reason)
+            _refusalRepeatedAt = refusal.At;
+        return !isCurrent;
+    }
+
+    public WorkloadClusterReport Report() => Responsive.Min(static tunnel => (DateTimeOffset?)tunnel.ConnectedAt) is { } since
+        ? new(_known.Setup) { SetupSince = _known.SetupSince, ConnectedSince = since }
+        : _known;
+
+    public WorkloadClusterAgents ReportAgents() => new(
+        _known.Setup.Name,
+        [.. Responsive.Select(static tunnel => tunnel.Connection.Remote.Id).Distinct()],
+        [.. Responsive.Select(static tunnel => tunnel.Connection.Remote.Software).Distinct()],
+        EndpointsOf(Responsive),
+        EndpointsOf(_tunnels.Keys.Where(static tunnel => tunnel.LongSilence.IsReached)));
+
+    /// <summary>Judges the cluster, and remembers what the other servers know, so that it outlasts them.</summary>
+    public WorkloadClusterVerdict Assess(IEnumerable<WorkloadClusterReport> others, WorkloadClusterConnection? stored, bool isIncomplete, DateTimeOffset now)
+    {
+        var merged = WorkloadClusterReport.Merge([Report(), .. others.Where(other => !IsRecreated(other.Setup, _known.Setup))]);
+        if (merged.Setup == _known.Setup)
+            _known = _known with { SetupSince = merged.SetupSince };
+        if (merged.ConnectedSince is null)
+            _known = _known with { LastSeen = merged.LastSeen, LossNoticedAt = merged.LossNoticedAt };
+        else
+            _lastConnectedAt = now;
+
+        var facts = new WorkloadClusterFacts(merged) { Stored = stored, LastConnectedAt = _lastConnectedAt, MayHaveAgents = isIncomplete && !_wasOffline };
+        var health = facts.Assess(now);
+        _wasOffline = !health.Connection.IsConnected;
+        return new(merged, health);
+    }
+
+    private static bool IsRecreated(WorkloadClusterSetup first, WorkloadClusterSetup second) =>
+        first.IsResource && second.IsResource && first.Uid != second.Uid;
+
+    private static string[] EndpointsOf(IEnumerable<TunnelRecord> tunnels) =>
+        [.. tunnels.SelectMany(static tunnel => tunnel.Upstreams, static (_, entry) => entry.Value.EndpointId).Distinct()];
+}
+
+/// <summary>A workload cluster's health, with all servers' merged reports that it follows from.</summary>
+internal sealed record WorkloadClusterVerdict(WorkloadClusterReport Report, WorkloadClusterHealth Health)
+{
+    public string Name => Report.Setup.Name;
+}

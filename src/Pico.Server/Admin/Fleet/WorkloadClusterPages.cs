@@ -1,0 +1,73 @@
+using Pico.Model;
+using Pico.Server.Admin.Api;
+using Pico.Server.Admin.Status;
+using Pico.Server.Node;
+
+namespace Pico.Server.Admin.Fleet;
+
+/// <summary>Pages of the workload clusters: problems first, the latest on top, and then the others by name.</summary>
+internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)
+{
+    private const string Sort = "cluster";
+    private const int EndpointsInList = 20;
+
+    /// <summary>The supported query parameters.</summary>
+    public static IReadOnlyList<AdminParameter> Parameters { get; } =
+        [AdminParameter.Search, AdminParameter.WorkloadClusterState, AdminParameter.Limit, AdminParameter.Continue];
+
+    public StatusPage<WorkloadClusterStatus> List(AdminQuery query, ClusterView view)
+    {
+        var search = query.Text(AdminParameter.Search) ?? "";
+        var state = query.Choice(AdminParameter.WorkloadClusterState);
+        if (query.TryContinue(out var after) && after.Sort != Sort)
+            throw new QueryException("The continue token is not valid for a list of workload clusters.");
+
+        var all = clusters.Assess(view.Others);
+        var matching = all.Where(verdict => HasState(verdict.Health, state) && verdict.Name.Contains(search, StringComparison.OrdinalIgnoreCase)).ToList();
+        var selection = new PageSelection<WorkloadClusterVerdict>(query.Limit(), after);
+        foreach (var verdict in matching)
+            selection.Add(RankOf(verdict), verdict.Name, verdict);
+
+        var (page, next) = selection.Take(Sort);
+        var agents = view.Snapshot.Reports.SelectMany(static report => report.WorkloadAgents ?? []).ToLookup(static part => part.Name);
+        return new([.. page.Select(verdict => Describe(verdict, [.. agents[verdict.Name]]))], all.Count, next?.ToString())
+        {
+            Matching = matching.Count,
+            Unanswered = view.Others.Unanswered,
+        };
+    }
+
+    private static bool HasState(WorkloadClusterHealth health, string? state) =>
+        state is null || state == MetricLabel.Of(health.State) || (state == AdminParameter.Unhealthy && health.IsProblem);
+
+    private static double RankOf(WorkloadClusterVerdict verdict) => verdict switch
+    {
+        { Health.State: WorkloadClusterState.Invalid } => 3,
+        { Health.IsProblem: true } => 2 + PageSelection.Recency(verdict.Health.Since),
+        { Report.Setup.Warning: not null } or { Health.Cause: HealthCause.StillConnected } => 1,
+        _ => 0,
+    };
+
+    private static WorkloadClusterStatus Describe(WorkloadClusterVerdict verdict, List<WorkloadClusterAgents> parts)
+    {
+        var (report, health) = verdict;
+        var lastSeen = report.ConnectedSince is null ? report.LastSeen : null;
+        var endpoints = parts.SelectMany(static part => part.Endpoints).Distinct().Order(StringComparer.Ordinal).ToList();
+        return new()
+        {
+            Name = verdict.Name,
+            Source = report.Setup.IsResource ? "PicoWorkloadCluster" : "upstream.auth.issuers",
+            State = MetricLabel.Of(health.State),
+            IsProblem = health.IsProblem,
+            Cause = health.Cause == HealthCause.None ? null : MetricLabel.Of(health.Cause),
+            Reason = health.Reason,
+            Warning = (report.Setup.Warning ?? report.Setup.Waiting)?.Message,
+            Since = health.Since,
+            Agents = parts.SelectMany(static part => part.Agents).Distinct().Count(),
+            EndpointCount = endpoints.Count,
+            Endpoints = [.. endpoints.Take(EndpointsInList)],
+            Software = lastSeen is null ? AgentVersions.Order(parts.SelectMany(static part => part.Software)) : [lastSeen.Software],
+            LastSeen = lastSeen,
+        };
+    }
+}

@@ -1,0 +1,67 @@
+using Pico.IntegrationTests.Fixtures;
+
+namespace Pico.IntegrationTests.Metrics;
+
+/// <summary>When the alerts fire with their real delays, by promtool.</summary>
+[Slow(OnlyWaits = true)]
+public sealed class AlertTimingTests
+{
+    [Fact]
+    public Task WorkloadCluster_AlertsIfOfflineOrInvalid_AlsoWhileServersAreReplaced() => PassAsync("""
+        - input_series:
+            - {series: 'pico_workload_cluster_state{instance="a", workload_cluster="lost", state="offline"}', values: 1x6 stale}
+            - {series: 'pico_workload_cluster_state{instance="b", workload_cluster="lost", state="offline"}', values: _x6 1x10}
+            - {series: 'pico_workload_cluster_state{workload_cluster="broken", state="invalid"}', values: 1x20}
+            - {series: 'pico_workload_cluster_state{workload_cluster="closed", state="suspended"}', values: 1x20}
+            - {series: 'pico_workload_cluster_state{workload_cluster="unused", state="pending"}', values: 1x20}
+            - {series: 'pico_workload_cluster_state{workload_cluster="rebooted", state="offline"}', values: 1x8 stale}
+            - {series: 'pico_workload_cluster_state{instance="a", workload_cluster="split", state="offline"}', values: 1x20}
+            - {series: 'pico_workload_cluster_state{instance="b", workload_cluster="split", state="connected"}', values: 1x20}
+          promql_expr_test:
+            - expr: count by (alertname, workload_cluster) (ALERTS{alertstate="firing", workload_cluster!=""})
+              eval_time: 5m
+              exp_samples:
+                - {labels: '{alertname="PicoWorkloadClusterOffline", workload_cluster="lost"}', value: 1}
+                - {labels: '{alertname="PicoWorkloadClusterInvalid", workload_cluster="broken"}', value: 1}
+        """);
+
+    // Each series crosses its alert's threshold at the start. The agent's token has three minutes left at the end.
+    [Fact]
+    public Task AlertsOfAnExpiry_FireBeforeIt() => PassAsync("""
+        - input_series:
+            - {series: 'pico_certificate_remaining_seconds{port="proxy"}', values: 1209600-30x120}
+            - {series: 'pico_certificate_remaining_seconds{port="ingress"}', values: 1209600-30x120}
+            - {series: pico_controller_certificate_remaining_seconds, values: 259200-30x120}
+            - {series: 'pico_expiring_credential_remaining_seconds{holder="acme", credential="secret"}', values: 259200-30x120}
+            - {series: pico_agent_token_remaining_seconds, values: 3600-30x120}
+          promql_expr_test:
+            - expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="PicoNoServer"})
+              eval_time: 57m
+              exp_samples:
+                - {labels: '{alertname="PicoCertificateEnding"}', value: 2}
+                - {labels: '{alertname="PicoWebhookCertificateExpires"}', value: 1}
+                - {labels: '{alertname="PicoCredentialExpiring"}', value: 1}
+                - {labels: '{alertname="PicoAgentTokenExpires"}', value: 1}
+        """);
+
+    // The kubelet renews a token at 80% of its lifetime, or up to 90 s later.
+    [Fact]
+    public Task AgentTokens_ThatAreRenewedInTime_RaiseNoAlert() => PassAsync("""
+        - input_series:
+            - {series: 'pico_agent_token_remaining_seconds{pod="hour"}', values: 3600-30x99 3600-30x99}
+            - {series: 'pico_agent_token_remaining_seconds{pod="ten-minutes"}', values: 600-30x19 600-30x19 600-30x19 stale}
+            - {series: 'pico_agent_token_remaining_seconds{pod="five-minutes"}', values: 290-30x8 290-30x8 290-30x8 stale}
+          promql_expr_test:
+            - expr: last_over_time(ALERTS{alertstate="firing", alertname="PicoAgentTokenExpires"}[2h])
+              eval_time: 90m
+              exp_samples: []
+        """);
+
+    private static async Task PassAsync(string test)
+    {
+        using var folder = new TempFolder();
+        var file = folder.Write("tests.yaml", $"rule_files: ['{Alerts.File}']\nevaluation_interval: 30s\ntests:\n{test}\n  interval: 30s\n");
+
+        (await new Command(Tool.Promtool, "test", "rules", file).RunAsync()).Succeeded();
+    }
+}

@@ -1,0 +1,116 @@
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Agent;
+using Pico.Agent.Endpoints;
+using Pico.IntegrationTests.Fixtures;
+using Pico.Tests.Kubernetes;
+using Pico.Tests.Server.Auth.Issuers;
+
+namespace Pico.IntegrationTests.Page;
+
+/// <summary>Server processes that read PicoWorkloadClusters from an API server in memory, and the clusters' real agents.</summary>
+internal sealed class WorkloadFleet : IAsyncDisposable
+{
+    public const string Resources = "/apis/pico.dev/v1alpha1/namespaces/pico/picoworkloadclusters/";
+
+    private readonly TempFolder _folder = new();
+    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly Dictionary<string, Accounts> _keys = [];
+    private readonly List<(string Cluster, CancellationTokenSource Stop, Task Running)> _agents = [];
+    private int _servicePort;
+
+    public FakeApiServer Api { get; } = new();
+
+    public List<ServerProcess> Servers { get; } = [];
+
+    /// <summary>Creates or changes a cluster that has its own key, and may register <c>catalog</c> and <c>NAME-*</c>.</summary>
+    public void Apply(string name, bool isSuspended = false, string? jwks = null)
+    {
+        _keys.TryAdd(name, new Accounts(name));
+        var resource = Manifests.Parse($"spec: {{namespaces: {{'*': [catalog, '{name}-*']}}}}");
+        resource["spec"]!["jwks"] = jwks ?? _keys[name].Jwks;
+        resource["spec"]!["suspended"] = isSuspended;
+        resource["status"] = Api.Get(Resources + name)?["status"]?.DeepClone();
+        Api.Put(Resources + name, resource);
+    }
+
+    public async Task StartAsync(int servers)
+    {
+        _servicePort = Keep(await WebService.StartAsync(app => app.MapGet("/", () => "fine"))).Port;
+        var kubeConfig = _folder.Write("kubeconfig", Keep(await FakeApiPort.StartAsync(Api)).KubeConfig);
+        var (first, key) = (Ports.Free(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
+        for (var i = 0; i < servers; i++)
+        {
+            string[] options =
+            [
+                .. StatusPageTests.Options($"pico-{i}", i == 0 ? first : Ports.Free(), first), "--cluster.key", key, "--kube-config", kubeConfig,
+                "--proxy.service-ports", "20000-20009", "--upstream.auth.secret", key,
+            ];
+            Servers.Add(Keep(await ServerProcess.StartAsync(options)));
+            Api.Put($"/api/v1/namespaces/pico/pods/pico-{i}", Manifests.Parse($$"""
+                metadata: {labels: {app: pico, pico.dev/service-ports: 'true'} }
+                spec: {containers: [{name: server, ports: [{name: admin, containerPort: {{Servers[i].Admin.Port}} }]}]}
+                status: {phase: Running, podIP: '127.0.0.1', conditions: [{type: Ready, status: 'True'}]}
+                """));
+        }
+    }
+
+    public void StartController() => Keep(PicoProgram.Start(
+        "controller", "--kube-config", _folder.File("kubeconfig"), "--namespace", "pico", "--remote.server-labels", "app=pico",
+        "--bind-addr", $"127.0.0.1:{Ports.Free()}", "--webhook.bind-addr", $"127.0.0.1:{Ports.Free()}"));
+
+    /// <summary>Starts a pod's agent in this process, with tunnels to two servers.</summary>
+    public Task ConnectAsync(string cluster, string pod, string endpoint, string @namespace = "shop")
+    {
+        var options = new AgentOptions
+        {
+            Name = pod,
+            Token = TokenOf(cluster, @namespace),
+            Servers = [Servers[_agents.Count % Servers.Count].Upstream, Servers[(_agents.Count + 1) % Servers.Count].Upstream],
+            Endpoints = [new EndpointSpec { Id = endpoint, Host = "127.0.0.1", Port = _servicePort }],
+            GracePeriod = TimeSpan.FromSeconds(1),
+        };
+        var agent = Keep(new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System));
+        var stop = new CancellationTokenSource();
+        _agents.Add((cluster, stop, agent.RunAsync(stop.Token)));
+        return agent.WhenReady.WaitAsync(BackgroundProcess.StartPatience, TestContext.Current.CancellationToken);
+    }
+
+    /// <summary>Starts an agent of <c>catalog</c> and <c>NAME-web</c> as a process, at the last server.</summary>
+    public BackgroundProcess Launch(string cluster) => Keep(AgentProcess.Launch(
+        Servers[^1].Upstream, $"catalog/{_servicePort},{cluster}-web/{_servicePort}", "--token", TokenOf(cluster, "shop"))).Process;
+
+    /// <summary>Stops a cluster's agents in this process.</summary>
+    public async Task StopAsync(string cluster)
+    {
+        foreach (var (_, stop, running) in _agents.FindAll(agent => agent.Cluster == cluster))
+        {
+            await stop.CancelAsync();
+            await running;
+        }
+    }
+
+    /// <summary>Asks the first server.</summary>
+    public async Task<JsonNode> GetAsync(string path) => JsonNode.Parse(await Readiness.GetAsync(new(Servers[0].Admin, path)))!;
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_keys.Keys.Select(StopAsync)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (_parts.TryPop(out var part))
+            await part.DisposeAsync();
+        _agents.ForEach(agent => agent.Stop.Dispose());
+        _folder.Dispose();
+        Api.Dispose();
+    }
+
+    private string TokenOf(string cluster, string @namespace) => _keys[cluster].Token(TimeProvider.System.GetUtcNow(), @namespace);
+
+    private T Keep<T>(T part)
+        where T : IAsyncDisposable
+    {
+        _parts.Push(part);
+        return part;
+    }
+}
