@@ -82,7 +82,6 @@ public sealed class PicturesTests(Browser browser)
         await TakeAsync(page, "status-clusters.png");
         await page.Page.SetViewportSizeAsync(390, Height);
         Assert.True(await page.Page.EvaluateAsync<bool>("() => document.documentElement.scrollWidth <= innerWidth"));
-        await page.Page.ScreenshotAsync(new() { Path = "/tmp/v-phone.png", FullPage = true }); // LOOK
         await page.AssertIsAccessibleAsync("clusters on a phone");
         page.AssertIsClean();
     }
