@@ -20,7 +20,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 export DOTNET_SKIP_WORKLOAD_INTEGRITY_CHECK := 1
 
 .PHONY: run build build-basic build-quick lock $(TOOLS) test test-full test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak simulate
-.PHONY: format lint publish publish-agent publish-server kit images test-images released-images release docs site pictures manifests
+.PHONY: format lint publish publish-agent publish-server kit images test-images released-images release docs site pictures manifests cluster-up cluster-down
 
 # `make run` and `make test` build without analyzers. That build has its own folder, so that no other build takes its unchecked files as up to date.
 # It fetches nothing for native code, so the lock files do not apply to it, in CI either.
@@ -83,6 +83,20 @@ test-unit: build-basic
 test-cluster: tools-cluster build-quick
 	@$(call run_tests,cluster)
 
+## cluster-up: a Kubernetes of three nodes and a second cluster on this machine, with the tests' images; needs Debian and root, and replaces earlier ones
+cluster-up:
+	@tests/kube/preflight
+	@$(MAKE) --no-print-directory test-images
+	@tests/kube/up 3
+	@tests/kube/up second
+	@tests/kube/load
+	@echo "After a change of Pico, run make test-images and tests/kube/load. This tests two guides; without ARGS, it runs all cluster tests:"
+	@echo "  tests/kube/with make test-cluster NATIVE=0 ARGS=\"--filter-class '*.QuickStartTests' '*.WorkloadClusterTests'\""
+
+## cluster-down: removes both clusters, also after an interrupted start
+cluster-down:
+	@tests/kube/down
+
 ifeq ($(NATIVE),1)
 test-full test-slow test-cluster: publish
 test-full test-slow test-cluster: export PICO_TEST_BINARY ?= $(CURDIR)/artifacts/publish/server/pico
@@ -105,7 +119,7 @@ bench-distance: tools-bench publish benchmarks
 bench-scale: tools-bench publish benchmarks
 	@exec $(BENCHMARKS) scale $(ARGS)
 
-## soak: a year's tokens, customers, rolls and crashes in about 20 minutes, after which nothing may have grown; ARGS=--quick for less
+## soak: a year's tokens, customers, rolls and crashes in about 20 minutes; fails if retained memory, descriptors, threads or series outgrow a margin; ARGS=--quick for less
 soak: tools-bench publish benchmarks
 	@exec $(BENCHMARKS) soak $(ARGS)
 
@@ -121,6 +135,7 @@ lint: tools-lint
 	@echo "Checking the format …"
 	@dotnet format whitespace --no-restore --verify-no-changes
 	@shellcheck $(filter-out %.proj %/licence-texts,$(wildcard release/*)) .ci/run site/build tests/images tests/precompile tests/released tests/run tests/tools
+	@shellcheck $(filter-out %.c %/steps,$(wildcard tests/kube/* tests/kube/steps/*)) tests/Pico.ClusterTests/Remote/Peers/pack
 	@PATH=$$PATH:artifacts/tools/actionlint/bin actionlint
 
 ## publish: what is shipped, into artifacts/publish/agent and artifacts/publish/server; one native file each
@@ -156,10 +171,19 @@ images:
 	@$(BUILDER) --file tests/Pico.TestService/Dockerfile --tag pico-test-service:dev .
 
 ## test-images: the cluster tests' images, into artifacts/test-images; Pico's own are those of the release in PICO_TEST_ARTIFACTS, else of a new one
+# Only Debian can build a release. Elsewhere, or with IMAGES_FROM=publish, the images hold the programs of `make publish`.
+IMAGES_FROM ?= $(if $(or $(PICO_TEST_ARTIFACTS),$(shell grep -sx ID=debian /etc/os-release)),release,publish)
+# The releases that ClaimUpgradeTests and UpgradeTests upgrade in CI.
+EARLIER_RELEASES ?= 4f1a9a1 0867d03
+ifeq ($(IMAGES_FROM),publish)
+test-images: tools-cluster build publish
+	@tests/images published "$(VERSION)" $(CONFIGURATION)
+else
 test-images: tools-cluster $(if $(PICO_TEST_ARTIFACTS),,tools-release) build
 	@$(if $(PICO_TEST_ARTIFACTS),:,OLD_OPENSSL=1 release/build "$(VERSION)" $(RID:linux-%=%))
 	@tests/images current "$(or $(PICO_TEST_ARTIFACTS),artifacts/release/$(VERSION))" $(CONFIGURATION)
-	@tests/images released 4f1a9a1 0867d03 # the releases that ClaimUpgradeTests and UpgradeTests upgrade in CI
+endif
+	@$(if $(EARLIER_RELEASES),tests/images released $(EARLIER_RELEASES))
 
 ## released-images: pico-server:COMMIT and pico-agent:COMMIT of each release, into the same folder, for UpgradeTests
 released-images:

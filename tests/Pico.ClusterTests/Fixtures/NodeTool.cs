@@ -5,7 +5,7 @@ namespace Pico.ClusterTests.Fixtures;
 
 /// <summary>
 /// What takes a machine of the cluster away and brings it back, which no API can: the program that PICO_TEST_NODE_TOOL names, as <c>kill NAME</c> (kubelet, container runtime and network at once) and
-/// <c>restore NAME</c>. <c>.ci/node</c> is one for the cluster of <c>.ci/run full</c>.
+/// <c>restore NAME</c>. <c>tests/kube/node</c> is one for the clusters of <c>make cluster-up</c>.
 /// </summary>
 internal sealed class NodeTool
 {
