@@ -33,6 +33,18 @@ jobs:
       # With CI=true a skipped test fails the run. Here the tests of a release's files are skipped, since there is none.
       - run: env --unset CI PROJECTS="Pico.IntegrationTests Pico.SimulationTests Pico.ClusterTests" make test-full
 
+  # Installs the chart in K3s, injects a sidecar, waits for a PicoEndpoint and sends requests. Testcontainers needs the runner's own Docker.
+  kubernetes:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - uses: ./.github/actions/tools
+      # Ubuntu lacks Debian's Chromium, which these tests do not use.
+      - run: sudo tests/tools --try --packages cluster
+      - run: make test-images EARLIER_RELEASES=
+      - run: make test-cluster NATIVE=0 ARGS="--filter-class '*.SidecarTests'"
+
   # What Wine cannot show: certificate checks, client certificates, who may read the secret, and traffic by Windows's own TLS and TCP.
   windows:
     runs-on: windows-latest
