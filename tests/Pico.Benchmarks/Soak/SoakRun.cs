@@ -131,6 +131,8 @@ internal sealed class SoakRun : IDisposable
         Say($"The run has passed. The agent with tokens has opened {await _agents.CountRenewedTunnelsAsync()} tunnels, and the transaction has {_rows} rows.");
         return string.Create(CultureInfo.InvariantCulture, $"""
             {verdict.ToTable()}
+            Retained memory is measured after a full garbage collection: the server's live heap less unused buffers and pooled connections,
+            or another process's anonymous resident memory.
             The events took {played.TotalMinutes:0.0} minutes, and the whole run {_context.Time.GetElapsedTime(_start).TotalMinutes:0.0}.
             Requests and unprotected connections that were lost with a node: {_cluster.Losses.Counts.Values.Sum()}.
             """);

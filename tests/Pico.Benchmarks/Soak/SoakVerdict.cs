@@ -14,7 +14,7 @@ internal sealed record SoakVerdict(IReadOnlyList<Holdings> Middle, IReadOnlyList
     // The margins allow for where tunnels and sessions happen to be, for the runtime's thread pool, and for the first event of a rare cause.
     private static readonly Quantity[] Quantities =
     [
-        new("memory in MiB", held => held.Memory, middle => Math.Max(2, middle.Memory / 10)),
+        new("retained memory in MiB", held => held.Memory, middle => Math.Max(2, middle.Memory / 10)),
         new("malloc in MiB", held => held.Native, middle => Math.Max(4, middle.Native / 4)),
         new("descriptors", held => held.Descriptors, middle => 8 + (middle.Tunnels > 0 ? Math.Max(0, KeptTunnels - middle.Tunnels) : 0)),
         new("threads", held => held.Threads, _ => 3),

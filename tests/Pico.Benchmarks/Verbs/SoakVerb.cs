@@ -14,7 +14,7 @@ internal static class SoakVerb
 
     public static Command Create()
     {
-        var command = new Command("soak", "Plays a vendor's year. It fails on a wrong byte, a cut without a listed cause, a false warning, or growth.")
+        var command = new Command("soak", "Plays a vendor's year. It fails on a wrong byte, a cut without a listed cause, a false warning, or excess growth.")
         {
             Quick, WriteDocs, CommonOptions.PicoServer, CommonOptions.PicoAgent,
         };
