@@ -16,7 +16,7 @@ public sealed partial class RemoteServiceTests
 
     [Fact]
     [RunsLast(1)]
-    public async Task ManyCustomers_AreEachListedAsTheyAre_CauseNoWritesWhileIdle_AndHoldUpNoNewOne()
+    public async Task ManyCustomers_AreEachListedAsTheyAre_CauseNoWritesWhileIdle_AndANewOneIsReached()
     {
         await scene.StartAsync();
         var secrets = Enumerable.Range(1, IsFullSize ? 1000 : Batch).ToDictionary(i => $"fleet{i}", _ => CustomerSecret.Create());

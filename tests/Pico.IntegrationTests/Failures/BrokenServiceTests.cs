@@ -39,7 +39,7 @@ public sealed class BrokenServiceTests(SharedServer shared)
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task Service_WhoseHostDropsConnects_504WithinTheConnectTimeout()
+    public async Task Service_WhoseHostDropsConnects_504()
     {
         // A listener whose queue is full and that never accepts: the kernel drops further connects, as a firewall would.
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

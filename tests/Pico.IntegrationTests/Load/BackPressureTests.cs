@@ -3,7 +3,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Load;
 
-/// <summary>Clients that stop reading cost bounded memory and nobody's time.</summary>
+/// <summary>Clients that stop reading cost bounded memory, and do not block their tunnel. The latencies are only printed.</summary>
 [Collection(nameof(Alone))]
 public sealed class BackPressureTests(ITestOutputHelper output)
 {
@@ -17,7 +17,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
     private const long AroundMiB = 64;
 
     [Fact(Timeout = 180_000)]
-    public async Task Clients_ThatStopReading_CostBoundedMemoryAndHoldUpNobody()
+    public async Task Clients_ThatStopReading_CostBoundedMemory_AndOtherRequestsAreStillAnswered()
     {
         await using var big = await WebService.StartAsync(app => app.MapGet("/", context => Pattern.WriteAsync(context.Response.Body, Gibibyte)));
         await using var nginx = await NginxService.StartAsync("location / { return 204; }");

@@ -347,7 +347,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Link_NobodyListens_FailsFastAndSaysWhom()
+    public async Task Link_NobodyListens_FailsAndNamesThePeer()
     {
         _a.MeetEachOther(_b);
         _b.Get<ClusterPort>().Dispose();

@@ -23,11 +23,7 @@ public sealed class LogFloodTests : IDisposable
     private readonly RecordingLogger _log = new();
     private int _linesBefore;
 
-    private string[] Lines =>
-    [
-        .. _log.Messages[_linesBefore..].Where(m => m.Level >= LogLevel.Information).Select(m => m.Message)
-            .Where(line => !line.Contains("heartbeat", StringComparison.Ordinal)), // Kestrel's, on a busy machine
-    ];
+    private string[] Lines => LinesAtOrAbove(LogLevel.Information);
 
     public void Dispose() => _log.Dispose();
 
@@ -119,7 +115,7 @@ public sealed class LogFloodTests : IDisposable
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Clients_ThatResetAtAnyPoint_CauseNoWarning()
+    public async Task Clients_ThatResetAtAnyPoint_CauseNoWarningExceptForAnUnexpectedProxyHeader()
     {
         string[] beginnings =
         [
@@ -152,13 +148,14 @@ public sealed class LogFloodTests : IDisposable
             }
 
             await server.PortsAsync(page => page.Items.All(p => p.Connections == 0));
-            Assert.All(_log.Messages[_linesBefore..], m => Assert.True(m.Level < LogLevel.Error, m.Message));
+            Assert.Empty(LinesAtOrAbove(LogLevel.Error));
+            Assert.All(LinesAtOrAbove(LogLevel.Warning), line => Assert.Contains("PROXY protocol", line, StringComparison.Ordinal));
             Assert.Equal(Lines.Distinct(), Lines);
         }
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Client_ThatSendsTheHpackIndexZero_IsNamedWithoutAStackTrace()
+    public async Task Client_ThatSendsTheHpackIndexZero_IsOneLine()
     {
         await using var server = await StartAsync();
         using var client = await Http2Client.ConnectAsync(server.Server.ProxyAddress);
@@ -168,6 +165,12 @@ public sealed class LogFloodTests : IDisposable
         await _log.WaitForAsync("violated HTTP/2", TimeSpan.FromSeconds(60));
         Assert.Single(Lines);
     }
+
+    private string[] LinesAtOrAbove(LogLevel level) =>
+    [
+        .. _log.Messages[_linesBefore..].Where(m => m.Level >= level).Select(m => m.Message)
+            .Where(line => !line.Contains("heartbeat", StringComparison.Ordinal)), // Kestrel's, on a busy machine
+    ];
 
     private async Task<TestServer> StartAsync(Action<ServerOptions>? configure = null)
     {

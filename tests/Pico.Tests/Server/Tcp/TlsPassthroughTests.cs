@@ -157,7 +157,7 @@ public sealed class TlsPassthroughTests
     }
 
     [Fact]
-    public async Task Connection_ThatSaysNothing_IsClosedInTime()
+    public async Task Connection_ThatNeverFinishesItsClientHello_IsClosed()
     {
         await using var server = await StartAsync(headTimeout: TimeSpan.FromMilliseconds(300));
         using var socket = await ConnectAsync(server);
