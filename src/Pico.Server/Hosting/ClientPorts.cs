@@ -28,6 +28,9 @@ internal sealed class ClientPorts(
     /// <inheritdoc cref="RawConnections.WhenNoneAsync"/>
     public Task WhenNoRawAsync(CancellationToken patience) => raw.WhenNoneAsync(patience);
 
+    /// <inheritdoc cref="ClientConnections.EndGrpcCallsAsync"/>
+    public Task EndGrpcCallsAsync(TimeSpan timeout) => connections.EndGrpcCallsAsync(timeout);
+
     /// <summary>Asks every connection to end, also forward clients' tunnels; completes when none is open.</summary>
     public Task FinishAsync(CancellationToken patience) => Task.WhenAll(forwards.DrainAsync(patience), connections.DrainAsync().WaitAsync(patience));
 }

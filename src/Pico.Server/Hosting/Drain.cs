@@ -104,7 +104,7 @@ internal sealed partial class Drain(
     {
         clientPorts.Sessions.RecordAbandoned();
         using var moment = new CancellationTokenSource(Haste, time);
-        await clientPorts.Sessions.Cuts.FinishAsync(Haste / 2);
+        await Task.WhenAll(clientPorts.EndGrpcCallsAsync(Haste / 2), clientPorts.Sessions.Cuts.FinishAsync(Haste / 2));
         try
         {
             await cluster.LeaveAsync(moment.Token);

@@ -6,6 +6,7 @@ using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Errors;
+using Pico.Server.Proxy.General.H2c;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy;
@@ -13,7 +14,8 @@ namespace Pico.Server.Proxy;
 /// <summary>
 /// The open connections of clients on all their ports: bounds their number, and ends them in order when the node drains.
 /// </summary>
-internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limits, NodeLifecycle lifecycle, TimeProvider time, IDoor? door = null)
+internal sealed class ClientConnections(
+    ProxyOptions options, LimitMetrics limits, NodeLifecycle lifecycle, GrpcCalls grpcCalls, TimeProvider time, IDoor? door = null)
 {
     private readonly ConcurrentDictionary<ConnectionContext, ConnectionWork> _open = new();
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -93,6 +95,9 @@ internal sealed class ClientConnections(ProxyOptions options, LimitMetrics limit
             work.Cut("The server is stopping.", EndCause.NodeStopped);
         return cut.Length;
     }
+
+    /// <inheritdoc cref="GrpcCalls.EndAsync"/>
+    public Task EndGrpcCallsAsync(TimeSpan timeout) => grpcCalls.EndAsync(timeout);
 
     /// <summary>How many the node has cut that have not ended yet.</summary>
     public int CountCut() => _open.Count(static c => c.Value.IsCut);

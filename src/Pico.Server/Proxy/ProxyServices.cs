@@ -49,6 +49,7 @@ internal static partial class ProxyServices
         services.AddSingleton<Http1Forwarder>();
         services.AddHttpForwarder();
         services.AddSingleton<H2cClients>();
+        services.AddSingleton<GrpcCalls>();
         services.AddSingleton<H2cForwarder>();
         return services;
     }

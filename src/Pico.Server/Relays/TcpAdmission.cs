@@ -173,7 +173,7 @@ internal sealed partial class TcpAdmission(
             LogNotConnected(endpoint.EndpointId, result.Error, result.Detail);
 
         // An agent's or node's error text can reveal internal addresses, so only a client whose token permits the endpoint sees it.
-        var maySeeDetail = caller.Token?.Endpoints.Permit(endpoint.EndpointId) == true;
+        var maySeeDetail = !result.IsDetailPrivate && caller.Token?.Endpoints.Permit(endpoint.EndpointId) == true;
         var detail = maySeeDetail ? result.Detail : $"{ProxyErrors.Code(result.Error)}: '{endpoint.EndpointId}' could not be reached. See the server's log.";
         return new(result, default, result.Error, detail, endpoint);
     }

@@ -52,6 +52,16 @@ internal readonly struct ConnectResult
     /// <summary>True if the client has a destination, and all agents of the endpoint, or their nodes, are too old for that.</summary>
     public bool HasOnlyOldUpstreams { get; private init; }
 
+    /// <summary>True if <see cref="Detail"/> is for the operator alone, because it describes the state of an agent's machine.</summary>
+    public bool IsDetailPrivate { get; private init; }
+
+    /// <summary>The result when no upstream accepts more streams. <paramref name="reason"/> is the last one's, and may be empty.</summary>
+    public static ConnectResult Full(string endpointId, string reason)
+    {
+        var detail = reason.Length > 0 ? reason : $"The upstreams of '{endpointId}' cannot accept more streams.";
+        return Failed(ProxyError.Overloaded, detail) with { IsDetailPrivate = true };
+    }
+
     /// <summary>The result for a destination that no agent has connected to.</summary>
     public static ConnectResult DestinationFailed(string endpointId, StreamError error)
     {

@@ -85,7 +85,7 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
     /// <summary>The upstreams at this moment, the nearest first.</summary>
     public ReadOnlySpan<Upstream> Upstreams => _upstreams;
 
-    /// <summary>Completes when an upstream next comes, is withdrawn or falls silent. Take it before looking at them.</summary>
+    /// <summary>Completes when an upstream next comes, is withdrawn, falls silent or responds again. Take it before looking at them.</summary>
     public Task Changed => LazyInitializer.EnsureInitialized(ref _changed, static () => new ChangeSignal()).Next;
 
     /// <summary>

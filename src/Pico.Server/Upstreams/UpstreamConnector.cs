@@ -281,7 +281,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     private static ConnectResult Failure(EndpointUpstreams endpoint, Exception exception) => StreamErrors.OfOpen(ErrorOf(exception)) switch
     {
         ProxyError.NoAvailableUpstreams => NoneAvailable(endpoint),
-        ProxyError.Overloaded => ConnectResult.Failed(ProxyError.Overloaded, $"The upstreams of '{endpoint.EndpointId}' cannot accept more streams."),
+        ProxyError.Overloaded => ConnectResult.Full(endpoint.EndpointId, exception.Message),
         var error => ConnectResult.Failed(error, exception.Message),
     };
 

@@ -15,6 +15,23 @@ internal static class UpstreamLines
     /// <summary>True while the line is known to be silent, judging by the upstream's replacement if it has one.</summary>
     public static bool IsLineSilent(this Upstream upstream, EndpointUpstreams endpoint) => LatestOf(upstream, endpoint).IsSilent;
 
+    /// <summary>True if the agent has stopped probing its idle tunnel. The line is probably dead, but counts as silent only once it is used.</summary>
+    public static bool IsProbeOverdue(this Upstream upstream) =>
+        upstream is LocalUpstream { Tunnel: { Remote.ProbeInterval: { Ticks: > 0 } interval } tunnel } && tunnel.Silence > interval + Upstream.SilentAfter;
+
+    /// <summary>True if the endpoint has upstreams, and all of them are silent.</summary>
+    public static bool AreAllSilent(this EndpointUpstreams endpoint)
+    {
+        var upstreams = endpoint.Upstreams;
+        foreach (var upstream in upstreams)
+        {
+            if (!upstream.IsSilent)
+                return false;
+        }
+
+        return !upstreams.IsEmpty;
+    }
+
     /// <summary>False if all upstreams of the endpoint are known to lead to the one agent of <paramref name="upstream"/>.</summary>
     public static bool HasOtherAgent(this EndpointUpstreams endpoint, Upstream upstream)
     {

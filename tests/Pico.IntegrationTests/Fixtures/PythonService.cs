@@ -48,9 +48,11 @@ internal sealed class PythonService : IAsyncDisposable
 
     public ValueTask DisposeAsync() => Process.DisposeAsync();
 
-    private static string Script(string name) => Path.Combine(AppContext.BaseDirectory, "Peers", name);
+    /// <summary>The path of a script in the folder Peers.</summary>
+    public static string Script(string name) => Path.Combine(AppContext.BaseDirectory, "Peers", name);
 
-    private static async Task<string> RequireAsync(string module = "websockets", string package = "python3-websockets")
+    /// <summary>The interpreter. Skips the test if the module is not installed.</summary>
+    public static async Task<string> RequireAsync(string module = "websockets", string package = "python3-websockets")
     {
         var program = Tool.Python.Require();
         if ((await Command.RunAsync(Tool.Python, "-c", $"import {module}")).ExitCode != 0)

@@ -111,7 +111,7 @@ public sealed class GrpcTests(SharedServer shared) : IAsyncLifetime
             while (await call.ResponseStream.MoveNext(TestContext.Current.CancellationToken))
                 Assert.Equal("again", call.ResponseStream.Current.Value);
         });
-        Assert.Contains(failure.StatusCode, new[] { StatusCode.Internal, StatusCode.Unavailable });
+        Assert.Equal(StatusCode.Unavailable, failure.StatusCode);
     }
 
     [Fact(Timeout = 60_000)]

@@ -58,8 +58,8 @@ internal sealed partial class PeerLink : ITunnelHandler
         _dialling = LinkOptions.Dialling.Pipeline(time, Fail);
     }
 
-    /// <summary>Raised by a timer when the node has left a ping unanswered.</summary>
-    public event Action? FellSilent;
+    /// <summary>Raised when the node has left a ping unanswered, when it responds again, and when its link ends.</summary>
+    public event Action? SilenceChanged;
 
     /// <summary>True while the node is known not to answer.</summary>
     public bool IsDown => _down;
@@ -148,8 +148,7 @@ internal sealed partial class PeerLink : ITunnelHandler
     /// <inheritdoc/>
     public void OnSilenceChanged(TunnelConnection tunnel, bool isSilent)
     {
-        if (isSilent)
-            FellSilent?.Invoke();
+        SilenceChanged?.Invoke();
         if (isSilent && _failsRequests)
             tunnel.FailRequests(SilentAndGone);
     }
@@ -236,6 +235,8 @@ internal sealed partial class PeerLink : ITunnelHandler
             if (_attempt is null && !_over.IsCancellationRequested)
                 BeginAttempt();
         }
+
+        SilenceChanged?.Invoke();
 
         // A node that accepts and closes at once is not dialled in a circle.
         if (_time.GetElapsedTime(since) < LinkOptions.Dialling.First)

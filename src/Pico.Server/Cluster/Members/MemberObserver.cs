@@ -19,7 +19,7 @@ internal sealed partial class MemberObserver(
     public void OnMemberUp(Member member)
     {
         var peer = new PeerNode(member) { Link = MakeLink(member) };
-        peer.Link.FellSilent += () => routes.NoteChanged(peer);
+        peer.Link.SilenceChanged += () => routes.NoteChanged(peer);
         peers.Add(peer);
     }
 

@@ -35,4 +35,7 @@ internal enum ProblemCase : byte
 
     /// <summary>The client takes the proxy port for an HTTP proxy, but its request cannot pass the door.</summary>
     MissesDoor,
+
+    /// <summary>An HTTP/2 service does not accept WebSockets over HTTP/2.</summary>
+    NoHttp2WebSockets,
 }

@@ -85,7 +85,8 @@ internal static class ProblemRemedies
         ProxyError.Overloaded => (
             "The server has reached a [limit](sizing.md#limits), is [out of resources](sizing.md#when-resources-run-out) or is draining, or the agent "
             + "cannot write its connection log.",
-            "Check the log, `/events` and `/ready`. Add servers or agents, or raise the limit."),
+            "Check `/events`, `/ready` and the server's log, which quotes the agent's reason. For a limit, raise it or add servers or agents. "
+            + "For the connection log, free the agent's disk, or restart the agent with a writable `connection-log`."),
         ProxyError.DestinationForbidden => (
             "No agent of the [proxy endpoint](endpoints.md#proxy-endpoints) allows this host and port, or the hostname does not resolve in the customer's "
             + "network. This does not count as an endpoint error.",

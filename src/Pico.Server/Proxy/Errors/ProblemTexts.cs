@@ -33,6 +33,10 @@ internal static class ProblemTexts
             "The response headers are too large",
             "The service's status line and headers exceed proxy.max-response-head-size. Raise that option on the server, "
             + "or make the service send fewer headers."),
+        ProblemCase.NoHttp2WebSockets => (
+            "The service does not accept WebSockets over HTTP/2",
+            "The endpoint uses HTTP/2, but its service does not support RFC 8441. For WebSockets, add a second endpoint that uses HTTP/1.1: "
+            + "https:// instead of h2://, or http:// instead of h2c://."),
         ProblemCase.LateLine => (
             "The agent did not respond in time",
             "The link to the agent is down, unresponsive or overloaded. The service may be healthy. Check the link with 'pico status tunnels'."),
@@ -114,7 +118,8 @@ internal static class ProblemTexts
             "A rate or concurrency limit was exceeded for the client, its token or the endpoint. "
             + "Wait as long as the Retry-After header specifies, then retry.",
         ProxyError.Overloaded =>
-            "A stream or connection limit was reached, or the server is draining. Retry in a moment.",
+            "A stream or connection limit was reached, the agent is refusing connections, or the server is draining. Retry in a moment. "
+            + "If this persists, see the server's log for the cause.",
         ProxyError.DestinationForbidden =>
             "The proxy endpoint's 'allow' list does not include this host and port, or the hostname does not resolve in the agent's network. "
             + "See the agent's log for the cause.",

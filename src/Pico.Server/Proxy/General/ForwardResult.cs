@@ -23,6 +23,9 @@ internal readonly record struct ForwardResult(ProxyError Error, string Detail = 
     /// <summary>The service has closed a connection that was this client's, and the client should see just that.</summary>
     public bool PassesCloseOn { get; init; }
 
+    /// <summary>True if a gRPC call has lost its service, its agent or this server. False if the service itself has reset it.</summary>
+    public bool IsLostCall { get; init; }
+
     /// <summary>What the stream to the service has broken with, if it has.</summary>
     public StreamError StreamError { get; init; }
 

@@ -25,7 +25,7 @@ namespace Pico.Server.Proxy.General;
 /// <code>
 ///   HttpContext ─1▶ endpoint, access ─2▶ within its limits ─3▶ Http: own HTTP/1.1 client on streams
 ///                                                          └▶ H2C:  YARP on streams
-///               ◀─4 problem details, or, if the response has begun, an abort
+///               ◀─4 problem details, or, if the response has begun, an abort or gRPC's status
 /// </code>
 /// </summary>
 /// <remarks>
@@ -147,6 +147,9 @@ internal sealed partial class GeneralPath(
     {
         access.Limits.CountSize(result.Error, null);
         LogFailed(context.TraceIdentifier, endpointId, ProxyErrors.Code(result.Error), result.Detail);
+        if (result.IsLostCall && GrpcStatus.TrySetUnavailable(context.Response, result.Error))
+            return context.Response.StatusCode;
+
         var isEventSource = ExchangeRules.AsksForEvents(context.Request) && !ExchangeRules.SignsOfAProxy.Any(context.Request.Headers.ContainsKey);
         if (context.Response.HasStarted || ExchangeRules.ClosesWithoutAnswer(result.Outcome, !HttpProtocol.IsHttp2(context.Request.Protocol), isEventSource))
         {

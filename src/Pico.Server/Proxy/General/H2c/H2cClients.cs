@@ -31,6 +31,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
     /// <summary>
     /// The client of <paramref name="upstream"/>. Where another agent could serve, a client that has been idle is replaced: its agent may have frozen
     /// since, and only a request that waits for a new connection can still go elsewhere.
+    /// It is also replaced if its agent's probes have stopped, so that no request is sent on a line that died while it was idle.
     /// </summary>
     public H2cClient Get(EndpointUpstreams endpoint, Upstream upstream)
     {
@@ -47,7 +48,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
             return client;
         }
 
-        bool WillDo(H2cClient found) => found.Idle < Upstream.SilentAfter || !endpoint.HasOtherAgent(upstream);
+        bool WillDo(H2cClient found) => found.Idle < Upstream.SilentAfter || !(endpoint.HasOtherAgent(upstream) || upstream.IsProbeOverdue());
     }
 
     private H2cClient Create(Upstream upstream)
@@ -78,11 +79,15 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
 
     private async ValueTask<Stream> OpenAsync(Upstream upstream, bool forUpgrades, ActivityContext trace, CancellationToken cancellationToken)
     {
+        routes.TryGet(upstream.EndpointId, out var endpoint);
+        // .NET fails only one waiting request for each failed connect. The others must not wait for a time-out each.
+        if (IsSilent())
+            throw Unresponsive(upstream);
+
         using var timeout = new CancellationTokenSource(options.ConnectTimeout > TimeSpan.Zero ? options.ConnectTimeout : Timeout.InfiniteTimeSpan, time);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            routes.TryGet(upstream.EndpointId, out var endpoint);
             var opening = upstream.OpenAsync(client: null, trace, cancel.Token).AsTask();
             if (endpoint is not null && await FallsSilentAsync(endpoint, upstream, opening))
             {
@@ -90,7 +95,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
                 await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 // The service is not to blame, and the upstream is left out already. With this error the request may come back once the line has resumed.
                 if (opening.IsCanceled)
-                    throw new StreamNotOpenedException(new(StreamError.TunnelLost, $"The link to the agent of '{endpoint.EndpointId}' is unresponsive."));
+                    throw Unresponsive(upstream);
             }
 
             var stream = await opening;
@@ -106,9 +111,16 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         }
         catch (OperationCanceledException e) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
+            if (IsSilent())
+                throw Unresponsive(upstream);
             throw Refused(upstream, new StreamException(StreamError.ServiceTimeout, $"The connection to the service of '{upstream.EndpointId}' timed out.", e));
         }
+
+        bool IsSilent() => endpoint is not null && upstream.IsLineSilent(endpoint);
     }
+
+    private static StreamNotOpenedException Unresponsive(Upstream upstream) =>
+        new(new(StreamError.TunnelLost, $"The link to the agent of '{upstream.EndpointId}' is unresponsive."));
 
     /// <summary>True as soon as the open waits for a silent line while another upstream is left. False if it ends first.</summary>
     private static async Task<bool> FallsSilentAsync(EndpointUpstreams endpoint, Upstream upstream, Task opening)

@@ -1,8 +1,10 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Pico.Options;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.General.Upgrades;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Upstreams;
@@ -20,13 +22,16 @@ namespace Pico.Server.Proxy.General.H2c;
 ///        ▲                                    └── 3 no stream could be opened ──┘
 ///        └──── another ───────────────────────────┘          (or the service refused the request)
 /// </code>
+/// No request is sent on a silent line, which would deliver it long after its client has given up. It waits for the connect time-out instead.
 /// </summary>
 /// <remarks>
 /// Limits of .NET's client, which no option lifts: a malformed response, or a head over 1 MiB, closes the connection, and its unanswered requests get 502.
 /// Bytes above 0x7F in a target arrive percent-encoded, and an HTTP/1.1 client must encode them itself. A long call keeps its connection when that is
 /// replaced, so many long calls can hold one each.
 /// </remarks>
-internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients, UpstreamConnector connector, ServerMetrics metrics, ProxyOptions options, TimeProvider time)
+internal sealed class H2cForwarder(
+    IHttpForwarder forwarder, H2cClients clients, GrpcCalls grpcCalls, UpstreamConnector connector, ServerMetrics metrics, ProxyOptions options,
+    TimeProvider time)
 {
     /// <summary>Only HTTP/2 knows it; the connection goes through the tunnel whatever stands here.</summary>
     private const string Destination = "http://service";
@@ -36,6 +41,9 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
 
     /// <summary>The exchange's clock looks after the time, in both directions.</summary>
     private static readonly ForwarderRequestConfig Plain = Config(Timeout.InfiniteTimeSpan);
+
+    /// <summary>The request was not sent, because the only upstreams that might take it are silent.</summary>
+    private static readonly ForwardResult Silent = new(ProxyError.UpstreamTimeout, "The link to the agent is unresponsive.") { Case = ProblemCase.LateLine };
 
     private readonly ProxyOptions _untilUpgraded = new() { IdleTimeout = TimeSpan.Zero, ResponseHeadTimeout = options.ResponseHeadTimeout };
 
@@ -55,7 +63,12 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             OnRequestSent = fin is null ? null : CancelWhenLeft(fin, context),
         };
         var body = hasBody ? new RequestBody(context, clock, watch) : null;
-        var exchange = new Exchange(context, clock, body, watch, isUpgrade, config);
+        var exchange = new Exchange(context, clock, body, watch, isUpgrade, config)
+        {
+            BeganAt = time.GetTimestamp(),
+            IsGrpcCall = GrpcStatus.IsGrpc(context.Request.ContentType),
+        };
+        using var call = exchange.IsGrpcCall ? grpcCalls.Track(clock, context.Features.Get<ConnectionWork>()) : default;
 
         // YARP would abort the client's stream, and with the wrong code: whoever asked for this answers for it.
         var reset = context.Features.Get<IHttpResetFeature>();
@@ -100,9 +113,30 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             return result;
 
         using var wait = connector.WaitFor(endpoint, client);
-        while (!isOver && RestartWait.Helps(result.Error) && await wait.NextTryAsync(exchange.Clock.Token))
-            (result, isOver) = await TryEachAsync(exchange, endpoint, client);
+        var changed = Task.CompletedTask; // a line may have returned during the first try
+        while (!isOver && await WaitForNextTryAsync(exchange, result, wait, changed) && client.MayReach(endpoint.EndpointId, endpoint.Policy))
+        {
+            changed = endpoint.Changed;
+            (result, isOver) = endpoint.AreAllSilent() ? (Silent, false) : await TryEachAsync(exchange, endpoint, client);
+        }
+
         return !isOver && exchange.Context.RequestAborted.IsCancellationRequested ? new(ProxyError.ClientGone) : result;
+    }
+
+    /// <summary>Waits for a restart, or for a silent line to return. False if the request must fail with <paramref name="result"/>.</summary>
+    private async ValueTask<bool> WaitForNextTryAsync(Exchange exchange, ForwardResult result, RestartWait restart, Task upstreamsChanged)
+    {
+        var cancellationToken = exchange.Clock.Token;
+        if (result != Silent)
+            return RestartWait.Helps(result.Error) && await restart.NextTryAsync(cancellationToken);
+
+        var hasLimit = options.ConnectTimeout > TimeSpan.Zero;
+        var left = options.ConnectTimeout - time.GetElapsedTime(exchange.BeganAt);
+        if (hasLimit && left <= TimeSpan.Zero)
+            return false;
+        var timeout = hasLimit ? TimerWait.For(left) : Timeout.InfiniteTimeSpan;
+        await upstreamsChanged.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !cancellationToken.IsCancellationRequested;
     }
 
     /// <summary>Tries one upstream after the other; it is not over if none has taken the request.</summary>
@@ -113,6 +147,7 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
         var tried = TriedUpstreams.For(client, session?.Wanted ?? 0);
         var result = default(ForwardResult);
         var error = ProxyError.NoAvailableUpstreams;
+        var hasSilent = false;
         while (endpoint.TryBegin(ref tried, out var upstream, ref error)) // 1
         {
             if (result.Error != ProxyError.None)
@@ -129,6 +164,7 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             if (isOver)
                 return (result, true);
 
+            hasSilent |= result == Silent;
             if (result is { Error: ProxyError.Overloaded, IsRefused: false })
                 tried.RecordFull(upstream);
             // Each further tunnel of a frozen agent would take as long again to fall silent.
@@ -137,6 +173,8 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             exchange.Context.Response.Clear(); // 3
         }
 
+        if (hasSilent)
+            return (Silent, false);
         return (result.Error == ProxyError.None ? new ForwardResult(error) : result, false);
     }
 
@@ -144,6 +182,8 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
     private async Task<(ForwardResult Result, bool IsOver)> TryAsync(Exchange exchange, EndpointUpstreams endpoint, Upstream upstream)
     {
         var (context, clock, body, watch, isUpgrade, config) = exchange;
+        if (upstream.IsSilent)
+            return (Silent, false);
         var client = clients.Get(endpoint, upstream);
         if (!client.TryEnter())
             return (new(ProxyError.NoAvailableUpstreams, "The upstream was withdrawn."), false);
@@ -179,7 +219,9 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
         var reason = clock.Reason is ProxyError.None && context.RequestAborted.IsCancellationRequested ? ProxyError.ClientGone : clock.Reason;
         var isUnanswered = reason == ProxyError.None && !context.Response.HasStarted;
         if (isUnanswered && StreamNotOpenedException.Find(exception) is { InnerException: Tunnel.StreamException refused })
-            return (new(StreamErrors.OfOpen(refused.Error), refused.Message), false);
+            return (upstream.IsLineSilent(endpoint) ? Silent : new(StreamErrors.OfOpen(refused.Error), refused.Message), false);
+        if (isUnanswered && ServiceFaults.LacksWebSockets(exception))
+            return (new(ProxyError.UpstreamUnreachable, ServiceFaults.Describe(exception)) { Case = ProblemCase.NoHttp2WebSockets }, true);
 
         var isRefused = isUnanswered && ServiceFaults.IsRefusal(exception);
         var fault = isRefused ? ProxyError.Overloaded : reason == ProxyError.None ? Map(error, exception) : reason;
@@ -192,16 +234,27 @@ internal sealed class H2cForwarder(IHttpForwarder forwarder, H2cClients clients,
             IsHeadTooLarge = ServiceFaults.IsHeadTooLarge(exception),
             IsLineInTrouble = trouble is not null,
         };
-        var detail = trouble ?? (isRefused ? "The service refused the request." : ServiceFaults.Describe(exception));
+        var isStopping = reason == ProxyError.Overloaded; // see GrpcCalls
+        var isBroken = fault == ProxyError.UpstreamUnreachable && !ServiceFaults.IsStreamReset(exception);
+        var detail = isStopping ? "The server is stopping."
+            : isRefused ? "The service refused the request."
+            : trouble ?? ServiceFaults.Describe(exception);
         var result = new ForwardResult(fault, detail, isUpgraded && !isRefused, IsRefused: isRefused)
         {
             Outcome = ExchangeRules.Judge(facts),
+            IsLostCall = exchange.IsGrpcCall && (isBroken || isStopping || facts.IsLineInTrouble),
             StreamError = ServiceFaults.FindStreamError(exception),
         };
         return (result, !ExchangeRules.MayRepeat(facts) || body is { IsRepeatable: false });
     }
 
-    private sealed record Exchange(HttpContext Context, ExchangeClock Clock, RequestBody? Body, RequestWatch? Watch, bool IsUpgrade, ForwarderRequestConfig Config);
+    private sealed record Exchange(
+        HttpContext Context, ExchangeClock Clock, RequestBody? Body, RequestWatch? Watch, bool IsUpgrade, ForwarderRequestConfig Config)
+    {
+        public long BeganAt { get; init; }
+
+        public bool IsGrpcCall { get; init; }
+    }
 
     private sealed class NoReset : IHttpResetFeature
     {

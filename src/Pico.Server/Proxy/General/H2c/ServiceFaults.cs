@@ -53,6 +53,18 @@ internal static class ServiceFaults
         return ProxyError.UpstreamUnreachable;
     }
 
+    /// <summary>True if the service has reset this one request (RST_STREAM).</summary>
+    /// <remarks>
+    /// .NET throws the same type for a connection that closes after GOAWAY, as when a pod is killed during its graceful shutdown.
+    /// Only the message differs. The word is in both the message and its resource name, which native programs have instead.
+    /// </remarks>
+    public static bool IsStreamReset(Exception? exception) =>
+        exception?.GetBaseException() is HttpProtocolException reset && !reset.Message.Contains("connection", StringComparison.Ordinal);
+
+    /// <summary>True if the service does not accept WebSockets over HTTP/2 (RFC 8441).</summary>
+    public static bool LacksWebSockets(Exception? exception) =>
+        exception is HttpRequestException { HttpRequestError: HttpRequestError.ExtendedConnectNotSupported };
+
     /// <summary>True if the response's head is larger than allowed.</summary>
     public static bool IsHeadTooLarge(Exception? exception) =>
         exception is HttpIOException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded }

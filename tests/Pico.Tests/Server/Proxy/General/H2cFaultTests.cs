@@ -267,6 +267,48 @@ public sealed class H2cFaultTests
         }
     }
 
+    [Theory]
+    [InlineData("application/grpc", false, true)]
+    [InlineData("application/grpc+proto", false, true)]
+    [InlineData("application/grpc", true, false)]
+    [InlineData("application/grpc-web+proto", false, false)]
+    [InlineData("text/plain", false, false)]
+    public async Task Response_WhoseConnectionIsLost_GetsAStatusOnlyIfGrpcAllowsIt(string type, bool hasLength, bool getsStatus)
+    {
+        await using var server = await ProxyTestServer.StartAsync();
+        var tunnel = await server.AddAsync("rpc", EndpointProtocol.H2C, H2cScript.Serve(ended: (service, id, _) =>
+            service.HeadAsync(id, isLast: false, (":status", "200"), ("content-type", type), (hasLength ? "content-length" : "x-length", "10"))));
+        using var client = server.CreateClient("rpc", HttpVersion.Version20);
+        using var request = Streamed(HttpMethod.Post, _ => Task.CompletedTask);
+        request.Content!.Headers.ContentType = new(type);
+        using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Cancel);
+
+        await tunnel.Client.DisposeAsync();
+
+        var failure = await Record.ExceptionAsync(() => response.Content.ReadAsStringAsync(Cancel));
+        if (getsStatus)
+            Assert.Equal(["14"], response.TrailingHeaders.GetValues("grpc-status"));
+        else
+            Assert.Equal(H2cScript.InternalError, CodeIn(failure));
+    }
+
+    [Fact]
+    public async Task WebSocket_ToAServiceWithoutExtendedConnect_IsAdvisedASecondEndpoint()
+    {
+        await using var server = await ProxyTestServer.StartAsync();
+        await server.AddAsync("rpc", EndpointProtocol.H2C, H2cScript.Serve());
+        using var client = server.CreateClient("rpc", HttpVersion.Version11);
+        client.DefaultRequestHeaders.Add("Connection", "Upgrade");
+        client.DefaultRequestHeaders.Add("Upgrade", "websocket");
+        client.DefaultRequestHeaders.Add("Sec-WebSocket-Version", "13");
+        client.DefaultRequestHeaders.Add("Sec-WebSocket-Key", "AQIDBAUGBwgJCgsMDQ4PEA==");
+
+        using var response = await client.GetAsync("/", Cancel);
+
+        Assert.Equal(HttpStatusCode.BadGateway, response.StatusCode);
+        Assert.Contains("add a second endpoint", await response.Content.ReadAsStringAsync(Cancel), StringComparison.Ordinal);
+    }
+
     private static HttpRequestMessage Streamed(HttpMethod method, Func<Stream, Task> write) =>
         new(method, "/") { Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact, Content = new StreamedContent(write) };
 
