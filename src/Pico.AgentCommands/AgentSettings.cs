@@ -132,7 +132,7 @@ public sealed class AgentSettings
             "Timeout for connecting to each server address.", effect: OnlyTiming)
         .Add(
             "service-connect-timeout", OptionTypes.Duration(Moment), o => o.ServiceConnectTimeout, (o, v) => o.ServiceConnectTimeout = v,
-            "Total timeout for connecting to a service, including TLS.", effect: OnlyTiming)
+            "Total timeout for connecting to a service, including TLS. The first DNS lookup has its own timeout of at least 8s.", effect: OnlyTiming)
         .Add(
             "max-concurrent-connects", OptionTypes.Number(1, ushort.MaxValue), o => o.MaxConcurrentConnects, (o, v) => o.MaxConcurrentConnects = v,
             "Maximum concurrent connection attempts to services (at most half per service). Further attempts wait.",

@@ -20,5 +20,5 @@ internal sealed record FailedDial(Exception Failure, Credential? Credential, int
     /// </summary>
     public bool MayPass =>
         Failure is TunnelException { Error: TunnelError.TransportLost or TunnelError.Draining or TunnelError.HandshakeTimeout }
-        && Failure.InnerException is not TlsException { Fault: not TlsFault.Handshake };
+        && Failure.InnerException is not TlsException { Fault: not (TlsFault.Handshake or TlsFault.Rejected) };
 }

@@ -18,7 +18,7 @@ internal enum DialCause
     /// <summary>The far end has closed the connection before the first byte of an answer.</summary>
     NoAnswer,
 
-    /// <summary>The server knows the customer, who is suspended.</summary>
+    /// <summary>The server knows the customer or workload cluster, which is suspended.</summary>
     Suspended,
 
     /// <summary>Something in front of the server answers 404.</summary>
@@ -26,6 +26,21 @@ internal enum DialCause
 
     /// <summary>The token file's content is not a token.</summary>
     MalformedToken,
+
+    /// <summary>The proxy is unreachable or unusable, or refuses for another reason than the login.</summary>
+    Proxy,
+
+    /// <summary>Something in front of the server redirects.</summary>
+    Redirect,
+
+    /// <summary>By the server's clock, the token is not valid yet.</summary>
+    TokenNotYetValid,
+
+    /// <summary>By the server's clock, the token has expired.</summary>
+    TokenExpired,
+
+    /// <summary>The token lacks the audience that the server expects.</summary>
+    TokenAudience,
 }
 
 /// <summary>The inner exception of a failed dial, so that nobody has to search its message for the cause.</summary>
@@ -37,6 +52,7 @@ internal sealed class DialRefusalException(DialCause cause, string message) : IO
     public static DialCause? Of(Exception failure) => (failure.InnerException as DialRefusalException)?.Cause;
 
     /// <summary>Creates the exception that a dial throws for <paramref name="cause"/>.</summary>
-    public static TunnelException Create(TunnelError error, DialCause? cause, string message) =>
-        new(error, message, cause is { } known ? new DialRefusalException(known, message) : null);
+    /// <remarks>If <paramref name="message"/> recommends an option, pass a <paramref name="detail"/> without that advice.</remarks>
+    public static TunnelException Create(TunnelError error, DialCause? cause, string message, string? detail = null) =>
+        new(error, message, cause is { } known ? new DialRefusalException(known, detail ?? message) : null);
 }

@@ -21,18 +21,19 @@ internal static class ProxyConnect
         {
             var cause = CauseOf(answer);
             var message = $"the proxy {proxy} failed to connect to {target}: {Reason(answer, cause, proxy, advice ?? DialAdvice.Flags)}";
-            throw DialRefusalException.Create(TunnelError.TransportLost, cause, message);
+            var detail = cause == DialCause.ProxyLoginScheme ? $"the proxy {proxy} does not offer Basic authentication, which Pico requires" : null;
+            throw DialRefusalException.Create(TunnelError.TransportLost, cause, message, detail);
         }
     }
 
-    private static DialCause? CauseOf(AnswerHead answer) => answer.Status switch
+    private static DialCause CauseOf(AnswerHead answer) => answer.Status switch
     {
         "407" when Schemes(answer) is [_, ..] schemes && !schemes.Contains("Basic", StringComparer.OrdinalIgnoreCase) => DialCause.ProxyLoginScheme,
         "407" or "401" => DialCause.ProxyLogin,
-        _ => null,
+        _ => DialCause.Proxy,
     };
 
-    private static string Reason(AnswerHead answer, DialCause? cause, HttpProxy proxy, DialAdvice advice) => answer.Status switch
+    private static string Reason(AnswerHead answer, DialCause cause, HttpProxy proxy, DialAdvice advice) => answer.Status switch
     {
         _ when cause == DialCause.ProxyLoginScheme =>
             $"it offers only {string.Join(" and ", Schemes(answer))} authentication (HTTP 407), and Pico supports only Basic. "

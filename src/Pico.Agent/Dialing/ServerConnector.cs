@@ -43,7 +43,7 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
         }
         catch (FormatException e)
         {
-            throw new TunnelException(TunnelError.Internal, e.Message, e);
+            throw DialRefusalException.Create(TunnelError.Internal, DialCause.Proxy, e.Message, "the proxy in the environment is not a valid HTTP proxy");
         }
     }
 
@@ -66,8 +66,7 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
             if (proxy is not null)
             {
                 if (proxy.Address.Scheme == "https")
-                    stream = await TlsClient.AuthenticateAsync(
-                        stream, proxy.Address.IdnHost, new TlsSettings { CaFile = proxies.CaFile }, Advice.ProxyTls, cancellationToken);
+                    stream = await SecureProxyAsync(stream, proxy, cancellationToken);
                 await ProxyConnect.ConnectAsync(stream, proxy, server, cancellationToken, Advice);
                 onAnswer?.Invoke();
             }
@@ -82,6 +81,18 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
         {
             await stream.DisposeAsync();
             throw;
+        }
+    }
+
+    private async Task<Stream> SecureProxyAsync(Stream stream, HttpProxy proxy, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await TlsClient.AuthenticateAsync(stream, proxy.Address.IdnHost, new() { CaFile = proxies.CaFile }, Advice.ProxyTls, cancellationToken);
+        }
+        catch (TlsException e)
+        {
+            throw new TlsException(e.Fault, e.Message) { Refusal = e.Refusal, IsOfProxy = true };
         }
     }
 

@@ -17,14 +17,17 @@ internal readonly record struct DialPause(TimeSpan Length, Func<CancellationToke
 internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<double> random, TimeProvider time)
 {
     private readonly DialTurns _turns = new(rule, random, time);
-    private volatile string? _problem;
+    private volatile TunnelException? _problem;
     private volatile bool _hasWorked;
 
     /// <inheritdoc cref="ITunnelDialer.Segments"/>
     public SegmentSize Segments => dialer.Segments;
 
     /// <summary>Why the last dial reached no node; null once the back-off is reset.</summary>
-    public string? Problem => _problem;
+    public string? Problem => _problem?.Message.TrimEnd('.');
+
+    /// <summary>The exception behind <see cref="Problem"/>.</summary>
+    public Exception? Failure => _problem;
 
     /// <summary>True while dials reach no node, so that the tunnels share one back-off.</summary>
     public bool IsFailing => _problem is not null;
@@ -92,7 +95,7 @@ internal sealed class SharedDialer(ITunnelDialer dialer, DialRule rule, Func<dou
             }
 
             _turns.RecordFailure();
-            _problem = e.Message.TrimEnd('.');
+            _problem = e;
             // Report as transient a rejection that is not final yet, and a 404 after earlier success.
             // Gateways such as Traefik answer 404 while no server is ready.
             if (e.IsRejection || (_hasWorked && DialRefusalException.Of(e) == DialCause.NoRoute))

@@ -98,7 +98,9 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         }
         catch (SocketException e)
         {
-            throw new TunnelException(TunnelError.TransportLost, proxy is null ? e.Message : $"the proxy {e.Message}", e);
+            throw proxy is null
+                ? new TunnelException(TunnelError.TransportLost, e.Message, e)
+                : DialRefusalException.Create(TunnelError.TransportLost, DialCause.Proxy, $"the proxy {e.Message}");
         }
     }
 
@@ -128,7 +130,8 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
-            throw Explain(e, targets, connector.ConnectTimeout);
+            var failure = Explain(e, targets, connector.ConnectTimeout);
+            throw targets[0].Proxy is null ? failure : DialRefusalException.Create(failure.Error, DialCause.Proxy, failure.Message);
         }
     }
 

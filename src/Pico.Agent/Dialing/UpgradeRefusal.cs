@@ -49,16 +49,29 @@ internal static class UpgradeRefusal
             ("503", _) => (TunnelError.Draining, $"is not available (HTTP 503){detail}"),
             var (status, _) => (TunnelError.TransportLost, $"refused the tunnel (HTTP {status}, {Cut(code ?? "")}){detail}"),
         };
-        DialCause? cause = code == RefusedCertificateException.ClientCode ? DialCause.ClientCertificate
-            : Reason(answer).Contains(CustomerSecret.Suspended, StringComparison.Ordinal) ? DialCause.Suspended
-            : null;
-        return DialRefusalException.Create(error, cause, $"{server.Authority} {text}");
+        return DialRefusalException.Create(error, CauseOf(answer, code), $"{server.Authority} {text}");
     }
+
+    private static DialCause? CauseOf(AnswerHead answer, string? code) => (code, answer.Header("x-pico-reason")) switch
+    {
+        (RefusedCertificateException.ClientCode, _) => DialCause.ClientCertificate,
+        ("token_expired", _) => DialCause.TokenExpired,
+        (_, "not_yet_valid") => DialCause.TokenNotYetValid,
+        (_, "audience") => DialCause.TokenAudience,
+        (_, "suspended") => DialCause.Suspended,
+        // Servers before 0.10.0 send no reason code.
+        _ => Reason(answer).Contains(CustomerSecret.Suspended, StringComparison.Ordinal) ? DialCause.Suspended : null,
+    };
 
     private static TunnelException OfIntermediary(AnswerHead answer, Uri server, string path, DialAdvice settings)
     {
         if (answer.Status[0] == '3' && Uri.TryCreate(server, answer.Header("location"), out var target))
-            return new(TunnelError.ProtocolError, $"{server.Authority} {Redirect(answer.Status, server, target, path, settings)}");
+        {
+            var message = $"{server.Authority} {Redirect(answer.Status, server, target, path, settings)}";
+            var origin = Cut(target.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped));
+            return DialRefusalException.Create(TunnelError.ProtocolError, DialCause.Redirect, message, $"{server.Authority} redirects to {origin}");
+        }
+
         if (answer.Status == "404")
             return DialRefusalException.Create(TunnelError.ProtocolError, DialCause.NoRoute, $"{server.Authority} {NoSuchPath(server)}");
 

@@ -47,7 +47,12 @@ internal static class WebSocketUpgrade
         {
             await PoolThread.Enter(); // the certificate's files are read
             if (FindCertificateRefusal(e, tls, advice.ServerTls) is { } refusal)
-                throw DialRefusalException.Create(TunnelError.TransportLost, DialCause.ClientCertificate, $"TLS with {server.Authority} failed: {refusal}");
+            {
+                throw DialRefusalException.Create(
+                    TunnelError.TransportLost, DialCause.ClientCertificate, $"TLS with {server.Authority} failed: {refusal}",
+                    detail: $"{server.Authority} requires a valid client certificate");
+            }
+
             throw;
         }
 

@@ -17,6 +17,19 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
     private readonly ResolvedName _name = new(spec.Host, CacheLifetime, time);
     private volatile IPAddress? _lastGood; // a lost update costs one vain try
 
+    /// <summary>Resolves the service's name if no address is known. Throws like <see cref="ResolvedName.GetAsync"/>.</summary>
+    /// <param name="deadline">The caller's timer. It is extended for the look-up, and then restarted.</param>
+    /// <param name="timeout">The time that the timer allows for connecting.</param>
+    /// <param name="cancellationToken">Must fire with <paramref name="deadline"/>.</param>
+    public async ValueTask EnsureResolvedAsync(CancellationTokenSource deadline, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (_name.HasAddress)
+            return;
+        deadline.CancelAfter(ResolvedName.LookUpTimeout(timeout));
+        await _name.GetAsync(timeout, cancellationToken);
+        deadline.CancelAfter(timeout);
+    }
+
     /// <summary>
     /// Throws what <see cref="TcpConnector"/> throws. <paramref name="timeout"/> is for each address; the caller bounds the whole time.
     /// </summary>

@@ -12,7 +12,14 @@ namespace Pico.Agent.Health;
 /// <summary>What is wrong with a service.</summary>
 /// <param name="Text">The cause in words.</param>
 /// <param name="Tls">Why TLS has failed; null if something else has.</param>
-internal sealed record HealthFailure(string Text, TlsFault? Tls = null);
+internal sealed record HealthFailure(string Text, TlsFault? Tls = null)
+{
+    /// <summary>What is wrong with the service's certificate, if that was refused.</summary>
+    public RefusedCertificateException? Refusal { get; init; }
+
+    /// <summary>The same failure for programs.</summary>
+    public ConnectFailure Classify() => Tls is { } fault ? ConnectFailures.OfTls(fault, Refusal, Text) : new(ConnectFailure.Unreachable, Text);
+}
 
 /// <summary>One check of a service: a connect, or a <c>GET</c> if a path is given. Only 2xx is good: a dead service may still redirect.</summary>
 /// <remarks>Some services, such as nginx, refuse a client certificate only when they get a request. Only a check with a path notices that.</remarks>
@@ -37,6 +44,7 @@ internal static class HealthCheck
         var trace = endpoint.Spec.Tls is null ? null : new HandshakeTrace();
         try
         {
+            await endpoint.Connector.EnsureResolvedAsync(timeout, settings.Timeout, either.Token);
             if (settings.Path.Length == 0 && endpoint.Spec.Tls is null)
             {
                 await endpoint.Connector.ProbeAsync(settings.Timeout, either.Token);
@@ -67,7 +75,7 @@ internal static class HealthCheck
                 return new(silence);
             return endpoint.Spec.Tls is { } tls && TlsAdvice.Service.FindClientRefusal(e, tls) is { } refusal
                 ? new(refusal, TlsFault.ClientCertificate)
-                : new(Cause.Of(e), (e as TlsException)?.Fault);
+                : new(Cause.Of(e), (e as TlsException)?.Fault) { Refusal = (e as TlsException)?.Refusal };
         }
     }
 

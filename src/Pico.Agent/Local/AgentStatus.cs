@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Pico.Options.Net;
 
 namespace Pico.Agent.Local;
 
@@ -15,6 +16,10 @@ internal sealed record AgentStatus(
     /// <summary>Why it has no tunnel; null if it has one, or has not failed yet.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Failure { get; init; }
+
+    /// <summary><see cref="Failure"/> for programs.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ConnectFailure? FailureCause { get; init; }
 
     /// <summary>The option <c>max-bandwidth</c>; null if there is no limit.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -35,6 +40,10 @@ internal sealed record AgentStatus(
 internal sealed record AgentEndpointStatus(
     string Id, string Protocol, string Target, bool Healthy, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Unreachable)
 {
+    /// <summary><see cref="Unreachable"/> for programs.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ConnectFailure? UnreachableCause { get; init; }
+
     /// <summary>On how many tunnels a node has accepted it.</summary>
     public int Registered { get; init; }
 

@@ -41,9 +41,9 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
     }
 
     /// <summary>Why the last finished try failed; null if it did not.</summary>
-    public string? FailureOf(Endpoint endpoint) => _probes.TryGetValue(endpoint, out var probe) ? probe.Failure : null;
+    public HealthFailure? FailureOf(Endpoint endpoint) => _probes.TryGetValue(endpoint, out var probe) ? probe.Failure : null;
 
-    private Task<string?> Start(Endpoint endpoint, (string, long) state, CheckCaller caller, CancellationToken stop)
+    private Task<HealthFailure?> Start(Endpoint endpoint, (string, long) state, CheckCaller caller, CancellationToken stop)
     {
         if (_probes.TryGetValue(endpoint, out var last)
             && (!last.Result.IsCompleted || time.GetElapsedTime(last.At) < Second || (endpoint.Spec.Protocol == EndpointProtocol.Tcp && last.Failure is null && last.State == state)))
@@ -52,22 +52,22 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
         }
 
         var result = ProbeAsync(endpoint, caller, hasFailedBefore: last?.Failure is not null, stop);
-        _probes.AddOrUpdate(endpoint, new(result, time.GetTimestamp(), state, last is null ? "no response yet" : last.Failure));
+        _probes.AddOrUpdate(endpoint, new(result, time.GetTimestamp(), state, last is null ? new("no response yet") : last.Failure));
         return result;
     }
 
-    private async Task<string?> ProbeAsync(Endpoint endpoint, CheckCaller caller, bool hasFailedBefore, CancellationToken stop)
+    private async Task<HealthFailure?> ProbeAsync(Endpoint endpoint, CheckCaller caller, bool hasFailedBefore, CancellationToken stop)
     {
-        var failure = await HealthCheck.RunAsync(endpoint, new() { Timeout = connectTimeout }, TimerThread.For(time), stop);
+        var failure = await HealthCheck.FindFailureAsync(endpoint, new() { Timeout = connectTimeout }, TimerThread.For(time), stop);
         // One failure proves little: a crashed container's pod stays Ready for a moment.
         var isOverdue = caller == CheckCaller.ControllerOfStartedPod && hasFailedBefore;
         if (caller != CheckCaller.Other)
-            endpoint.Outage.RecordCheck(failure is null ? null : $"{endpoint.Spec.Target}: {failure}", isOverdue);
+            endpoint.Outage.RecordCheck(failure is null ? null : $"{endpoint.Spec.Target}: {failure.Text}", isOverdue);
         return failure;
     }
 
-    private sealed record Probe(Task<string?> Result, long At, (string, long) State, string? FailureBefore)
+    private sealed record Probe(Task<HealthFailure?> Result, long At, (string, long) State, HealthFailure? FailureBefore)
     {
-        public string? Failure => Result.IsCompletedSuccessfully ? Result.Result : FailureBefore;
+        public HealthFailure? Failure => Result.IsCompletedSuccessfully ? Result.Result : FailureBefore;
     }
 }

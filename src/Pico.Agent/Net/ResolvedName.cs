@@ -12,16 +12,25 @@ namespace Pico.Agent.Net;
 /// <param name="host">A name or an address.</param>
 /// <param name="lifetime">How long an answer is cached. A resolver failure extends the last answer by this time.</param>
 /// <param name="time">The clock.</param>
-/// <param name="resolve">Asks the resolver. Default: <see cref="TcpConnector.ResolveAsync"/>.</param>
+/// <param name="resolve">Asks the resolver. Default: <see cref="SharedLookUps.ResolveAsync"/>.</param>
 internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider time, Func<string, Task<IPAddress[]>>? resolve = null)
 {
     // Stale addresses are dropped after this long, because they may belong to another service by then.
     private static readonly TimeSpan MaxOutage = TimeSpan.FromHours(1);
 
+    // glibc asks its second nameserver after 5 s, and a server waits 10 s for a stream.
+    private static readonly TimeSpan MinLookUpTimeout = TimeSpan.FromSeconds(8);
+
     private readonly IPAddress[]? _literal = IPAddress.TryParse(host, out var address) ? [address] : null;
     private readonly Lock _lock = new();
     private volatile Known? _known;
     private (Task<IPAddress[]>? Result, long Began) _lookUp; // under _lock
+
+    /// <summary>True if an address is known, so that <see cref="GetAsync"/> does not depend on the resolver.</summary>
+    public bool HasAddress => _literal is not null || _known is not null;
+
+    /// <summary>How long to wait for a name without a known address. <paramref name="connectTimeout"/> starts only afterwards.</summary>
+    public static TimeSpan LookUpTimeout(TimeSpan connectTimeout) => connectTimeout > MinLookUpTimeout ? connectTimeout : MinLookUpTimeout;
 
     /// <summary>
     /// Returns at least one address; the caller must not change the array. Throws <see cref="SocketException"/> with a message that names the host,
@@ -64,8 +73,7 @@ internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider 
         long? failingSince = null;
         try
         {
-            // No cancellation is needed, because the system's resolver has its own time-outs.
-            addresses = resolve is null ? await TcpConnector.ResolveAsync(host, CancellationToken.None) : await resolve(host);
+            addresses = resolve is null ? await SharedLookUps.ResolveAsync(host) : await resolve(host);
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
         {

@@ -72,10 +72,10 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
 
         // The framework tells the other causes only in its message, by the same words with and without its texts.
         if (Says("no application protocol"))
-            return new(TlsFault.Handshake, NoHttp2);
+            return new(TlsFault.NoHttp2, NoHttp2);
         if (Says("handshake failure") || Says("insufficient security") || cause is Win32Exception { NativeErrorCode: SchannelAlert or SchannelNoCommonCipher })
         {
-            return new(TlsFault.Handshake, settings.OffersLegacyCiphers
+            return new(TlsFault.Rejected, settings.OffersLegacyCiphers
                 ? "it rejected the handshake: it may require a client certificate or a different server name, or it may not support any AES cipher suite"
                 : $"it rejected the handshake. It may require a client certificate. Or it may support only older cipher suites: {Ciphers}");
         }

@@ -45,7 +45,7 @@ internal static class TlsClient
             trace?.RecordSuccess();
             return !isHttp2 || tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2
                 ? tls
-                : throw new TlsException(TlsFault.Handshake, TlsAdvice.NoHttp2);
+                : throw new TlsException(TlsFault.NoHttp2, TlsAdvice.NoHttp2);
         }
         catch (Exception e)
         {

@@ -9,6 +9,12 @@ internal enum TlsFault
     /// <summary>Negotiation failed, or the cause is unknown.</summary>
     Handshake,
 
+    /// <summary>The peer has rejected the handshake without saying why.</summary>
+    Rejected,
+
+    /// <summary>The service does not choose <c>h2</c>.</summary>
+    NoHttp2,
+
     /// <summary>A configured TLS file is wholly or partly unusable.</summary>
     File,
 
@@ -32,6 +38,9 @@ internal enum TlsFault
 internal sealed class TlsException(TlsFault fault, string message) : AuthenticationException(message)
 {
     public TlsFault Fault => fault;
+
+    /// <summary>True if the peer is an HTTP proxy on the way to the server.</summary>
+    public bool IsOfProxy { get; init; }
 
     /// <summary>What is wrong with the peer's certificate, for <see cref="TlsFault.PeerCertificate"/>.</summary>
     public RefusedCertificateException? Refusal { get; init; }

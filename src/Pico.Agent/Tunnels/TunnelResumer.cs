@@ -58,6 +58,9 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     /// <summary>Why the tunnel has had no connection for more than a few seconds; null otherwise.</summary>
     public string? Outage => tunnel.IsResuming && _lost is { } lost && time.GetElapsedTime(lost.At) >= BriefBreak ? dialer.Problem ?? _problem : null;
 
+    /// <summary>The failed dial behind <see cref="Outage"/>; null if it has another cause.</summary>
+    public Exception? DialFailure => dialer.Failure;
+
     /// <summary>Called when the agent stops. The next attempt that fails or hangs then ends the tunnel.</summary>
     public void Stop() => _stopping.TrySetResult();
 

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
+using Pico.Agent.Net;
 using Pico.Options.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -53,6 +54,15 @@ internal sealed partial class TunnelSet(
             var outages = Array.ConvertAll(Sessions, static session => session.Resumer?.Outage);
             return outages.Length == 0 ? LastFailure?.Message : Array.Exists(outages, static outage => outage is null) ? null : outages[^1];
         }
+    }
+
+    /// <summary><see cref="Outage"/> for programs.</summary>
+    public ConnectFailure? ClassifyOutage()
+    {
+        if (Outage is not { } outage)
+            return null;
+        var failure = Sessions is [.., var last] ? last.Resumer?.DialFailure : LastFailure;
+        return failure is null ? new(ConnectFailure.Other, outage) : ConnectFailures.OfDial(failure);
     }
 
     /// <summary>Counters for current and past tunnels.</summary>

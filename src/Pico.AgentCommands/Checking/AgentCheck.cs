@@ -17,7 +17,8 @@ internal static class AgentCheck
     private const int ServicesAtOnce = 16;
 
     /// <summary>Prints the findings. Throws <see cref="AgentConfigurationException"/> if the endpoints file is wrong.</summary>
-    public static async Task<CheckReport> RunAsync(AgentSettings settings, TextWriter output, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<CheckReport> RunAsync(
+        AgentSettings settings, TextWriter output, TimeProvider time, CancellationToken cancellationToken, SettingsSource source = SettingsSource.File)
     {
         var options = settings.Agent;
         using var table = new EndpointTable(time);
@@ -30,7 +31,7 @@ internal static class AgentCheck
             return report;
         foreach (var server in options.Servers)
         {
-            using var check = new ServerCheck(options, server, report, time, cancellationToken);
+            using var check = new ServerCheck(options, server, source, report, time, cancellationToken);
             await check.RunAsync(Array.ConvertAll(endpoints, endpoint => endpoint.Spec));
         }
 
@@ -80,7 +81,8 @@ internal static class AgentCheck
     {
         try
         {
-            return await new ResolvedName(host, TimeSpan.Zero, time).GetAsync(timeout, cancellationToken).AsTask().WaitAsync(timeout, time, cancellationToken);
+            var lookUp = new ResolvedName(host, TimeSpan.Zero, time).GetAsync(timeout, cancellationToken).AsTask();
+            return await lookUp.WaitAsync(ResolvedName.LookUpTimeout(timeout), time, cancellationToken);
         }
         catch (Exception e) when (e is SocketException or TimeoutException)
         {

@@ -43,7 +43,7 @@ internal static class CheckAgentVerb
         {
             if (config is not null && !await CheckConsent.AskAsync(config, context, InstalledAgent.All))
                 return context.Fail("nothing was checked");
-            var report = await AgentCheck.RunAsync(settings, context.Out, TimeProvider.System, context.Stopping);
+            var report = await AgentCheck.RunAsync(settings, context.Out, TimeProvider.System, context.Stopping, SourceOf(settings, context));
             if (context.ConfigFile is { } checkedFile)
                 await CompareWithRunningAsync(Path.GetFullPath(checkedFile), settings, report, context);
             return report.Failed.Count == 0 ? ExitCode.Clean : ExitCode.Failure;
@@ -56,6 +56,15 @@ internal static class CheckAgentVerb
         {
             return context.Fail("stopped before all steps were checked");
         }
+    }
+
+    private static SettingsSource SourceOf(AgentSettings settings, VerbContext context)
+    {
+        if (context.ConfigFile is not null)
+            return SettingsSource.File;
+        // The chart's test is a pod that checks no endpoints.
+        var isInPod = Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null;
+        return isInPod && settings.EndpointsFile == "/dev/null" ? SettingsSource.Chart : SettingsSource.Flags;
     }
 
     /// <summary>

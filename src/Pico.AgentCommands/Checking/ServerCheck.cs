@@ -18,7 +18,8 @@ namespace Pico.AgentCommands.Checking;
 /// name → TCP → proxy → TLS → WebSocket → credential → large packets → each endpoint's permission.
 /// Behind a proxy, the name and TCP steps test the proxy.
 /// </summary>
-internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport report, TimeProvider time, CancellationToken stop) : IDisposable
+internal sealed class ServerCheck(AgentOptions options, Uri server, SettingsSource source, CheckReport report, TimeProvider time, CancellationToken stop)
+    : IDisposable
 {
     private const int ProbeKilobytes = 16;
 
@@ -165,19 +166,20 @@ internal sealed class ServerCheck(AgentOptions options, Uri server, CheckReport 
     {
         var timeout = _step == CheckStep.Tls ? TlsTimeout : StepTimeout;
         var text = failure is OperationCanceledException ? $"no response within {timeout.TotalSeconds:0.#} s{_handshake.ToWhat}" : Cause.Of(failure);
+        if (source == SettingsSource.Chart && failure is not OperationCanceledException)
+            text = ConnectFailures.OfDial(failure).Detail;
+        var remedies = new Remedies(server, options.ServerTls, _proxy, time.GetUtcNow(), OperatingSystem.IsWindows(), source);
         var cause = DialRefusalException.Of(failure);
         if (failure is TunnelException { IsRejection: true })
         {
-            var isSuspended = cause == DialCause.Suspended;
-            report.IsCredentialUnknown |= !isSuspended;
-            report.Fail(CheckStep.Credential, text, Remedies.OfRefusal(isSuspended, _credential));
+            report.IsCredentialUnknown |= cause != DialCause.Suspended;
+            report.Fail(CheckStep.Credential, text, remedies.OfRefusal(cause, _credential));
             return;
         }
 
         if (_step == CheckStep.Packets && failure is OperationCanceledException)
             text = "small messages get through, but "
                 + (_handshake.IsUnderWay ? "large TLS handshake messages are lost" : $"a {ProbeKilobytes} KB transfer got {text}");
-        var remedies = new Remedies(server, options.ServerTls, _proxy, time.GetUtcNow(), OperatingSystem.IsWindows());
         var remedy = remedies.Of(_step, failure);
         if (failure is not AuthenticationException && _handshake.Advice is { } advice)
             remedy = $"{advice}. If that does not help: {remedy}";

@@ -23,7 +23,7 @@ internal static class AppProtocols
         };
         if (protocol is null)
             return null;
-        return $"Port {port.Value} of the Service {name} has appProtocol {declared}, but spec.protocol defaults to HTTP. "
+        return $"Port {port.Value} of the Service {name} has appProtocol {declared}, but spec.protocol is HTTP. "
             + $"Unless the port also accepts plain HTTP/1.1, set spec.protocol to {protocol}.";
     }
 

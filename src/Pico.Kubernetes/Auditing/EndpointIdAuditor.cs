@@ -71,7 +71,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
             events.Warning(EventTarget.Of(owner!), nameof(ProblemKind.EndpointShared), warning);
         var remedy = areClaimsEnforced
             ? "To prevent this, set auth.serviceAccounts.policy to 'prefix'."
-            : "To prevent this, narrow the 'namespaces' rules for this cluster in the servers' auth.issuers.";
+            : "To prevent this, narrow the 'namespaces' rules in this cluster's PicoWorkloadCluster, or in the servers' auth.issuers.";
         return new(ProblemKind.EndpointShared, $"Requests for endpoint {id} are split across namespaces {NamespacesOf(serving)}. {remedy}");
     }
 

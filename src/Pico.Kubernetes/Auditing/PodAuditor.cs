@@ -79,7 +79,7 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         foreach (var id in pod.EndpointIds)
         {
             if (report.FaultOf(id) is { IsOfService: true } fault)
-                events.Warning(target, fault.Reason, $"The pod cannot serve the endpoint {id}: {AgentAdvice.ForSidecar(fault.Text)}.");
+                events.Warning(target, fault.Reason, $"The pod cannot serve the endpoint {id}: {AgentAdvice.Explain(fault, null, pod.Server.Length > 0)}.");
         }
     }
 
@@ -94,7 +94,7 @@ internal sealed class PodAuditor(ClusterView view, ControllerOptions options, Ap
         if (mismatches.Count == 0 && pod.AgentLink is { } link && view.ReportOf(pod) is { Failure: { } failure, HasFailedBefore: true })
         {
             var caOfNewPods = pod.Server.Length == 0 ? options.Agent.ServerCa : "";
-            events.Warning(target, Fault.NotConnected, link.Explain(AgentAdvice.ForSidecar(failure), pod.Key.Namespace, caOfNewPods));
+            events.Warning(target, Fault.NotConnected, link.Explain(failure, pod.Key.Namespace, caOfNewPods, isAnnotated: pod.Server.Length > 0));
         }
 
         if (pod.ForwarderCrash.Length > 0)

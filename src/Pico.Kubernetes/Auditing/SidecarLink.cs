@@ -1,5 +1,7 @@
 using k8s.Models;
+using Pico.Kubernetes.Checking;
 using Pico.Kubernetes.Injecting;
+using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Auditing;
 
@@ -34,18 +36,24 @@ internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string 
         return $"The container {Layout.Container} connects to {url.OriginalString} {change} on that port. {remedy}.";
     }
 
-    /// <summary>Describes the sidecar's <paramref name="failure"/> to connect, and adds a remedy for CA errors.</summary>
-    /// <param name="failure">The sidecar's error message.</param>
+    /// <summary>Describes the sidecar's <paramref name="failure"/> to connect, and adds a remedy.</summary>
+    /// <param name="failure">What the sidecar reports.</param>
     /// <param name="namespace">Its pod's namespace.</param>
     /// <param name="caOfNewPods">The object from which new pods get their CA certificates; empty if there is none.</param>
-    public string Explain(string failure, string @namespace, string caOfNewPods)
+    /// <param name="isAnnotated">True if the pod's annotation has chosen its server.</param>
+    public string Explain(ConnectFailure failure, string @namespace, string caOfNewPods, bool isAnnotated)
     {
-        var text = $"The container {Layout.Container} cannot connect to a server: {failure.TrimEnd('.')}.";
-        var isAboutCa = failure.Contains("CA file", StringComparison.Ordinal) || failure.Contains("not trusted", StringComparison.Ordinal);
+        var text = $"The container {Layout.Container} cannot connect to a server: {failure.Detail}.";
+        var isAboutCa = failure.Code is ConnectFailure.TlsFile or ConnectFailure.UntrustedCertificate;
         if (isAboutCa && Ca.Length > 0)
             return $"{text} The container reads its CA from the key {ServerAuthorities.Key} of {Ca} in the namespace {@namespace}: "
                 + "create or correct that object. No restart is needed.";
-        return isAboutCa && caOfNewPods.Length > 0 ? $"{text} New pods get the CA from {caOfNewPods}. {Anew}." : text;
+        if (isAboutCa && caOfNewPods.Length > 0)
+            return $"{text} New pods get the CA from {caOfNewPods}. {Anew}.";
+        if (AgentAdvice.ForServer(failure.Code, isSidecar: true, isAnnotated) is not { } remedy)
+            return text;
+        var namesSetting = failure.Code is not (ConnectFailure.TokenTime or ConnectFailure.TokenRejected or ConnectFailure.ClientCertificate);
+        return namesSetting ? $"{text} {remedy}. Recreate the pod to apply a changed setting." : $"{text} {remedy}.";
     }
 
     private static IEnumerable<Uri> Urls(string servers) => servers.Split(',', StringSplitOptions.TrimEntries)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Pico.Options;
+using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Checking;
 
@@ -21,6 +22,9 @@ internal sealed record Fault(string Reason, string Text)
     /// <summary>The reason when the endpoint's health check fails.</summary>
     public const string Unhealthy = "ServiceUnhealthy";
 
+    /// <summary>The <see cref="ConnectFailure.Code"/>, if the agent has failed to connect.</summary>
+    public string? Code { get; init; }
+
     /// <summary>True if the agent works, and the service does not.</summary>
     public bool IsOfService => Reason is Unreachable or Unhealthy;
 }
@@ -32,10 +36,9 @@ internal sealed record Fault(string Reason, string Text)
 internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fault?>? Endpoints, string Doubt)
 {
     private const int MaxText = 400;
-    private static readonly string[] TlsWords = ["its certificate", "client certificate", "TLS"];
 
-    /// <summary>Why the agent has no tunnel, in its own words; null if it has one, or does not say.</summary>
-    public string? Failure { get; private init; }
+    /// <summary>Why the agent has no tunnel; null if it has one, or does not say.</summary>
+    public ConnectFailure? Failure { get; private init; }
 
     /// <summary>True if the answer before this one had a <see cref="Failure"/> too, so it is more than a moment of a roll.</summary>
     public bool HasFailedBefore { get; init; }
@@ -56,7 +59,7 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
     public static AgentReport Read(string podUid, JsonElement page, string doubt)
     {
         var tunnels = page.GetProperty("tunnels").EnumerateArray().ToArray();
-        var failure = Text(page, "failure") is { } text ? PrintableText.Of(text) : null;
+        var failure = ReadFailure(page, "failure");
         var endpoints = new Dictionary<string, Fault?>(StringComparer.OrdinalIgnoreCase);
         foreach (var endpoint in page.GetProperty("endpoints").EnumerateArray())
             endpoints[Text(endpoint, "id")!] = Judge(endpoint, tunnels, failure);
@@ -75,7 +78,7 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
         && ServiceFailsSince == other.ServiceFailsSince && IsServiceFailureConfirmed == other.IsServiceFailureConfirmed
         && Endpoints?.Count == other.Endpoints?.Count && Endpoints?.All(e => other.FaultOf(e.Key) == FaultOf(e.Key)) != false;
 
-    private static Fault? Judge(JsonElement endpoint, JsonElement[] tunnels, string? failure)
+    private static Fault? Judge(JsonElement endpoint, JsonElement[] tunnels, ConnectFailure? failure)
     {
         var (id, target) = (Text(endpoint, "id")!, Text(endpoint, "target"));
         if (tunnels.Length == 0)
@@ -83,23 +86,40 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
         var refusals = Array.ConvertAll(tunnels, t => Text(t.GetProperty("refused"), id));
         if (Array.TrueForAll(refusals, r => r is not null))
             return new(Fault.Refused, $"the servers rejected the endpoint {id}: {refusals[0]}");
-        if (Text(endpoint, "unreachable") is { } cause)
-            return new(Fault.Unreachable, $"its agent cannot connect to {target} ({cause}){(IsOfTls(cause) ? "" : $": {Advise(target)}")}");
+        if (ReadFailure(endpoint, "unreachable") is { } cause)
+        {
+            // A service that fails the TLS handshake does listen.
+            var advice = cause.Code == ConnectFailure.Unreachable ? $": {Advise(target)}" : "";
+            return new(Fault.Unreachable, $"its agent cannot connect to {target} ({cause.Detail}){advice}") { Code = cause.Code };
+        }
+
         if (!endpoint.GetProperty("healthy").GetBoolean())
             return new(Fault.Unhealthy, $"the health check of {target} is failing; see the pico-agent container's log");
         return Array.Exists(tunnels, t => t.GetProperty("registered").GetInt32() > 0) ? null : new(Fault.NotLoaded, "its agent is not registered yet");
     }
 
-    private static Fault Disconnected(string? failure) =>
-        new(Fault.NotConnected, $"its agent is not connected to any server: {failure?.TrimEnd('.') ?? "see the pico-agent container's log"}");
+    private static Fault Disconnected(ConnectFailure? failure) =>
+        new(Fault.NotConnected, $"its agent is not connected to any server: {failure?.Detail ?? "see the pico-agent container's log"}")
+        {
+            Code = failure?.Code,
+        };
 
-    // A service that fails the handshake does listen.
-    private static bool IsOfTls(string cause) => Array.Exists(TlsWords, word => cause.Contains(word, StringComparison.Ordinal));
+    private static ConnectFailure? ReadFailure(JsonElement item, string name)
+    {
+        if (!item.TryGetProperty(name, out var value) || value.GetString() is not { } message)
+            return null;
+        var failure = item.TryGetProperty($"{name}Cause", out var cause)
+            ? new(Text(cause, "code") ?? ConnectFailure.Other, Text(cause, "detail") ?? message)
+            : LegacyAgentErrors.Classify(message);
+        return failure with { Detail = PrintableText.Of(Shorten(failure.Detail)).TrimEnd('.') };
+    }
 
     private static string Advise(string? target) => Uri.TryCreate(target, UriKind.Absolute, out var url) && url.IsLoopback
         ? "check that the service listens on this port on localhost. If it listens only on the pod's IP address, use a PicoEndpoint with serviceRef"
         : "check that the service listens on this port";
 
     private static string? Text(JsonElement item, string name) =>
-        item.TryGetProperty(name, out var value) && value.GetString() is { } text ? text[..Math.Min(text.Length, MaxText)] : null;
+        item.TryGetProperty(name, out var value) && value.GetString() is { } text ? Shorten(text) : null;
+
+    private static string Shorten(string text) => text.Length > MaxText ? $"{text[..(MaxText - 1)]}…" : text;
 }

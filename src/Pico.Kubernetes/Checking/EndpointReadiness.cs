@@ -67,8 +67,9 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
             fault ??= new("AgentsNotReady", pod.Trouble);
         else if (report is null && asksAgents && pod.Address is not null)
             fault ??= new(Checking, "its agent has not been checked yet");
+        var hasOwnServer = endpoint.IsForService ? endpoint.Spec.Server is not null : pod.Server.Length > 0;
         if (fault is not null)
-            fault = fault with { Text = AgentAdvice.ForResource(fault, endpoint) };
+            fault = fault with { Text = AgentAdvice.Explain(fault, endpoint, hasOwnServer) };
         return new(pod, fault, report?.Doubt ?? "");
     }
 

@@ -129,6 +129,21 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
     public async Task Check_WithAServiceThatIsDown_NamesIt() =>
         AssertFails(await CheckAsync("--endpoints", $"acme-web/127.0.0.1:{Ports.Free()}"), "service", "Connection refused", "Start the service");
 
+    [Theory]
+    [InlineData("--server-connect-timeout=1m", "TLS", "injector.agent.config.server-tls.ca ")]
+    [InlineData("--http-proxy=http://127.0.0.1:PORT", "TCP", "injector.agent.config.http-proxy")]
+    public async Task Check_InHelmTest_NamesTheChartsValues(string flag, string step, string value)
+    {
+        var pod = new Dictionary<string, string> { ["KUBERNETES_SERVICE_HOST"] = "127.0.0.1" };
+        var option = flag.Replace("PORT", $"{Ports.Free()}", StringComparison.Ordinal);
+        var check = $"{NativeAgent} check --server={vendor.Server.Upstream} --endpoints-file=/dev/null {option}";
+
+        var result = await new Command(Tool.Bash, "-c", check) { Environment = pod }.RunAsync();
+
+        AssertFails((result.ExitCode, result.Text), step, "", value);
+        Assert.DoesNotMatch("the file|--|hotel", result.Text);
+    }
+
     private static void AssertFails((int ExitCode, string Text) result, string step, string finding, string remedy)
     {
         var lines = result.Text.Split('\n');

@@ -1,8 +1,8 @@
 using System.Net;
+using System.Text.Json;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Local;
-using Pico.Agent.Net;
 using Pico.Kubernetes.Checking;
 using Pico.Tests.Agent;
 using Pico.Tests.Certificates;
@@ -116,30 +116,26 @@ public sealed class AgentCheckTests
         Assert.DoesNotMatch(@"\?|listens", message);
     }
 
-    [Fact]
-    public void Advice_OfTheAgent_IsReplacedWhereKubernetesHasNoSuchSetting()
-    {
-        var resource = Manifests.Resource("serviceRef: {name: web, port: 443}");
-        var advice = TlsAdvice.Service;
-        var noTls = advice.Explain(new IOException("wrong version number")).Message;
-
-        Assert.All(
-            [advice.Trust, advice.Name, advice.Ciphers, advice.Client, noTls, TlsAdvice.NoHttp2],
-            text => Assert.DoesNotMatch(@"\?|://", AgentAdvice.ForResource(new(Fault.Unreachable, text), resource)));
-        Assert.All([advice.Trust, advice.Client, TlsAdvice.Server.Trust], text => Assert.DoesNotMatch("FILE", AgentAdvice.ForSidecar(text)));
-        Assert.DoesNotMatch("FILE", AgentAdvice.ForResource(new(Fault.NotConnected, TlsAdvice.Server.Trust), resource));
-    }
-
     [Theory]
     [InlineData(Fault.Unreachable, "its certificate is not trusted: add ?ca=FILE, or ?insecure=true to try", "spec.tls.insecureSkipVerify")]
     [InlineData(Fault.Unreachable, "it does not offer HTTP/2 over TLS (ALPN h2): give https:// for HTTP/1.1", "spec.protocol to HTTPS")]
     [InlineData(Fault.Unreachable, "it does not speak TLS there: give http://", "spec.protocol to HTTP or H2C")]
-    [InlineData(Fault.NotConnected, "add --server-tls.ca-file FILE, or --server-tls.insecure to try", "injector.agent.config.server-tls.ca")]
+    [InlineData(Fault.NotConnected, "not trusted: add --server-tls.ca-file FILE, or --server-tls.insecure to try", "injector.agent.config.server-tls.ca")]
+    [InlineData(Fault.NotConnected, "its certificate is not trusted. A captive portal, such as a hotel login page", "injector.agent.config.server-tls.ca")]
+    [InlineData(Fault.NotConnected, "it is for a different name. A captive portal may respond, add --server-tls.server-name NAME", "server-tls.server-name")]
+    [InlineData(Fault.Unreachable, "its certificate is for a different name: add ?server-name=NAME", "spec.tls.serverName")]
+    [InlineData(Fault.Unreachable, "it requires a client certificate: add ?client-certificate=FILE&client-key=FILE", "cannot present one")]
+    [InlineData(Fault.Unreachable, "it rejected the handshake. It may support only older cipher suites: add ?ciphers=legacy", "supports neither")]
     public void Advice_OfAReleasedAgent_IsReplacedToo(string reason, string error, string remedy)
     {
         var resource = Manifests.Resource("serviceRef: {name: web, port: 443}");
+        object[] tunnels = reason == Fault.NotConnected ? [] : [new { refused = new { } }];
+        var page = JsonSerializer.SerializeToElement(new { tunnels, failure = error, endpoints = new[] { new { id = "web", unreachable = error } } });
 
-        Assert.EndsWith(remedy, AgentAdvice.ForResource(new(reason, error), resource), StringComparison.Ordinal);
+        var text = AgentAdvice.Explain(AgentReport.Read("", page, "").FaultOf("web")!, resource, hasOwnServer: false);
+
+        Assert.EndsWith(remedy, text, StringComparison.Ordinal);
+        Assert.DoesNotMatch(@"\?|--|://|portal", text);
     }
 
     [Fact]

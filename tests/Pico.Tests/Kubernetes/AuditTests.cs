@@ -135,7 +135,9 @@ public sealed class AuditTests
         await PutAsync("server-side", 81, "HTTP", "managedFields: [{operation: Apply, fieldsV1: {'f:spec': {'f:protocol': {}}}}]");
         await PutAsync("defaulted", 81, "HTTP", "annotations: {kubectl.kubernetes.io/last-applied-configuration: not JSON}");
 
-        Assert.EndsWith($"set spec.protocol to {protocol}.", await leader.EventAsync("defaulted", "AppProtocolIgnored"), StringComparison.Ordinal);
+        var message = await leader.EventAsync("defaulted", "AppProtocolIgnored");
+        Assert.Contains("but spec.protocol is HTTP.", message, StringComparison.Ordinal); // also true if kubectl create has set it
+        Assert.EndsWith($"set spec.protocol to {protocol}.", message, StringComparison.Ordinal);
         Assert.Single(api.Objects("/events/"), e => (string?)e["reason"] == "AppProtocolIgnored");
 
         async Task PutAsync(string name, int port, string given, string metadata)

@@ -3,7 +3,10 @@ using Pico.Cli.Verbs;
 using Pico.Kubernetes;
 using Pico.Kubernetes.Auditing;
 using Pico.Kubernetes.Injecting;
+using Pico.Options.Net;
 using Pico.Tests.Agent;
+using Pico.Tests.Certificates;
+using Pico.Tests.Server.Hosting.Ports;
 
 namespace Pico.Tests.Kubernetes;
 
@@ -93,11 +96,11 @@ public sealed class SidecarAuditTests : IDisposable
     }
 
     [Theory]
-    [InlineData("its certificate is not trusted", true)]
-    [InlineData("a:1 cannot be reached", false)]
-    public void Agent_MadeBeforeTheReleaseHadACa_IsToldToRestart_OnlyIfThatIsWhyItFails(string failure, bool isTold)
+    [InlineData(ConnectFailure.UntrustedCertificate, true)]
+    [InlineData(ConnectFailure.Unreachable, false)]
+    public void Agent_MadeBeforeTheReleaseHadACa_IsToldToRestart_OnlyIfThatIsWhyItFails(string code, bool isTold)
     {
-        var text = new SidecarLink(SidecarLayout.Agent, "wss://a:1", "").Explain(failure, "shop", "secret/ca");
+        var text = new SidecarLink(SidecarLayout.Agent, "wss://a:1", "").Explain(new(code, "not trusted"), "shop", "secret/ca", isAnnotated: false);
 
         Assert.Equal(isTold, text.Contains("New pods get the CA from secret/ca", StringComparison.Ordinal));
     }
@@ -135,6 +138,47 @@ public sealed class SidecarAuditTests : IDisposable
         await using var leader = new RunningLeader(_api, new());
 
         Assert.Contains("ca.crt of configmap/pico-ca in the namespace shop", await leader.EventAsync("web", "NotConnected"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("CA", "issued by .*CN=private.* pico.dev/server-ca or the chart value injector.agent.config.server-tls.ca")]
+    [InlineData("name", "different name.* pico.dev/server-tls.server-name")]
+    [InlineData("path", "HTTP 404.* path in the chart value injector.agent.server")]
+    [InlineData("port", "refused.* URL in the chart value injector.agent.server")]
+    [InlineData("proxy", "refused.* proxy's URL in the annotation pico.dev/http-proxy")]
+    [InlineData("proxy login", "HTTP 407.* proxy's URL in the annotation pico.dev/http-proxy")]
+    public async Task Agent_WithAWrongSetting_GetsAnEventThatNamesIt(string wrong, string expected)
+    {
+        using var folder = new TempFolder();
+        using var authority = new TestAuthority("private");
+        using var certificate = authority.Issue("agents.test");
+        await using var node = new TestNode { Tls = new() { ServerCertificateContext = TestTls.Context(certificate) }, Answer = "404 Not Found" };
+        using var proxy = new TestProxy { Target = node.Port, Answer = "407 Proxy Authentication Required" };
+        using var closed = PortClients.Reserve(out var closedPort);
+        using var service = new TestService();
+        var server = wrong == "port" ? new Uri($"wss://127.0.0.1:{closedPort}") : node.Url;
+        var ca = TestAuthority.WriteChain(folder.Path, "ca.pem", authority.Certificate);
+        var proxyUrl = $"http://127.0.0.1:{(wrong == "proxy" ? closedPort : proxy.Port)}";
+        await using var agent = new RunningAgent(new()
+        {
+            Servers = [server],
+            ServerTls = new() { CaFile = wrong == "CA" ? "" : ca, ServerName = wrong == "name" ? "other.test" : "agents.test" },
+            HttpProxy = new() { Url = wrong is "proxy" or "proxy login" ? proxyUrl : "none" },
+            Endpoints = [service.Spec("web")],
+            BindAddress = "127.0.0.1:0",
+        });
+        var pod = Injected(Exposes, new() { Server = server.OriginalString, Port = agent.Agent.LocalAddress!.Port });
+        pod["status"] = Manifests.Sidecar("web", isReady: true)["status"]!.DeepClone();
+        pod["status"]!["podIP"] = "127.0.0.1";
+        _api.Put(Pod, pod);
+        await using var leader = new RunningLeader(_api, new());
+
+        var message = await leader.EventAsync("web", "NotConnected");
+
+        TestContext.Current.TestOutputHelper!.WriteLine(message);
+        Assert.Matches(expected, message);
+        Assert.EndsWith(". Recreate the pod to apply a changed setting.", message, StringComparison.Ordinal);
+        Assert.DoesNotMatch("--|hotel|…", message);
     }
 
     [Theory]

@@ -26,10 +26,16 @@ internal sealed class ServerView(AdminClient admin, string id)
         if (Endpoint is not { } endpoint)
             yield break;
         yield return Tunnels(endpoint, nodes); // 3.
-        var path = $"/status/endpoints/{Uri.EscapeDataString(id)}?scope=cluster";
-        InCluster = await admin.TryGetAsync(path, StatusJson.Default.EndpointStatus, cancellationToken);
+        await RefreshAsync(cancellationToken);
         if (InCluster?.Warnings?.FirstOrDefault(warning => warning.Cause == TcpWarnings.NotHttp) is { } notHttp)
             yield return Finding.Doubtful("protocol", "the endpoint's clients do not speak HTTP", notHttp.Reason);
+    }
+
+    /// <summary>Reads <see cref="InCluster"/> from the server.</summary>
+    public async Task RefreshAsync(CancellationToken cancellationToken)
+    {
+        var path = $"/status/endpoints/{Uri.EscapeDataString(id)}?scope=cluster";
+        InCluster = await admin.TryGetAsync(path, StatusJson.Default.EndpointStatus, cancellationToken);
     }
 
     private async Task<(Finding Finding, IReadOnlyList<NodeStatus> Nodes)> NodeAsync(CancellationToken cancellationToken)

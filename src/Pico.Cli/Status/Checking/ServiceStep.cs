@@ -46,12 +46,23 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
             : await request.SendAsync(cancellationToken);
         if (finding == AddressNotPermitted)
             return JudgeUntried(finding);
+        if (finding is { Verdict: CheckVerdict.Broken, Step: Name })
+            return await AddCauseAsync(finding, cancellationToken);
 
         // The proxy port reports a private endpoint as unserved unless the client's token names it.
         var mayBeHidden = finding is { Verdict: CheckVerdict.Broken, Step: "tunnel" or "proxy port" } && SettingValues("access").Contains("private");
         return mayBeHidden
             ? finding with { Advice = $"{finding.Advice} The endpoint is private, so only a token that lists its exact ID can see it." }
             : finding;
+    }
+
+    // The proxy port hides the agent's error from clients. The admin port has it, but perhaps only since this check's own request.
+    private async Task<Finding> AddCauseAsync(Finding failure, CancellationToken cancellationToken)
+    {
+        await server.RefreshAsync(cancellationToken);
+        return server.InCluster is { ServiceError: { } cause, IsServiceErrorStale: false }
+            ? failure with { Text = $"{failure.Text.TrimEnd('.')}. {cause}" }
+            : failure;
     }
 
     // True if the request must go through a tunnel as with `pico forward`.

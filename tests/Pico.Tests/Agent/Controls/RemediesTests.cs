@@ -1,9 +1,14 @@
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
+using Pico.AgentCommands;
 using Pico.AgentCommands.Checking;
 using Pico.Options.Net;
 using Pico.Tests.Certificates;
+using Pico.Tests.Server;
+using Pico.Tests.Server.Auth;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -42,6 +47,32 @@ public sealed class RemediesTests
 
         Assert.True(Has(Of(isWindows: false).Of(CheckStep.Proxy, login), "USER:PASSWORD"));
         Assert.True(Has(Of(isWindows: false).Of(CheckStep.Proxy, other), "allow CONNECT"));
+    }
+
+    [Theory]
+    [InlineData(1, "pico", "HS256", "clock is ahead of the server's")]
+    [InlineData(-1, "pico", "HS256", "clock is behind the server's")]
+    [InlineData(0, "other", "HS256", "Set injector.agent.tokenAudience")]
+    [InlineData(0, "pico", "RS256", "need a PicoWorkloadCluster")]
+    public async Task ServiceAccountToken_ThatTheServerRefuses_GetsTheRemedyForTheReason(int hoursAhead, string audience, string algorithm, string remedy)
+    {
+        await using var server = await TestServer.StartAsync(o => (o.Upstream.Auth.Secret, o.Upstream.Auth.Audience) = (TokenMint.Secret, "pico"));
+        var issuedAt = PacedClock.Shared.GetUtcNow().UtcDateTime.AddHours(hoursAhead);
+        var token = new JsonWebTokenHandler().CreateToken(new SecurityTokenDescriptor
+        {
+            Claims = new Dictionary<string, object> { ["sub"] = "system:serviceaccount:pico:default" },
+            Audience = audience,
+            NotBefore = issuedAt,
+            Expires = issuedAt.AddMinutes(10),
+            SigningCredentials = new(TokenMint.SigningKey(algorithm), algorithm),
+        });
+        using var output = new StringWriter();
+
+        await AgentVerbs.CreateProgram().RunAsync(
+            ["check", "net/proxy://?allow=db.corp:5432", "--server", $"ws://{server.Server.UpstreamAddress}", "--server-connect-timeout", "1m"],
+            new Dictionary<string, string> { ["PICO_TOKEN"] = token }, output, output, PacedClock.Shared);
+
+        Assert.True(Has(output.ToString(), remedy), output.ToString());
     }
 
     private static Remedies Of(bool isWindows, string caFile = "") =>

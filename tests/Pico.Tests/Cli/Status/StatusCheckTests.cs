@@ -164,6 +164,32 @@ public sealed class StatusCheckTests
         await done.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => refusing);
         Broken(result, step, advice);
+        Assert.Equal(step == "service", result.Out.Contains("as the test wants", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(EndpointProtocol.Http)]
+    [InlineData(EndpointProtocol.Tcp)]
+    public async Task Check_OfAnAgentThatRefusesAllStreams_PointsToTheLog_WhichAloneHasItsReason(EndpointProtocol protocol)
+    {
+        using var log = new Agent.RecordingLogger();
+        await using var server = await TestServer.StartAsync(o => o.Proxy.Auth.Secret = TokenMint.Secret, log);
+        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        Assert.Null(await agent.RegisterAsync("web", protocol));
+        agent.Handler.AutoAccept = false;
+        using var done = new CancellationTokenSource();
+        var refusing = RefuseAsync(agent, StreamError.TooManyStreams, done.Token);
+        using var folder = new TempFolder();
+        var token = folder.Write("token", TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "web" } }));
+
+        var result = await CommandLine.RunAsync(
+            "status", "check", "web", "--proxy", $"{server.Server.ProxyAddress}", "--server", $"{server.Server.AdminAddress}", "--client-token-file", token);
+
+        await done.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => refusing);
+        Broken(result, "limits", "the server's log");
+        Assert.DoesNotContain("as the test wants", result.Out, StringComparison.Ordinal);
+        Assert.Contains("as the test wants", log.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,0 +1,36 @@
+using System.Net;
+
+namespace Pico.Agent.Net;
+
+/// <summary>
+/// Lets all callers share the running look-up of a name. .NET would queue them, so each further endpoint on a host would wait for a slow resolver again.
+/// </summary>
+internal static class SharedLookUps
+{
+    private static readonly Dictionary<string, Task<IPAddress[]>> Running = []; // under its own lock
+
+    /// <summary>Like <see cref="TcpConnector.ResolveAsync"/>, but the caller must not change the array.</summary>
+    public static async Task<IPAddress[]> ResolveAsync(string host)
+    {
+        Task<IPAddress[]>? lookUp;
+        lock (Running)
+        {
+            // No cancellation is needed, because the system's resolver has its own time-outs.
+            if (!Running.TryGetValue(host, out lookUp))
+                Running[host] = lookUp = TcpConnector.ResolveAsync(host, CancellationToken.None).AsTask();
+        }
+
+        try
+        {
+            return await lookUp;
+        }
+        finally
+        {
+            lock (Running)
+            {
+                if (Running.GetValueOrDefault(host) == lookUp)
+                    Running.Remove(host);
+            }
+        }
+    }
+}

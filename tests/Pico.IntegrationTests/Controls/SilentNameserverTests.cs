@@ -1,0 +1,39 @@
+using Pico.IntegrationTests.Fixtures;
+using Pico.Options.Customers;
+
+namespace Pico.IntegrationTests.Controls;
+
+/// <summary>The first of two nameservers is silent, so each look-up takes glibc's 5 s.</summary>
+public sealed class SilentNameserverTests
+{
+    [Slow(OnlyWaits = true)]
+    [Fact(Timeout = 240_000)]
+    public async Task FirstConnectionsAndHealthChecks_WaitForTheSecondNameserver()
+    {
+        var dnsmasq = new Tool("dnsmasq", "dnsmasq-base").Require();
+        await using var site = await Site.CreateAsync();
+        string[] resolver = [dnsmasq, "-d", "-C", "/dev/null", "--no-resolv", "--local=/test/", "--host-record=app.test,127.0.0.1", "--bind-interfaces"];
+        await (await site.StartAsync("started", [.. resolver, "--listen-address=127.0.0.2"])).FreezeAsync();
+        await site.StartAsync("started", [.. resolver, "--listen-address=127.0.0.3"]);
+        var secret = CustomerSecret.Create();
+        await site.StartServerAsync(Customers.Record("acme", secret, ["app", "net", "checked"]), ("acme-app", 1080), ("acme-net", 1081));
+        var nameservers = site.Folder.Write("resolv.conf", "nameserver 127.0.0.2\nnameserver 127.0.0.3\n");
+        (await site.RunAsync($"mount --bind {nameservers} /etc/resolv.conf")).Succeeded();
+
+        // The server's admin port stands in for a service.
+        var agent = await site.StartAgentAsync($"""
+            server: ws://127.0.0.1:8001
+            token: {secret}
+            connections: 1
+            service-connect-timeout: 3s
+            endpoints:
+            - acme-app/tcp://app.test:8003
+            - acme-net/proxy://?allow=app.test:8003+127.0.0.1:8003
+            - acme-checked/tcp://app.test:8003?health=tcp
+            """);
+
+        (await site.RunAsync("curl -sS 127.0.0.1:1080/ready && curl -sS -x socks5h://127.0.0.1:1081 app.test:8003/ready")).Succeeded();
+        await agent.WaitForLogAsync("acme-checked");
+        Assert.DoesNotContain("cannot be resolved", agent.Log, StringComparison.Ordinal);
+    }
+}
