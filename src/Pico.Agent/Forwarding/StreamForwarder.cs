@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
 using Pico.Agent.Proxying;
 using Pico.Options;
 using Pico.Options.Addresses;
@@ -157,11 +158,11 @@ internal sealed partial class StreamForwarder(
         {
             if (destination is not null)
             {
-                var connecting = destinations.ConnectAsync(
-                    endpoint.Spec.Allow!, destination, connectTimeout, timeout.Token, known => _connects.TakeAsync(endpoint, known, timeout.Token), _sockets);
-                return (await connecting, default);
+                timer.CancelAfter(ResolvedName.LookUpTimeout(connectTimeout));
+                return (await destinations.ConnectAsync(endpoint.Spec.Allow!, destination, connectTimeout, timeout.Token, OnResolvedAsync, _sockets), default);
             }
 
+            await endpoint.Connector.EnsureResolvedAsync(timer, connectTimeout, timeout.Token);
             using var slot = await _connects.TakeAsync(endpoint, destination: null, timeout.Token);
             var service = await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority, _sockets);
             endpoint.Outage.RecordClientSuccess();
@@ -178,6 +179,12 @@ internal sealed partial class StreamForwarder(
                 TimeoutException or OperationCanceledException => new(ConnectionResult.Timeout, $"did not answer within {connectTimeout.TotalSeconds:0.#} s"),
                 _ => new(ConnectionResult.Unreachable, Cause.Of(e)) { IsRefused = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } },
             });
+        }
+
+        ValueTask<ConnectSlots.Slot> OnResolvedAsync(object key)
+        {
+            timer.CancelAfter(connectTimeout);
+            return _connects.TakeAsync(endpoint, key, timeout.Token);
         }
     }
 

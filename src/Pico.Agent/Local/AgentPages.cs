@@ -128,6 +128,7 @@ internal sealed class AgentPages(
         new TrafficStatus(traffic.Active, traffic.Accepted, traffic.Refused, traffic.ToService, traffic.FromService))
     {
         Failure = tunnels.Outage,
+        FailureCause = tunnels.ClassifyOutage(),
         MaxBitsPerSecond = options.MaxBandwidth > 0 ? options.MaxBandwidth : null,
         Expired = [.. table.Expired.Select(spec => spec.Id)],
         Problems = [.. new[] { Credentials?.Problem, Log?.Problem }.OfType<string>(), .. options.Source?.Problems ?? []],
@@ -149,8 +150,9 @@ internal sealed class AgentPages(
     }
 
     private AgentEndpointStatus Status(Endpoint endpoint, ServiceProbes? probes) =>
-        new(endpoint.Spec.Id, endpoint.Spec.Protocol.ToString(), endpoint.Spec.Target, endpoint.IsHealthy, probes?.FailureOf(endpoint))
+        new(endpoint.Spec.Id, endpoint.Spec.Protocol.ToString(), endpoint.Spec.Target, endpoint.IsHealthy, probes?.FailureOf(endpoint)?.Text)
         {
+            UnreachableCause = probes?.FailureOf(endpoint)?.Classify(),
             Registered = tunnels.Connected.Count(s => s.Registrar.Accepted.Contains(endpoint.Spec.Id)),
             Allow = endpoint.Spec.Allow?.Rules,
             Until = endpoint.Spec.UntilText,

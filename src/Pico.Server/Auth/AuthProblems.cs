@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
+using Pico.Server.Node;
 
 namespace Pico.Server.Auth;
 
@@ -33,6 +34,7 @@ internal static class AuthProblems
                 context, StatusCodes.Status503ServiceUnavailable, "not_ready", "This server cannot fetch its token verification keys. Check the server's log.");
         }
 
+        context.Response.Headers["x-pico-reason"] = MetricLabel.Of(refused.Failure); // agents choose their advice by it
         context.Response.Headers.WWWAuthenticate = Challenge(refused);
         return Problem.WriteAsync(context, StatusCodes.Status401Unauthorized, Code(refused.Failure), refused.Reason);
     }

@@ -200,9 +200,10 @@ internal sealed class RouteTable
     {
         lock (_writing)
         {
-            if (upstream.IsSilent && _endpoints.TryGetValue(upstream.EndpointId, out var endpoint))
+            if (_endpoints.TryGetValue(upstream.EndpointId, out var endpoint))
             {
-                endpoint.Withdrawals = ++_withdrawals;
+                if (upstream.IsSilent)
+                    endpoint.Withdrawals = ++_withdrawals;
                 endpoint.NoteChanged();
             }
         }
