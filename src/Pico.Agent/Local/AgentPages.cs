@@ -84,6 +84,9 @@ internal sealed class AgentPages(
         await CompletesAsync(Task.WhenAny(readiness.WhenReady, readiness.WhenDraining), ProbeWait, cancellationToken);
         if (readiness.IsDraining)
             return LocalServer.Text(200, "draining");
+        // The old agent stops only when this one is ready, and this one can register only when the old one has stopped.
+        if (needsServer && Array.Exists(tunnels.Sessions, static session => session.Registrar.HasOnlyProtocolConflicts))
+            return LocalServer.Text(200, "waiting for the agents with the previous protocol to stop");
         if (needsServer && !_wasAccepted && readiness.IsReady && Array.Exists(tunnels.Sessions, IsAccepted))
             _wasAccepted = true;
         return needsServer && !_wasAccepted ? LocalServer.Text(503, "no server has accepted the agent yet") : Answer("/ready");

@@ -19,6 +19,11 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
     private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LastRetry = TimeSpan.FromSeconds(30);
 
+    // When a rollout changes the protocol, the endpoint is offline from the old agent's exit until the next try.
+    // So the backoff of a protocol conflict starts only after about the old agent's grace period.
+    private const int QuickConflictRetries = 30;
+    private static readonly TimeSpan ConflictRetry = TimeSpan.FromSeconds(2);
+
     private readonly TaskCompletionSource _firstPass = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _someRegistered = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -58,6 +63,9 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
 
     /// <summary>The endpoints that the server refused, with its reasons.</summary>
     public IReadOnlyDictionary<string, string> Refusals => _refusals;
+
+    /// <summary>True if endpoints are refused, but only because other agents still serve them with a different protocol.</summary>
+    public bool HasOnlyProtocolConflicts => _refusals is { Count: > 0 } all && all.All(static refusal => ProtocolConflict.Matches(refusal.Key, refusal.Value));
 
     /// <summary>The endpoint behind a registration; null if there is none (any more).</summary>
     public Endpoint? Find(uint registrationId) => _byId.TryGetValue(registrationId, out var registered) ? registered.Endpoint : null;
@@ -220,8 +228,10 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
             LogDeregistered(endpoint.Spec, tunnel.Remote.Id);
         else if (before?.Reason != refusal)
             LogRefused(endpoint.Spec, tunnel.Remote.Id, refusal.TrimEnd('.'));
-        var bound = before is null ? FirstRetry : before.Bound * 2 < LastRetry ? before.Bound * 2 : LastRetry;
-        _refused[id] = new Refused(endpoint, refusal, time.GetTimestamp(), bound, bound * (1 + (Random.Shared.NextDouble() / 2)));
+        var conflicts = ProtocolConflict.Matches(id, refusal) ? (before?.Conflicts ?? 0) + 1 : 0;
+        var longest = conflicts is > 0 and <= QuickConflictRetries ? ConflictRetry : LastRetry;
+        var bound = before is null ? FirstRetry : before.Bound * 2 < longest ? before.Bound * 2 : longest;
+        _refused[id] = new Refused(endpoint, refusal, time.GetTimestamp(), bound, bound * (1 + (Random.Shared.NextDouble() / 2)), conflicts);
     }
 
     private async Task DeregisterAsync(Registered[] registrations, CancellationToken stop)
@@ -275,7 +285,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         private static string? FailureOf(Endpoint endpoint) => endpoint.UnreachableDetail ?? endpoint.Outage.Detail;
     }
 
-    private sealed record Refused(Endpoint Endpoint, string Reason, long At, TimeSpan Bound, TimeSpan RetryAfter);
+    private sealed record Refused(Endpoint Endpoint, string Reason, long At, TimeSpan Bound, TimeSpan RetryAfter, int Conflicts);
 
     [LoggerMessage(3301, LogLevel.Information, "Registered {Endpoint} at node {Node}")]
     private partial void LogRegistered(EndpointSpec endpoint, string node);

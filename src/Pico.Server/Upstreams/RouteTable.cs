@@ -110,7 +110,7 @@ internal sealed class RouteTable
 
     /// <summary>Null if <paramref name="upstream"/> could be added, else why not: the endpoint's other upstreams have another protocol.</summary>
     public string? FindConflict(Upstream upstream) => _endpoints.TryGetValue(upstream.EndpointId, out var endpoint) && endpoint.Protocol != upstream.Protocol
-        ? $"The endpoint '{upstream.EndpointId}' already uses protocol {ProtocolNames.Of(endpoint.Protocol)}; "
+        ? $"{ProtocolConflict.Code}: the endpoint '{upstream.EndpointId}' already uses protocol {ProtocolNames.Of(endpoint.Protocol)}; "
             + $"it cannot also be registered as {ProtocolNames.Of(upstream.Protocol)}."
         : null;
 
