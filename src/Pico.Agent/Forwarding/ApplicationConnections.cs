@@ -2,44 +2,65 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Pico.Tunnel.Splicing;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>A sidecar's connections to the application in its pod. Thread-safe.</summary>
+/// <summary>A sidecar's connections to the application in its pod. Thread-safe, but only one caller may use <see cref="TakeSenders"/>.</summary>
 internal sealed class ApplicationConnections
 {
-    private readonly ConcurrentDictionary<ServiceConnection, IPEndPoint> _services = new();
-
-    /// <summary>Includes <paramref name="connection"/> if it leads to loopback.</summary>
-    public void Add(ServiceConnection connection)
-    {
-        if (connection.RemoteAddress is IPEndPoint remote && IPAddress.IsLoopback(remote.Address))
-            _services[connection] = remote;
-    }
-
-    /// <summary>Forgets <paramref name="connection"/>.</summary>
-    public void Remove(ServiceConnection connection) => _services.TryRemove(connection, out _);
+    private readonly ConcurrentDictionary<ServiceConnection, Transfer> _transfers = new();
 
     /// <summary>
-    /// True if the application has closed all of them, and no longer listens at their addresses. Its FIN can wait behind data that a client does not
-    /// read, so this looks for its own sockets in the pod's TCP table. That takes milliseconds, and is skipped while any connection is plainly open.
+    /// Returns those of <paramref name="services"/> that still listen or have an open connection; null if that is unknown.
+    /// A FIN can wait behind data that a client does not read, so this looks for the services' own sockets in the pod's TCP table. That takes milliseconds.
     /// </summary>
-    public bool AreClosed()
+    public static IPEndPoint[]? FindRunning(IEnumerable<IPEndPoint> services)
     {
-        if (_services.IsEmpty)
-            return true;
-        if (_services.Any(entry => IsWaitingForData(entry.Key)))
-            return false;
-
-        var services = _services.Values.ToHashSet();
         try
         {
-            return !ListOpenSockets().Any(local => services.Any(service => Serves(local, service)));
+            var sockets = ListOpenSockets().ToArray();
+            return [.. services.Where(service => Array.Exists(sockets, local => Serves(local, service)))];
         }
         catch (Exception e) when (e is NetworkInformationException or IOException or UnauthorizedAccessException)
         {
-            return false; // the pod's grace period still limits the wait
+            return null; // callers then wait, which the pod's grace period limits
         }
+    }
+
+    /// <summary>Includes <paramref name="connection"/>, whose counters are <paramref name="bytes"/>, if it leads to loopback.</summary>
+    public void Add(ServiceConnection connection, SpliceBytes bytes)
+    {
+        if (connection.RemoteAddress is IPEndPoint remote && IPAddress.IsLoopback(remote.Address))
+            _transfers[connection] = new(remote, bytes);
+    }
+
+    /// <summary>Forgets <paramref name="connection"/>.</summary>
+    public void Remove(ServiceConnection connection) => _transfers.TryRemove(connection, out _);
+
+    /// <summary>True if the application has closed all of them, and no longer listens at their addresses.</summary>
+    public bool AreClosed()
+    {
+        if (_transfers.IsEmpty)
+            return true;
+        if (_transfers.Any(entry => IsWaitingForData(entry.Key)))
+            return false;
+        return FindRunning(_transfers.Values.Select(static transfer => transfer.Service).Distinct()) is [];
+    }
+
+    /// <summary>Returns the services whose bytes have moved toward a client since the last call.</summary>
+    public HashSet<IPEndPoint> TakeSenders()
+    {
+        HashSet<IPEndPoint> senders = [];
+        foreach (var (_, transfer) in _transfers)
+        {
+            var sent = transfer.Bytes.Back;
+            if (sent != transfer.LastSent)
+                senders.Add(transfer.Service);
+            transfer.LastSent = sent;
+        }
+
+        return senders;
     }
 
     private static IEnumerable<IPEndPoint> ListOpenSockets()
@@ -69,5 +90,10 @@ internal sealed class ApplicationConnections
         {
             return false;
         }
+    }
+
+    private sealed record Transfer(IPEndPoint Service, SpliceBytes Bytes)
+    {
+        public long LastSent { get; set; }
     }
 }

@@ -53,7 +53,7 @@ internal sealed class SocketSplicer(
         };
         using var watch = connection.StartWatch(_watcher, socket.Break);
         var pair = servesClients ? new EndPair(socket, stream, time) : new EndPair(stream, socket, time);
-        Application?.Add(connection);
+        Application?.Add(connection, pair.Bytes);
         await StreamSplice.RunAsync(pair, CancellationToken.None);
         Application?.Remove(connection);
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Pico.Agent.Forwarding;
 using Pico.Options;
 
@@ -6,13 +7,13 @@ namespace Pico.Agent.Tunnels;
 /// <summary>
 /// Keeps a sidecar's streams open while its application shuts down, so that the application ends them itself, as it would behind a Service.
 /// <code>
-///   1 the drain begins ─▶ 2 the hooks return, and the application gets SIGTERM ─▶ 3 it has exited, or time is up: cut what is left
+///   1 the drain begins ─▶ 2 the hooks return, and the application gets SIGTERM ─▶ 3 its last bytes have left, or time is up: cut the rest
 /// </code>
 /// Step 2 is the moment at which any other agent cuts its streams.
 /// </summary>
 internal sealed class PodTermination(SidecarShutdown shutdown, ForwardingStatistics traffic, TimeProvider time) : IDisposable
 {
-    /// <summary>The longest time for the application's last bytes to leave the pod after it has exited.</summary>
+    /// <summary>How long streams to a service that still runs, in the pod or on another host, continue after the application has exited.</summary>
     private static readonly TimeSpan FlushTime = TimeSpan.FromSeconds(1);
 
     /// <summary>If no byte has moved for this long, the remaining clients are not reading. A slow reader grants credit less than twice a second.</summary>
@@ -23,12 +24,13 @@ internal sealed class PodTermination(SidecarShutdown shutdown, ForwardingStatist
 
     private readonly CancellationTokenSource _cut = new();
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Dictionary<IPEndPoint, long> _sentAt = []; // when each service's bytes last moved; only the polling loop uses it
 
     /// <summary>
-    /// Null for a native sidecar. A plain container is not told when the application exits, so it waits until the application has closed these.
+    /// A plain container is not told when the application exits, so it waits until the application has closed these.
     /// Otherwise a client that does not read or close would hold the pod for its whole grace period.
     /// </summary>
-    public ApplicationConnections? Application { get; } = shutdown.IsNative ? null : new();
+    public ApplicationConnections Application { get; } = new();
 
     /// <summary>Completes when the preStop hooks must return.</summary>
     public Task Released => _released.Task;
@@ -66,8 +68,10 @@ internal sealed class PodTermination(SidecarShutdown shutdown, ForwardingStatist
             cancellationToken.ThrowIfCancellationRequested();
             if (traffic.FromService != bytes)
                 (bytes, movedAt) = (traffic.FromService, time.GetTimestamp());
+            foreach (var service in Application.TakeSenders())
+                _sentAt[service] = time.GetTimestamp();
 
-            var hasExited = Application?.AreClosed() ?? signal.IsCancellationRequested;
+            var hasExited = shutdown.IsNative ? signal.IsCancellationRequested : Application.AreClosed();
             if (!hasExited)
                 exitedAt = null;
             else if (exitedAt is not { } since)
@@ -77,5 +81,19 @@ internal sealed class PodTermination(SidecarShutdown shutdown, ForwardingStatist
         }
     }
 
-    private bool IsFlushOver(long exitedAt, long movedAt) => time.GetElapsedTime(exitedAt) >= FlushTime || time.GetElapsedTime(movedAt) >= QuietTime;
+    private bool IsFlushOver(long exitedAt, long movedAt)
+    {
+        if (IsQuietSince(movedAt))
+            return true;
+        return time.GetElapsedTime(exitedAt) >= FlushTime && !AreLastBytesFlowing();
+    }
+
+    // What an exited service has left in the kernel is finite. A service that still runs could send forever.
+    private bool AreLastBytesFlowing()
+    {
+        var senders = _sentAt.Keys.Where(service => !IsQuietSince(_sentAt[service])).ToArray();
+        return senders.Length > 0 && ApplicationConnections.FindRunning(senders)?.Length != senders.Length;
+    }
+
+    private bool IsQuietSince(long movedAt) => time.GetElapsedTime(movedAt) >= QuietTime;
 }

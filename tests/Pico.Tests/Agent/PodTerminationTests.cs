@@ -55,7 +55,7 @@ public sealed class PodTerminationTests : IAsyncDisposable
         using var reader = new StreamReader(stream.AsStream());
         Assert.Equal("bye", await reader.ReadToEndAsync(TestContext.Current.CancellationToken));
 
-        Assert.InRange(await PollUntilCutAsync(stopped), TimeSpan.Zero, 12 * Poll);
+        Assert.InRange(await PollUntilCutAsync(stopped), TimeSpan.Zero, 22 * Poll);
         await stopped;
     }
 
@@ -94,6 +94,69 @@ public sealed class PodTerminationTests : IAsyncDisposable
         Assert.Equal(sent, received.Length);
     }
 
+    [Theory(Timeout = 60_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task SlowClient_GetsTheRest_LongAfterTheApplicationHasExited(bool isNative)
+    {
+        var cancellationToken = TestContext.Current.CancellationToken;
+        var (stream, application) = await RunHookAsync(isNative, cancellationToken);
+        var sent = await FillAsync(application);
+        var stopped = ExitAsync(application);
+        var client = stream.AsStream();
+        var piece = new byte[TunnelOptions.Default.InitialWindow + (2 * TunnelStream.FullPiece)];
+
+        for (var i = 0; i < 30; i++)
+        {
+            Assert.True(await PollAsync(stopped));
+            if (i == 15)
+                sent -= await client.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, cancellationToken);
+        }
+
+        using var rest = new MemoryStream();
+        await client.CopyToAsync(rest, cancellationToken);
+        Assert.Equal(sent, rest.Length);
+    }
+
+    [Theory(Timeout = 60_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Client_ThatStallsAsTheApplicationExits_HoldsThePodForTwoSeconds(bool isNative)
+    {
+        var (_, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+        await FillAsync(application);
+
+        Assert.InRange(await PollUntilCutAsync(ExitAsync(application)), 19 * Poll, 22 * Poll);
+    }
+
+    [Theory(Timeout = 60_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Client_ThatKeepsSending_DoesNotHoldThePod(bool isNative)
+    {
+        var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+
+        var waited = await PollUntilCutAsync(ExitAsync(application), () => stream.WriteAsync(new byte[100]).AsTask());
+
+        Assert.InRange(waited, TimeSpan.Zero, 12 * Poll);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task BusyStream_OfAServiceThatStillRuns_GetsOneSecond()
+    {
+        var (stream, socket) = await RunHookAsync(isNative: true, TestContext.Current.CancellationToken);
+        using var service = socket;
+        var client = stream.AsStream();
+
+        var waited = await PollUntilCutAsync(_agent!.StopAsync(), async () =>
+        {
+            await service.SendAsync(new byte[1]);
+            await client.ReadExactlyAsync(new byte[1]);
+        });
+
+        Assert.InRange(waited, 10 * Poll, 12 * Poll);
+    }
+
     // Closes the application's sockets, and sends the agent its SIGTERM. Completes when the agent has stopped.
     private Task ExitAsync(Socket application)
     {
@@ -119,11 +182,16 @@ public sealed class PodTerminationTests : IAsyncDisposable
         return sent;
     }
 
-    private async Task<TimeSpan> PollUntilCutAsync(Task stopped)
+    private async Task<TimeSpan> PollUntilCutAsync(Task stopped, Func<Task>? traffic = null)
     {
         var waited = TimeSpan.Zero;
         while (await PollAsync(stopped))
+        {
             waited += Poll;
+            if (traffic is not null)
+                await Record.ExceptionAsync(traffic); // it fails once the stream is cut
+        }
+
         return waited;
     }
 
