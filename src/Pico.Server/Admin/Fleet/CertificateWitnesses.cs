@@ -68,6 +68,9 @@ internal sealed class CertificateWitnesses
         }
     }
 
+    /// <summary>True if the agent with <paramref name="token"/> last saw the upstream port's own certificate, so no ingress terminates its TLS.</summary>
+    public bool HasSeenOwn(VerifiedToken token) => _witnesses.Find(token.Fingerprint)?.Seen.EndsAt == SeenCertificate.Own;
+
     /// <summary>Records that a tunnel with <paramref name="token"/> has begun (+1) or ended (-1).</summary>
     public void CountTunnel(VerifiedToken token, int change)
     {

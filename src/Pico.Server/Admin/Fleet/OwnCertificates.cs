@@ -51,7 +51,8 @@ internal sealed class OwnCertificates
         var tunnel = renewal.Tunnel;
         _witnesses.MoveTunnel(renewal.Former, tunnel.Token);
         // The agent has probably tried the credential at another node, so only this report shows a replaced certificate here.
-        if (renewal.CertificateEnd is { } end)
+        // Without an ingress, however, it shows that other node's own certificate.
+        if (renewal.CertificateEnd is { } end && !_witnesses.HasSeenOwn(tunnel.Token))
             Record(tunnel.Token, tunnel.Connection.RemoteAddress, end);
     }
 

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using Pico.Agent;
 using Pico.Agent.Tunnels;
+using Pico.Model;
+using Pico.Server.Admin.Fleet;
 using Pico.Server.Hosting;
 using Pico.Server.Tls;
 using Pico.Server.Tunnels;
@@ -136,6 +138,31 @@ public sealed class AgentRenewalTests : IAsyncDisposable
         Assert.False(tunnel.Remote.TakesRenewals);
         Assert.Contains("does not accept", await tunnel.Renewals.AskAsync(new(token)), StringComparison.Ordinal);
         await AssertReplacesAsync(token);
+    }
+
+    [Fact(Timeout = Patience)]
+    public async Task Certificate_OfAnotherServerBehindATcpBalancer_IsNotTakenForThatOfAnIngress()
+    {
+        using TlsFolder folder = new(), otherFolder = new();
+        using var authority = new TestAuthority("authority");
+        using var certificate = authority.Issue("pico.test");
+        using var otherCertificate = authority.Issue("pico.test", certificate.NotAfter.AddHours(-1));
+        folder.Write(certificate);
+        otherFolder.Write(otherCertificate);
+        await ConnectAsync(
+            server => folder.Set(server.Upstream.Tls),
+            agent =>
+            {
+                agent.Servers = [new($"wss://{_balancer.Url.Authority}")];
+                agent.ServerTls = new() { Insecure = true };
+            });
+        await using var other = await StartAsync(server => otherFolder.Set(server.Upstream.Tls));
+        _balancer.Target = other.Node.Server.UpstreamAddress;
+
+        await RenewAsync(_scene.Mint(hours: 2));
+
+        Assert.Equal(otherCertificate.NotAfter, Sessions[0].Credential.Current.FindCertificateEnd(server: 0));
+        Assert.Equal(SeenCertificate.Own, Assert.Single(_scene.Node.Get<OwnCertificates>().Seen()).EndsAt);
     }
 
     public async ValueTask DisposeAsync()
