@@ -5,6 +5,7 @@ using Pico.Tunnel;
 using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
+using Pico.Tunnel.Splicing;
 
 namespace Pico.Agent.ClientPorts;
 
@@ -44,6 +45,9 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
     /// <summary>How long a RESET has to reach the agent before a resume checks that it arrived.</summary>
     private static readonly TimeSpan ResetHeadStart = TimeSpan.FromSeconds(1);
 
+    /// <summary>The same if the RESET may wait behind the client's last bytes at two servers. A resume would overtake and discard them.</summary>
+    private static readonly TimeSpan LastBytesHeadStart = ResetHeadStart + (2 * EndPair.LastBytesTimeout);
+
     private readonly SessionLegs _legs = session.Legs;
     private readonly (string Issuer, string Name)? _subject = sessions.Tunnel.Credential?.Subject;
     private int _requests;
@@ -80,7 +84,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
         if (!_legs.NeedsLeg)
             return;
         if (_legs.Error != StreamError.None)
-            await Task.Delay(ResetHeadStart, sessions.Time, over);
+            await Task.Delay(session.HasDataInFlight ? LastBytesHeadStart : ResetHeadStart, sessions.Time, over);
         else if (!_legs.IsWaiting)
             await Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(Math.Min(sessions.Keeper.Count, LongestSpread) + 1)), sessions.Time, over);
         while (_legs.NeedsLeg)

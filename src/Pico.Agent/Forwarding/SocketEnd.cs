@@ -40,7 +40,7 @@ internal sealed class SocketEnd(ServiceConnection connection, IByteStream stream
     private bool _mayHaveMore; // the last receive has filled its block
 
     /// <summary>
-    /// True if the socket leads to a client. A client gets its pending bytes before a service's reset is passed on; a service is reset at once.
+    /// True if the socket leads to a client. A client gets its pending bytes before a service's reset is passed on.
     /// </summary>
     public bool IsClients { get; init; }
 

@@ -45,6 +45,7 @@ internal sealed partial class StreamForwarder
         var (service, failure) = await ConnectToTargetAsync(stream, endpoint, request.Target!, lease); // (2)
         if (service is null)
             return await RejectAsync(stream, client, client.Answer(CodesOf(failure).ForClient), entry, failure);
+        lease.Hold(service);
         await AnswerAsync(client, client.Answer(ProxyReply.Connected)); // (3)
         return await SpliceAsync(stream, endpoint, service, delivered: null, entry); // (4)
     }

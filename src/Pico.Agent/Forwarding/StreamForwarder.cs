@@ -64,6 +64,7 @@ internal sealed partial class StreamForwarder(
             else
             {
                 (var service, outcome) = await ConnectOrRefuseAsync(stream, open, endpoint, lease, running.Kind);
+                lease.Hold(service);
                 if (service is not null)
                     outcome = await SpliceAsync(accepted = Accept(stream, open, lease, running), endpoint, service, DeliveredOf(open), entry, running.Kind);
             }

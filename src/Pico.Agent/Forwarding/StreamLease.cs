@@ -17,6 +17,7 @@ internal sealed class StreamLease : IDisposable
     private (Destination Destination, IPAddress Address)? _connected;
     private bool _isDisposed;
     private volatile bool _hasEnded;
+    private volatile ServiceConnection? _service;
 
     /// <summary>Follows <paramref name="lease"/>. If that has ended already, the stream is left alone, so that it can be refused with the reason.</summary>
     public StreamLease(TunnelStream stream, Lease lease)
@@ -38,6 +39,9 @@ internal sealed class StreamLease : IDisposable
         lock (_lock)
             _stream = session;
     }
+
+    /// <summary>Records the stream's connection, which outlives a client's reset while that client's last bytes are delivered.</summary>
+    public void Hold(ServiceConnection? service) => _service = service;
 
     /// <summary>Records the destination that a proxy stream connected to. Until then, any narrowing of the allow list ends the stream.</summary>
     public void NoteConnected(Destination destination, EndPoint? address)
@@ -83,6 +87,8 @@ internal sealed class StreamLease : IDisposable
             _hasEnded = true;
         }
 
+        if (_stream.Error == StreamError.ServiceReset)
+            _service?.Abort();
         _stream.Abort(StreamError.ServiceReset);
     }
 }

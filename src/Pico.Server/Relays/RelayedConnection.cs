@@ -74,6 +74,7 @@ internal class RelayedConnection : EndPair, IDisposable
         if (!streams.NeedsWatch(Relayed.Client?.Token) && !streams.NeedsWatch(Relayed.FirstToken))
             return;
         Permission = new StreamWatch(streams, Withdraw) { Client = Relayed.Client, FirstToken = Relayed.FirstToken, RelayedFor = Relayed.Link?.NodeId };
+        IsWithdrawn = () => Permission.FindCause() != EndCause.None;
         Permission.Follow(Upstream);
     }
 

@@ -80,6 +80,16 @@ public sealed class Session : IByteStream
         }
     }
 
+    /// <summary>True if the peer has not acknowledged all data yet.</summary>
+    public bool HasDataInFlight
+    {
+        get
+        {
+            lock (_lock)
+                return _state.Acknowledged < _state.Written;
+        }
+    }
+
     /// <summary>Why the forwarder has ended the session on purpose, or null. It is reported as <see cref="EndFacts.Decision"/>.</summary>
     public EndReason? GivenUpFor { get; set; }
 

@@ -15,6 +15,7 @@ namespace Pico.Tunnel.Splicing;
 ///   4 a write to one end fails          reading that end decides the outcome, since it may have answered early and closed gracefully
 ///   5 a reset follows an orderly close  this is not a failure
 ///   6 a half-closed client is gone      both are reset, once a slow service has had time to read the client's bytes
+///   7 the client resets                 its earlier data gets two seconds to reach the service, unless access was withdrawn
 /// </code>
 /// </summary>
 /// <param name="client">The end on the client's side.</param>
@@ -22,6 +23,14 @@ namespace Pico.Tunnel.Splicing;
 /// <param name="time">The clock.</param>
 public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
 {
+    /// <summary>
+    /// How long a reset waits at each hop for the client's earlier bytes. Time that they have already waited counts,
+    /// so the hops' waits do not add up in front of a service that does not read.
+    /// </summary>
+    public static readonly TimeSpan LastBytesTimeout = TimeSpan.FromSeconds(2);
+
+    private const long NotBlocked = long.MinValue;
+
     /// <summary>The slowest assumed read rate of a service, in bytes per second. Its real progress is invisible after the client's half-close.</summary>
     private const int SlowestService = 2048;
 
@@ -39,6 +48,8 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     private long _lastBytes; // a timestamp, only under an idle time-out
     private long _answered; // the client's byte count when the service last sent data
     private long _longestRequest; // the most bytes that the client has sent without an answer in between
+    private long _blockedAt = NotBlocked; // when the pending write to the service began
+    private TaskCompletionSource? _pendingReset;
     private int _error;
 
     /// <summary>The end on the client's side.</summary>
@@ -50,8 +61,8 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>How long both ends may be silent; zero: for ever.</summary>
     public TimeSpan IdleTimeout { get; init; }
 
-    /// <summary>The error code for a failed end that has no code of its own, such as a socket.</summary>
-    public StreamError SocketBreak { get; init; } = StreamError.ServiceReset;
+    /// <summary>Tells whether the client has lost its access, which can break its end just as its own reset does. Null if that cannot happen.</summary>
+    public Func<bool>? IsWithdrawn { get; set; }
 
     /// <summary>The relayed byte counts.</summary>
     public SpliceBytes Bytes { get; } = new();
@@ -71,7 +82,13 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>Detects whether a reset merely follows an orderly close (rule 5).</summary>
     public Farewell Farewell { get; } = new();
 
-    // True while a failed service's data is still being delivered. A failed client's data is dropped, because its service might never read.
+    /// <summary>The pump from the client to the service. Set it before the other pump starts.</summary>
+    internal Task ClientPump { get; set; } = Task.CompletedTask;
+
+    /// <summary>Completes when a reset that waits for the client's last bytes, if there is one, has been passed on.</summary>
+    internal Task PendingReset => Volatile.Read(ref _pendingReset)?.Task ?? Task.CompletedTask;
+
+    // True while a failed service's data is still being delivered.
     private bool HasLastWords => _readsService && ErrorOf(service) is StreamError.ServiceReset or StreamError.TunnelLost;
 
     internal ITimer? WatchIdleness()
@@ -115,14 +132,26 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
             Bytes.Begin(isClients, piece.FirstSpan);
     }
 
+    /// <summary>Records that bytes from <paramref name="from"/> wait for the other end to take them.</summary>
+    internal SocketWatch.ReaderWait BeginWait(ISpliceEnd from)
+    {
+        if (from == client)
+            Volatile.Write(ref _blockedAt, time.GetTimestamp());
+        return from.BeginWait();
+    }
+
     internal void RecordWritten(bool isClients, long bytes)
     {
         RecordActivity();
         Bytes.Add(isClients, bytes);
-        if (isClients)
-            _longestRequest = Math.Max(_longestRequest, Bytes.There - Volatile.Read(ref _answered));
-        else
+        if (!isClients)
+        {
             Volatile.Write(ref _answered, Bytes.There);
+            return;
+        }
+
+        _longestRequest = Math.Max(_longestRequest, Bytes.There - Volatile.Read(ref _answered));
+        Volatile.Write(ref _blockedAt, NotBlocked);
     }
 
     internal void PassEnd(ISpliceEnd to) // 1
@@ -148,13 +177,16 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
         var hasOnlyStopped = broken == to && to.HasStoppedTaking && client.Error == StreamError.None && service.Error == StreamError.None;
         if (HasLastWords || hasOnlyStopped)
             return; // rules 3 and 4: the opposite direction's pump will close both ends
-        Fail(exception is StreamException ofStream ? OfBreak(ofStream.Error) : SocketBreak, broken);
+        var error = exception is StreamException ofStream ? ofStream.Error : StreamError.ServiceReset;
+        if (broken == client)
+            FailClient(ErrorOf(client) is not StreamError.None and var known ? known : error);
+        else
+            Fail(OfBreak(error), service);
     }
 
     internal void Fail(StreamError error, ISpliceEnd? broken = null) // 2
     {
-        if (Interlocked.CompareExchange(ref _error, (int)error, (int)StreamError.None) == (int)StreamError.None)
-            HasClientBroken = broken == client;
+        RecordError(error, broken);
         AbortBoth(error);
     }
 
@@ -174,7 +206,52 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
 
     private static StreamError OfBreak(StreamError error) => error == StreamError.TunnelLost ? StreamError.ServiceReset : error;
 
-    private void OnClientBroken() => Fail(OfBreak(ErrorOf(client)), client);
+    private void RecordError(StreamError error, ISpliceEnd? broken)
+    {
+        if (Interlocked.CompareExchange(ref _error, (int)error, (int)StreamError.None) == (int)StreamError.None)
+            HasClientBroken = broken == client;
+    }
+
+    private void OnClientBroken() => FailClient(ErrorOf(client));
+
+    private void FailClient(StreamError error)
+    {
+        var isAbortedHere = client is IByteStream { PeerReason: null };
+        if (service.Error != StreamError.None || OfBreak(error) != StreamError.ServiceReset)
+            Fail(OfBreak(error), client);
+        else if (IsWithdrawn?.Invoke() == true)
+            Fail(StreamError.Cancelled, client); // with this code, the next hops do not wait either
+        else if (isAbortedHere || error == StreamError.TunnelLost)
+            Fail(StreamError.ServiceReset, client);
+        else
+            _ = ResetAfterLastBytesAsync(); // 7
+    }
+
+    private async Task ResetAfterLastBytesAsync()
+    {
+        var reset = new TaskCompletionSource();
+        if (Interlocked.CompareExchange(ref _pendingReset, reset, null) is not null)
+            return;
+        try
+        {
+            RecordError(StreamError.ServiceReset, client);
+            var waited = Volatile.Read(ref _blockedAt) is not NotBlocked and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
+            if (waited < LastBytesTimeout)
+                await WhenDeliveredAsync().WaitAsync(LastBytesTimeout - waited, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            AbortBoth(StreamError.ServiceReset);
+        }
+        finally
+        {
+            reset.SetResult();
+        }
+    }
+
+    // A socket's reset also discards what the kernel has not sent yet.
+    private async Task WhenDeliveredAsync()
+    {
+        await ClientPump;
+        await service.WhenTakenAsync(Task.CompletedTask);
+    }
 
     private void OnServiceBroken()
     {

@@ -22,12 +22,13 @@ public static class StreamSplice
         ArgumentNullException.ThrowIfNull(pair);
         await using var cancellation = cancellationToken.UnsafeRegister(static pair => ((EndPair)pair!).Fail(StreamError.Cancelled), pair);
         await using var idleness = pair.WatchIdleness();
-        var there = PumpAsync(pair, pair.Client, pair.Service);
+        pair.ClientPump = PumpAsync(pair, pair.Client, pair.Service);
         var back = PumpAsync(pair, pair.Service, pair.Client);
         pair.WatchBreaks(back);
-        await there;
+        await pair.ClientPump;
         using (back.IsCompleted ? default : pair.WatchWaitingClient())
             await back;
+        await pair.PendingReset; // otherwise the caller would close the service in order
         return pair.Error;
     }
 
@@ -54,7 +55,7 @@ public static class StreamSplice
                         continue;
                     inUse = to;
                     var writing = to.WriteAsync(piece); // 2
-                    using (writing.IsCompleted ? default : from.BeginWait())
+                    using (writing.IsCompleted ? default : pair.BeginWait(from))
                         await writing;
                     inUse = from;
                     pair.RecordWritten(isClients, piece.Length);

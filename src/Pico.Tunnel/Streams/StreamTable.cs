@@ -356,8 +356,9 @@ internal sealed class StreamTable(TunnelConnection tunnel, bool isClient)
     {
         if (!_streams.TryRemove(stream.Id, out _))
             return;
-        // After a graceful close, a whole window may still be unread, so it stays charged under a memory limit.
-        stream.KeepsShare = tunnel.Options.HasMemoryLimit && stream.Error == StreamError.None;
+        // After a graceful close or the peer's reset, a whole window may still be delivered, so it stays charged under a memory limit.
+        var isReadable = stream is { Error: StreamError.None } or { Error: StreamError.ServiceReset, PeerReason: not null, Phase: StreamPhase.Open };
+        stream.KeepsShare = tunnel.Options.HasMemoryLimit && isReadable;
         if (!stream.KeepsShare)
             ReturnShare(stream);
         if (IsFromPeer(stream.Id) && stream.Phase != StreamPhase.Offered)

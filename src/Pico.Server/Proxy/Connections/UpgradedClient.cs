@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
@@ -18,6 +19,7 @@ namespace Pico.Server.Proxy.Connections;
 internal sealed class UpgradedClient(PipeReader input, TunnelStream stream) : ISpliceEnd
 {
     private readonly TaskCompletionSource _broken = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private CancellationTokenRegistration _cancellation;
     private int _isOver;
 
     /// <summary>Sends to the client, and throws if the client is gone.</summary>
@@ -35,18 +37,34 @@ internal sealed class UpgradedClient(PipeReader input, TunnelStream stream) : IS
     /// <summary>Checks the client's EOF. Null if the input is a stream of HTTP/2 or of a tunnel, whose end is explicit.</summary>
     public required TransportEof? Eof { get; init; }
 
+    /// <summary>Watches the client's access; null if that cannot be withdrawn.</summary>
+    public required StreamWatch? Permission { get; init; }
+
+    /// <summary>Ends the connection.</summary>
+    public CancellationToken Cancelled { get; init; }
+
+    /// <summary>Fires before <see cref="Cancelled"/> if the cause is that the client is gone.</summary>
+    public CancellationToken Disconnected { get; init; }
+
+    /// <inheritdoc/>
+    public StreamError Error =>
+        Disconnected.IsCancellationRequested ? StreamError.ServiceReset
+        : Cancelled.IsCancellationRequested ? StreamError.Cancelled
+        : StreamError.None;
+
     /// <inheritdoc/>
     public int MaxWrite => ExchangeRules.MaxPiece;
 
     /// <summary>Passes bytes until the service has ended, or one side has broken. Never throws.</summary>
-    public async Task<ProxyError> RunAsync(ConnectionWork? work, RequestWatch? watch, TimeProvider time, CancellationToken cancellationToken)
+    public async Task<ProxyError> RunAsync(ConnectionWork? work, RequestWatch? watch, TimeProvider time)
     {
         using var last = work?.LastBytes.Add(() => stream is { IsInputClosed: true, Error: StreamError.None });
-        var pair = new EndPair(this, stream, time) { SocketBreak = StreamError.Cancelled };
-        var splicing = StreamSplice.RunAsync(pair, cancellationToken);
+        var pair = new EndPair(this, stream, time) { IsWithdrawn = () => Permission?.FindCause() is not (null or EndCause.None) };
+        var splicing = StreamSplice.RunAsync(pair, CancellationToken.None);
         if (await Task.WhenAny(splicing, _broken.Task) != splicing && !pair.HasServiceEnded)
             OnStreamBroken(splicing);
         await splicing;
+        await _cancellation.DisposeAsync();
         watch?.AddIn(pair.Bytes.There);
         watch?.AddOut(pair.Bytes.Back);
         return pair.HasServiceEnded ? ProxyError.None : pair.HasClientBroken ? ProxyError.ClientGone : ProxyError.UpstreamUnreachable;
@@ -81,6 +99,9 @@ internal sealed class UpgradedClient(PipeReader input, TunnelStream stream) : IS
             input.CancelPendingRead();
         _broken.TrySetResult();
     }
+
+    /// <inheritdoc/>
+    public void OnBroken(Action<object?> callback, object? state) => _cancellation = Cancelled.UnsafeRegister(callback, state);
 
     /// <inheritdoc/>
     public SocketWatch.ReaderWait BeginWait()

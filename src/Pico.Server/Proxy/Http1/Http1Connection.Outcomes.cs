@@ -139,8 +139,9 @@ internal sealed partial class Http1Connection
             OnStreamBroken = splicing => _ = EndStandstillAsync(splicing),
             Watch = _socketWatch,
             Eof = work?.WatchEof(),
+            Permission = _permission,
         };
-        var error = await client.RunAsync(work, _watch, _path.Heartbeat.Time, CancellationToken.None);
+        var error = await client.RunAsync(work, _watch, _path.Heartbeat.Time);
         if (error != ProxyError.None)
         {
             if (error == ProxyError.ClientGone)

@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Wire;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
 
 namespace Pico.Server.Proxy.General.Upgrades;
@@ -55,8 +56,11 @@ internal static class UpgradedStream
             OnProgress = clock.Touch,
             OnStreamBroken = _ => clock.StreamBroke(),
             Eof = upgrade.IsExtendedConnect ? null : work?.WatchEof(),
+            Permission = context.Features.Get<StreamWatch>(),
+            Cancelled = clock.Token,
+            Disconnected = context.RequestAborted,
         };
-        clock.Fail(await upgraded.RunAsync(work, watch, clock.Time, clock.Token));
+        clock.Fail(await upgraded.RunAsync(work, watch, clock.Time));
         await input.CompleteAsync();
         return new(clock.Reason, "The upgraded stream failed.", IsUpgraded: true);
 
