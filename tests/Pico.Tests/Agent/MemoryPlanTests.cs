@@ -79,8 +79,10 @@ public sealed class MemoryPlanTests
             Assert.Equal(4096, segment.Length);
     }
 
-    [Fact]
-    public async Task Stream_ThatHasEndedWithUnreadData_CountsUntilItIsDisposedOf()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Stream_ThatHasEndedWithUnreadData_CountsUntilItIsDisposedOf(bool isReset)
     {
         var plan = OfContainer(32);
         var options = DialedTunnels.CreateOptions(new AgentOptions { Memory = plan }) with { SharedBudget = null, ReceiveBudget = plan.Windows };
@@ -89,7 +91,10 @@ public sealed class MemoryPlanTests
         agent.CompleteOutput();
 
         await node.WriteAsync(new byte[options.InitialWindow], Soon);
-        node.CompleteOutput();
+        if (isReset)
+            node.Abort(StreamError.ServiceReset);
+        else
+            node.CompleteOutput();
         await pair.Client.WhenIdleAsync(Soon);
         Assert.Equal(plan.Windows - options.InitialWindow + options.MinWindow, pair.Client.FreeWindow);
 
