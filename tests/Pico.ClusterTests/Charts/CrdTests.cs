@@ -6,6 +6,7 @@ namespace Pico.ClusterTests.Charts;
 public sealed class CrdTests
 {
     private const string Customers = "picocustomers.pico.dev";
+    private const string Clusters = "picoworkloadclusters.pico.dev";
 
     public static IEnumerable<TheoryDataRow<string>> Versions { get; } = [.. ValueSets.Kubernetes.Select(k => new TheoryDataRow<string>(k))];
 
@@ -32,7 +33,7 @@ public sealed class CrdTests
     [MemberData(nameof(Versions))]
     public async Task Definition_IsStructural(string kubernetes)
     {
-        JsonObject[] roots = [Schema(await DefinitionAsync(kubernetes)), Schema(await DefinitionAsync(kubernetes, Customers))];
+        JsonObject[] roots = [.. (await Helm.RenderAsync(ValueSets.Default, kubernetes)).Of("CustomResourceDefinition").Select(Schema)];
         Assert.All(roots.SelectMany(schema => Schemas(schema, "root")), s =>
         {
             Assert.True(s.Schema["type"] is not null || (bool?)s.Schema["x-kubernetes-int-or-string"] == true, $"{s.Path} has no type");
@@ -78,6 +79,20 @@ public sealed class CrdTests
             Schemas(Schema(definition), "").Any(s => s.Schema.ContainsKey("x-kubernetes-validations")));
         Assert.Equal("keep", (string?)definition.Json["metadata"]!["annotations"]!["helm.sh/resource-policy"]);
         Assert.Equal("Prune=false", (string?)definition.Json["metadata"]!["annotations"]!["argocd.argoproj.io/sync-options"]);
+    }
+
+    [Theory]
+    [MemberData(nameof(Versions))]
+    public async Task WorkloadCluster_SurvivesUninstallAndDeleteAll_AndHasRulesWhereTheApiServerKnowsThem(string kubernetes)
+    {
+        var definition = await DefinitionAsync(kubernetes, Clusters);
+
+        Assert.Equal("""["pico"]""", definition.Spec["names"]!["categories"]!.ToJsonString());
+        Assert.Equal("keep", (string?)definition.Json["metadata"]!["annotations"]!["helm.sh/resource-policy"]);
+        Assert.Equal("Prune=false", (string?)definition.Json["metadata"]!["annotations"]!["argocd.argoproj.io/sync-options"]);
+        Assert.Equal(
+            Version.Parse(kubernetes) >= Version.Parse(ValueSets.FirstWithCel),
+            Schemas(Schema(definition), "").Any(s => s.Schema.ContainsKey("x-kubernetes-validations")));
     }
 
     private static async Task<KubeObject> DefinitionAsync(string kubernetes, string name = "picoendpoints.pico.dev") =>

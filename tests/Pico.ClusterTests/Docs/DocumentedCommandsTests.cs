@@ -138,8 +138,8 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
             Assert.Contains("PostgreSQL ", output, StringComparison.Ordinal);
     }
 
-    // In a page's output, an ellipsis stands for any text, and columns may have any width.
-    private static bool Gives(DocumentedCommand command, string output) => command.Shown.All(line =>
+    /// <summary>True if the output has what the page shows. There, an ellipsis stands for any text, and columns may have any width.</summary>
+    internal static bool Gives(DocumentedCommand command, string output) => command.Shown.All(line =>
     {
         var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Regex.Escape);
         return Regex.IsMatch(output, string.Join(" +", words).Replace("…", ".*", StringComparison.Ordinal));

@@ -29,6 +29,7 @@ internal static class ApiPaths
         ("/apis/networking.k8s.io/v1", true, ["networkpolicies", "networkpolicy"]),
         ("/apis/pico.dev/v1alpha1", true, ["picocustomers", "pcu"]),
         ("/apis/pico.dev/v1alpha1", true, ["picoendpoints", "pep"]),
+        ("/apis/pico.dev/v1alpha1", true, ["picoworkloadclusters", "pwc"]),
         ("/apis/policy/v1", true, ["poddisruptionbudgets", "poddisruptionbudget", "pdb"]),
         ("/apis/rbac.authorization.k8s.io/v1", true, ["rolebindings", "rolebinding"]),
     ];

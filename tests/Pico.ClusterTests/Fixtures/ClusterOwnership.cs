@@ -45,6 +45,7 @@ internal sealed class ClusterOwnership(Kubectl kubectl)
         // These outlive their release, and the tests replace their CRDs with those of earlier versions.
         .. await ListAsync("PicoCustomer", "/apis/pico.dev/v1alpha1/picocustomers"),
         .. await ListAsync("PicoEndpoint", "/apis/pico.dev/v1alpha1/picoendpoints"),
+        .. await ListAsync("PicoWorkloadCluster", "/apis/pico.dev/v1alpha1/picoworkloadclusters"),
         // SignUpScene replaces it.
         .. await ListAsync("ServiceAccount", "/api/v1/namespaces/default/serviceaccounts?fieldSelector=metadata.name%3Dportal"),
     ];

@@ -11,9 +11,9 @@ internal sealed class Backup(TestNamespace scene, JsonNode[] objects)
         ["Secret", "ConfigMap", "ServiceAccount", "Pod", "ReplicaSet", "Service", "Deployment", "NetworkPolicy", "PodDisruptionBudget"];
 
     /// <summary>Pico's own kinds.</summary>
-    public static readonly string[] Resources = ["PicoCustomer", "PicoEndpoint"];
+    public static readonly string[] Resources = ["PicoCustomer", "PicoEndpoint", "PicoWorkloadCluster"];
 
-    private const string Kinds = "secrets,configmaps,serviceaccounts,pods,replicasets,services,deployments,networkpolicies,pdb,picocustomers,picoendpoints";
+    private const string Kinds = "secrets,configmaps,serviceaccounts,pods,replicasets,services,deployments,networkpolicies,pdb,pico";
 
     /// <summary>Saves the namespace.</summary>
     public static async Task<Backup> TakeAsync(TestNamespace scene)

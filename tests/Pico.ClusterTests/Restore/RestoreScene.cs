@@ -1,14 +1,16 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Charts;
 using Pico.ClusterTests.Fixtures;
+using Pico.ClusterTests.Workload;
 using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Restore;
 
 /// <summary>
-/// What a backup must bring back: a small release in <see cref="Home"/> with the customer acme, and in <see cref="Shop"/> a workload with a
-/// sidecar and with agents for its Service. The customer's agent runs in a third namespace, which is never removed.
+/// What a backup must bring back: a small release in <see cref="Home"/> with the customer acme and the workload cluster edge,
+/// and in <see cref="Shop"/> a workload with a sidecar and with agents for its Service.
+/// The agents of acme and edge run in a third namespace, which is never removed.
 /// </summary>
 internal sealed class RestoreScene(TestNamespace home, TestNamespace shop, TestNamespace customer) : IAsyncDisposable
 {
@@ -20,6 +22,7 @@ internal sealed class RestoreScene(TestNamespace home, TestNamespace shop, TestN
 
     private readonly SmallRelease _release = new(home);
     private readonly TempFolder _folder = new();
+    private readonly ClusterKey _edge = new();
 
     public TestNamespace Home => home;
 
@@ -45,6 +48,7 @@ internal sealed class RestoreScene(TestNamespace home, TestNamespace shop, TestN
             "invite", "acme", "web/localhost:8080", "--public", "web", "--server", $"ws://pico-upstream.{home.Name}.svc:8001",
             "--namespace", home.Name, "--out", file);
         await home.ApplyAsync(record.Succeeded().Text);
+        await home.ApplyAsync(_edge.Resource("edge"));
         await Kubectl.RunAsync("create", "secret", "generic", "invitation", $"--from-file={file}", "--namespace", customer.Name);
         await customer.ApplyAsync(CustomerPod);
         await shop.ApplyAsync(string.Join(
@@ -101,7 +105,7 @@ internal sealed class RestoreScene(TestNamespace home, TestNamespace shop, TestN
         _folder.Dispose();
     }
 
-    private static string CustomerPod =>
+    private string CustomerPod =>
         $$"""
         apiVersion: v1
         kind: Pod
@@ -115,6 +119,10 @@ internal sealed class RestoreScene(TestNamespace home, TestNamespace shop, TestN
               imagePullPolicy: IfNotPresent
               args: [agent, --config=/invitation/acme.yaml]
               volumeMounts: [{name: invitation, mountPath: /invitation}]
+            - name: edge
+              image: {{Images.Agent}}
+              imagePullPolicy: IfNotPresent
+              args: [agent, "--server=ws://pico-upstream.{{home.Name}}.svc:8001", "--token={{_edge.MintToken()}}", edge-web/8080]
         """;
 
     // Else the release that all tests share would take these namespaces.

@@ -22,7 +22,7 @@ public sealed class RestoreTests(PicoRelease pico)
 
     private string Shop => _scene.Shop.Name;
 
-    private string[] EndpointIds => ["acme-web", _scene.Shop.Endpoint("pods"), _scene.Shop.Endpoint("service")];
+    private string[] EndpointIds => ["acme-web", "edge-web", _scene.Shop.Endpoint("pods"), _scene.Shop.Endpoint("service")];
 
     [Fact]
     public async Task Restore_WithoutOwners_WithStaleOnes_OrWithWorkloadsFirst_EndsAsTheClusterWas()
@@ -99,6 +99,7 @@ public sealed class RestoreTests(PicoRelease pico)
     {
         foreach (var (@namespace, name) in ((string, string)[])[(Home, "pcu/acme"), (Home, "pep/acme-web"), (Shop, "pep/pods"), (Shop, "pep/service")])
             await Kubectl.UntilAsync($"{name} is ready", @namespace, name, Patience, resource => Conditions.IsTrue(resource, "Ready"));
+        await Kubectl.UntilAsync("the cluster is ready", Home, "pwc/edge", Patience, resource => Conditions.IsTrue(resource, "Ready"));
         foreach (var name in (string[])[$"pdb/{Agents}", "secret/agents"])
             await Kubectl.UntilAsync($"{name} is there", Shop, name, Patience, (JsonNode _) => true);
         await UntilProxyAnswersAsync(HttpStatusCode.OK);
@@ -116,6 +117,7 @@ public sealed class RestoreTests(PicoRelease pico)
     {
         var restored = (await Kubectl.FindAsync(Shop, "pep/service"))!;
         await Kubectl.Api.CallAsync(HttpMethod.Delete, ApiPaths.One(Home, "pcu/acme"));
+        await Kubectl.Api.CallAsync(HttpMethod.Delete, ApiPaths.One(Home, "pwc/edge"));
         await Kubectl.Api.CallAsync(HttpMethod.Delete, ApiPaths.Lists(Shop, "pep").Single());
 
         await UntilNoAgentRunsAsync(restored);

@@ -60,6 +60,24 @@ public sealed class ChartGuardTests(PicoRelease pico)
     }
 
     [Fact]
+    public async Task KeysOfIssuers_ThatAreMissing_AreNamedInTheNotes_WithTheirEffect()
+    {
+        const string Issuers = """
+            auth.issuers=[{"name": "fine", "configMap": "keys", "entry": "stdin"}, {"name": "pipeline", "secret": "keys"},
+              {"name": "edge", "configMap": "keys", "namespaces": {"shop": ["a"]}}]
+            """;
+        await using var scene = await pico.CreateNamespaceAsync();
+        await using var release = new SmallRelease(scene);
+        await scene.Kubectl.RunAsync("create", "configmap", "keys", "--namespace", scene.Name, "--from-literal=stdin={}");
+
+        var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync([], "--set-json", Issuers, "--dry-run=server")));
+
+        Assert.Matches(@"pipeline refers to the Secret keys, which does not exist in the namespace \S+ New servers cannot start", notes);
+        Assert.Contains("edge refers to the ConfigMap keys, which has no entry jwks.json. That cluster's agents", notes, StringComparison.Ordinal);
+        Assert.DoesNotContain("fine refers", notes, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Upgrade_ThatReusesOlderValues_KeepsTheServers_AndWarnsWhenAgentsMove()
     {
         await using var scene = await pico.CreateNamespaceAsync();
@@ -74,7 +92,8 @@ public sealed class ChartGuardTests(PicoRelease pico)
         Assert.Matches("^WARNING: .*is removed with the servers", await NotesAsync("server.enabled=false", "injector.agent.server=wss://a.example.com"));
         Assert.Matches("^WARNING: This upgrade changes injector.agent.server. ", await NotesAsync("injector.agent.server=wss://b.example.com"));
         Assert.Matches("^WARNING: This upgrade changes injector.agent.config. ", await NotesAsync("injector.agent.config.http-proxy=none"));
-        Assert.DoesNotContain("WARNING", await NotesAsync(), StringComparison.Ordinal);
+        Assert.Matches("^Pico .* Set injector.failurePolicy to Fail", await NotesAsync());
+        Assert.DoesNotMatch("WARNING|failurePolicy", await NotesAsync("injector.failurePolicy=Fail"));
 
         async Task<string> NotesAsync(params string[] values) => Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values, "--reuse-values")));
     }

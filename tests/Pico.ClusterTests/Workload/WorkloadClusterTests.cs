@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Pico.ClusterTests.Charts;
 using Pico.ClusterTests.Fixtures;
 using Pico.ClusterTests.Load;
@@ -16,6 +17,7 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
 {
     private const string WorkloadHelm = "helm --kube-context $WORKLOAD -n pico";
     private const string Chart = "pico-$VERSION.tgz -f workload.yaml --set-file injector.agent.config.server-tls.ca=ca.pem";
+    private const string OfflineSeries = """pico_workload_cluster_state{(?=.*workload_cluster="edge").*state="offline".*} 1""";
     private const int RequestsPerSecond = 10;
 
     // Shorter than the time for which a tunnel waits to resume, which must not count as ready.
@@ -24,16 +26,47 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
     private static readonly string[] Endpoints = ["edge-web", "catalog", "edge-service"];
 
     [Fact]
-    public async Task Guide_ConnectsAClusterWithThreeCommands_AndNoSecretOrConfigMapThere()
+    public async Task Guide_ConnectsAClusterWithTwoCommands_AndNoSecretOrConfigMapThere()
     {
         await scene.StartAsync();
 
-        Assert.Equal(3, CommandsOf("## Connect the cluster").Length);
+        Assert.Equal(2, CommandsOf("## Connect the cluster").Length);
         Assert.Equal(["pico-controller"], await NamesAsync(PicoRelease.Namespace, "deployments"));
         Assert.Equal(["pico-webhook-certificate"], await NamesAsync(PicoRelease.Namespace, "secrets -l owner!=helm"));
         Assert.Equal(["kube-root-ca.crt"], await NamesAsync(Shop, "secrets,configmaps -l app.kubernetes.io/managed-by!=pico-controller"));
         Assert.Contains("\"issuer\"", await scene.FollowAsync("### Fetch the keys by URL"), StringComparison.Ordinal);
-        Assert.Matches($"web-.* edge +{Shop} ", scene.Agents);
+        Assert.Matches("edge +connected ", scene.Clusters);
+    }
+
+    [Fact]
+    public async Task Resource_ThroughARollingUpdateOfTheClustersOnlyDeployment_DoesNotChange()
+    {
+        await scene.StartAsync();
+        var before = await ResourceVersionAsync();
+        var old = Assert.Single(await NamesAsync(Shop, "pods"));
+
+        await scene.Workload.RunAsync("rollout", "restart", "deployment/web", "--namespace", Shop);
+        await scene.Workload.UntilGoneAsync(Shop, $"pod/{old}", Patience);
+
+        Assert.Equal(before, await ResourceVersionAsync());
+    }
+
+    /// <summary>The guide's loop runs over the two contexts here, so it adds a clone of <c>edge</c> and the server cluster itself.</summary>
+    [Fact]
+    public async Task Clusters_FromTheTemplate_WhoseKeysAreInUse_SaySo_AndRestartNoServer()
+    {
+        string[] rivals = ["my-workload-cluster", "my-server-cluster"];
+        await scene.StartAsync();
+        var servers = await scene.Pico.ServersAsync();
+
+        await scene.FollowAsync("## Connect many clusters");
+
+        foreach (var rival in rivals)
+            await UntilClusterAsync("its key is in use", cluster => Conditions.IsFalse(cluster, "Accepted", "KeyInUse"), rival);
+        await UntilClusterAsync("it is ready, and warns", cluster => Conditions.IsTrue(cluster, "Warning") && Conditions.IsTrue(cluster, "Ready"));
+        await scene.Pico.Kubectl.RunAsync(["delete", "pwc", .. rivals, "--namespace", PicoRelease.Namespace]);
+        await UntilClusterAsync("the warning is gone", cluster => Conditions.Find(cluster, "Warning") is null);
+        Assert.Equal(servers, await scene.Pico.ServersAsync());
     }
 
     [Fact]
@@ -73,15 +106,16 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
 
     [Fact]
     [RunsLast(2)]
-    public async Task Endpoints_StayReadyThroughAShortOutage_AndThroughARollingUpdateThatFailsNoRequest()
+    public async Task ClusterAndEndpoints_StayReadyThroughAShortOutage_AndThroughARollingUpdateThatFailsNoRequest()
     {
-        await scene.StartAsync();
+        await scene.StartWithEndpointsAsync();
         await using var clients = await TestNamespace.CreateAsync(scene.Pico);
         await scene.Workload.ApplyAsync(Shop, Manifests.Service("echo", "pico.dev/endpoints: edge-echo/8080"));
         await using var client = await LoadClient.StartAsync(clients, PicoRelease.Namespace);
         await scene.Workload.UntilRolledOutAsync(Shop, "echo", Patience);
         await UntilEndpointsAsync(areReady: true);
         var before = await ReadinessAsync("picoendpoints");
+        var version = await ResourceVersionAsync();
 
         await WhileCutOffAsync(() => Task.Delay(ShortOutage, TimeProvider.System, TestContext.Current.CancellationToken));
         await UntilServedAsync(clients);
@@ -91,13 +125,14 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         await scene.Pico.UntilServersAsync(2);
         await load.EndWithoutFailureAsync();
         Assert.Equal(before, await ReadinessAsync("picoendpoints"));
+        Assert.Equal(version, await ResourceVersionAsync());
     }
 
     [Fact]
     [RunsLast(3)]
-    public async Task Link_ThatDropsAllPackets_MakesEndpointsUnready_AndFailsOver_ButLeavesPodsReady()
+    public async Task Link_ThatDropsAllPackets_IsReportedInBothClusters_AndFailsOver_ButLeavesPodsReady()
     {
-        await scene.StartAsync();
+        await scene.StartWithEndpointsAsync();
         await using var other = await TestNamespace.CreateAsync(scene.Pico);
         await scene.RunAsync($"kubectl -n {other.Name} create configmap pico-ca --from-file ca.crt=ca.pem");
         await other.DeployAsync(Manifests.Service("other", "pico.dev/endpoints: catalog/8080"), "other");
@@ -109,6 +144,9 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
             var start = TimeProvider.System.GetTimestamp();
             await UntilEndpointsAsync(areReady: false);
             TestNamespace.Report("no PicoEndpoint is Ready", start);
+            await UntilOfflineAsync();
+            TestNamespace.Report("resource, status and metric say offline", start);
+            Assert.InRange(TimeProvider.System.GetElapsedTime(start), TimeSpan.Zero, TimeSpan.FromSeconds(90));
 
             // Several requests to each server, because it balances them between the clusters while both are connected.
             foreach (var server in (await scene.Pico.ServersAsync()).SelectMany(server => Enumerable.Repeat(server, 4)))
@@ -120,6 +158,7 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         });
 
         await UntilEndpointsAsync(areReady: true);
+        await UntilClusterAsync("it is back", cluster => Conditions.IsTrue(cluster, "Ready"));
         await UntilServedAsync(other);
         Assert.Equal(before, await ReadinessAsync("pods"));
         var log = await scene.RunAsync($"kubectl --context $WORKLOAD -n {Shop} logs deployment/web -c pico-agent");
@@ -128,6 +167,36 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
 
     [Fact]
     [RunsLast(4)]
+    public async Task OnlyNode_DrainsWithinAMinute_StaysOfflineThroughARestartOfPico_AndComesBackWithItsSidecars()
+    {
+        await scene.StartWithEndpointsAsync();
+        await scene.RunAsync($"{WorkloadHelm} upgrade pico {Chart} -f single.yaml --wait");
+        var nodes = await NamesAsync("", "nodes");
+        var sidecars = (await NamesAsync(Shop, "pods -l pico.dev/agent=sidecar")).Length;
+        try
+        {
+            var start = TimeProvider.System.GetTimestamp();
+            await scene.Workload.RunAsync(["drain", .. nodes, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=1m"]);
+            TestNamespace.Report("the node is drained", start);
+            var since = await UntilOfflineAsync();
+
+            await RestartServerClusterPodsAsync();
+
+            Assert.Equal(since, await UntilOfflineAsync());
+        }
+        finally
+        {
+            await scene.Workload.RunAsync(["uncordon", .. nodes]);
+        }
+
+        // Kubernetes backs off while the webhook rejects a workload's pods.
+        var pods = await scene.Workload.UntilAsync("the pods are back", Shop, "pods -l app", 3 * Patience, all => all.Count(PicoRelease.IsReady) == sidecars);
+        Assert.All(pods, pod => Assert.Equal("sidecar", (string?)pod["metadata"]!["labels"]!["pico.dev/agent"]));
+        await UntilClusterAsync("it is back", cluster => Conditions.IsTrue(cluster, "Ready"));
+    }
+
+    [Fact]
+    [RunsLast(5)]
     public async Task AgentConfig_WithAnUnknownOption_StopsTheNewController_WhileTheOldOneServes()
     {
         await scene.StartAsync();
@@ -144,10 +213,10 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
     }
 
     [Fact]
-    [RunsLast(5)]
+    [RunsLast(6)]
     public async Task Agents_WithoutADirectRoute_ConnectThroughTheProxyOfAgentConfig()
     {
-        await scene.StartAsync();
+        await scene.StartWithEndpointsAsync();
         await using var clients = await TestNamespace.CreateAsync(scene.Pico);
 
         await scene.FollowAsync("### Use an HTTP proxy");
@@ -163,26 +232,28 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
     }
 
     [Fact]
-    [RunsLast(6)]
-    public async Task Cluster_WhoseIssuerIsRemoved_ServesNothing_AndFailsHelmTest()
+    [RunsLast(7)]
+    public async Task Cluster_ThatIsSuspendedOrDeleted_ServesNothing_AndFailsHelmTest()
     {
         await scene.StartAsync();
         await using var clients = await TestNamespace.CreateAsync(scene.Pico);
 
         await scene.FollowAsync("## Revoke a cluster");
-        await scene.Pico.UntilServersAsync(2);
+        await clients.UntilNoneServesAsync("edge-web", Patience);
+        await UntilClusterAsync("it is suspended", cluster => Conditions.IsFalse(cluster, "Connected", "Suspended"));
 
-        Assert.Matches(@"FAILED +credential .*key.*auth\.issuers", await FailHelmTestAsync(PicoRelease.Name));
+        await scene.RunAsync(CommandsOf("## Clean up")[^1].Text);
+        Assert.Matches("FAILED +credential .*key.*PicoWorkloadCluster", await FailHelmTestAsync(PicoRelease.Name));
         await clients.UntilNoneServesAsync("edge-web", Patience);
     }
 
     [Fact]
-    [RunsLast(7)]
+    [RunsLast(8)]
     public async Task Uninstall_LeavesOnlyTheCrds()
     {
         const string Kinds = "deployments,jobs,services,secrets,configmaps,serviceaccounts,leases,pdb,roles,rolebindings,"
             + "clusterroles,clusterrolebindings,mutatingwebhookconfigurations";
-        await scene.StartAsync();
+        await scene.StartWithEndpointsAsync();
         var commands = CommandsOf("## Clean up");
         Assert.True(await HasObjectsAsync());
 
@@ -215,6 +286,36 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
 
     private Task<IReadOnlyList<JsonNode>> UntilEndpointsAsync(bool areReady) => scene.Workload.UntilAsync(
         $"Ready is {areReady}", Shop, "picoendpoints", Patience, endpoints => endpoints.All(endpoint => Conditions.IsTrue(endpoint, "Ready") == areReady));
+
+    private Task<JsonNode> UntilClusterAsync(string wish, Func<JsonNode, bool> condition, string name = "edge") =>
+        scene.Pico.Kubectl.UntilAsync($"{name}: {wish}", PicoRelease.Namespace, $"pwc/{name}", Patience, condition);
+
+    private async Task<string> ResourceVersionAsync() =>
+        $"{(await scene.Pico.Kubectl.FindAsync(PicoRelease.Namespace, "pwc/edge"))!["metadata"]!["resourceVersion"]}";
+
+    // Waits until the resource, the status and the metric agree, and returns since when.
+    private async Task<DateTimeOffset> UntilOfflineAsync()
+    {
+        var resource = await UntilClusterAsync("it is offline", cluster => Conditions.IsFalse(cluster, "Ready", "NotConnected"));
+        var since = (DateTimeOffset)Conditions.Find(resource, "Connected")!["lastTransitionTime"]!;
+        await using var admin = await PodPort.ForwardAsync(scene.Pico.Kubectl, PicoRelease.Namespace, "deployment/pico-server", 8003);
+        await Eventually.TrueAsync($"the status says offline since {since}", Patience, async token =>
+        {
+            var cluster = JsonNode.Parse(await admin.Http.GetStringAsync("/status/clusters", token))!["items"]![0]!;
+            return (string?)cluster["state"] == "offline" && (DateTimeOffset?)cluster["since"] == since;
+        });
+        await Eventually.TrueAsync("the metric says offline", Patience, async token =>
+            Regex.IsMatch(await admin.Http.GetStringAsync("/metrics", token), OfflineSeries));
+        return since;
+    }
+
+    private async Task RestartServerClusterPodsAsync()
+    {
+        await scene.Pico.Kubectl.RunAsync("delete", "pods", "--all", "--grace-period=1", "--namespace", PicoRelease.Namespace);
+        await scene.Pico.UntilServersAsync(2);
+        // A new generation shows when the new controller has heard from the new servers.
+        await scene.RunAsync("""kubectl -n pico patch pwc edge --type merge -p '{"spec": {"suspended": false}}'""");
+    }
 
     private async Task<string> FailHelmTestAsync(string release)
     {

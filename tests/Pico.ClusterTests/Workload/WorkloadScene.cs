@@ -43,8 +43,8 @@ public sealed class WorkloadScene : IAsyncDisposable
     /// <summary>The address of a node of the server cluster.</summary>
     internal string ServerAddress { get; private set; } = "";
 
-    /// <summary>What the guide's <c>pico status agents</c> has printed.</summary>
-    internal string Agents { get; private set; } = "";
+    /// <summary>What the guide's <c>pico status clusters</c> has printed.</summary>
+    internal string Clusters { get; private set; } = "";
 
     /// <summary>The commands under a heading of the guide, including its subsections.</summary>
     internal static DocumentedCommand[] CommandsOf(string heading)
@@ -60,17 +60,29 @@ public sealed class WorkloadScene : IAsyncDisposable
     /// <summary>Sets up both clusters on the first call. Skips the test if there is no second cluster.</summary>
     internal Task StartAsync() => _started.Value;
 
-    /// <summary>Runs the commands under a heading of the guide, and returns the last one's output.</summary>
-    internal async Task<string> FollowAsync(string heading)
+    /// <summary>Like <see cref="StartAsync"/>, and also exposes the sample's pods by label and through a Service.</summary>
+    internal async Task StartWithEndpointsAsync()
+    {
+        await StartAsync();
+        await Workload.ApplyAsync(Shop, string.Join(
+            "\n---\n",
+            "kind: Service\napiVersion: v1\nmetadata: {name: web}\nspec: {selector: {app: web}, ports: [{port: 8080}]}",
+            Manifests.Endpoint("catalog", "catalog", "web"),
+            Manifests.ServiceEndpoint("service", "edge-service", "web", "8080") + "\n  replicas: 1"));
+        await Workload.RunAsync("wait", "picoendpoints", "--all", "--for=condition=Ready", "--timeout=3m", "--namespace", Shop);
+    }
+
+    /// <summary>Runs the commands under these headings of the guide, and returns the last one's output.</summary>
+    internal async Task<string> FollowAsync(params string[] headings)
     {
         var output = "";
-        foreach (var command in CommandsOf(heading))
+        foreach (var command in headings.SelectMany(CommandsOf))
         {
             if (command.Kind == "forward")
                 await _terminal!.StartJob(command).WaitForLogAsync("Forwarding from");
             else
                 output = await _terminal!.RunAsync(command);
-            Assert.All(command.Shown.Where(line => line != "…"), line => Assert.Contains(line, output, StringComparison.Ordinal));
+            Assert.True(DocumentedCommandsTests.Gives(command, output), $"{command.Where} shows something else than:\n{output}");
         }
 
         await _terminal!.StopJobsAsync();
@@ -91,8 +103,8 @@ public sealed class WorkloadScene : IAsyncDisposable
         await RunAsync("helm --kube-context $WORKLOAD -n pico uninstall pico --ignore-not-found");
         await Workload.TryAsync("delete", "namespace", Shop, "--ignore-not-found");
         await Pico.ClusterWithoutItAsync();
-        await Pico.Kubectl.TryAsync(
-            "delete", "secret/agents-tls", "configmap/pico-ca", "configmap/edge-keys", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
+        await Pico.Kubectl.TryAsync("delete", "pwc", "--all", "--namespace", PicoRelease.Namespace);
+        await Pico.Kubectl.TryAsync("delete", "secret/agents-tls", "configmap/pico-ca", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
     }
 
     private static async Task<string> FindNodeAddressAsync(Kubectl kubectl) =>
@@ -120,9 +132,10 @@ public sealed class WorkloadScene : IAsyncDisposable
             // As in the guide's section "Connect without DNS".
             ("server: wss://agents.example.com", $"server: wss://{ServerAddress}:30443\n    config: {{server-tls: {{server-name: agents.example.com}}}}"),
             ("http://proxy.example.com:3128", _proxy.Url),
+            ("store-17 store-18", "$WORKLOAD $SERVERS"),
             // Fewer pods, because both clusters may share one small machine.
             ("resources: {requests: {cpu: 500m}}", "replicas: 2"),
-            ("\nserver:", "\ncontroller: {replicas: 1}\nserver:"));
+            ("\nnetworkPolicy:", "\ncontroller: {replicas: 1}\nnetworkPolicy:"));
 
         var contexts = $"{await SaveContextAsync(servers, "my-server-cluster")}:{await SaveContextAsync(Workload, "my-workload-cluster")}";
         await RunAsync($"export KUBECONFIG='{contexts}' VERSION={Images.ChartVersion} PATH=\"$PWD/artifacts/kit/bin:$PATH\"");
@@ -132,7 +145,7 @@ public sealed class WorkloadScene : IAsyncDisposable
         await _terminal.SaveFilesAsync(Guide);
         await FollowAsync("## Connect the cluster");
         await FollowAsync("## Test the connection");
-        Agents = await FollowAsync("## Expose a service");
+        Clusters = await FollowAsync("## Expose a service", "## Monitor your clusters");
     }
 
     private async Task PublishServersAsync()

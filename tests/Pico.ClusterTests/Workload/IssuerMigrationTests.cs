@@ -1,0 +1,96 @@
+using System.Text.Json.Nodes;
+using Pico.ClusterTests.Charts;
+using Pico.ClusterTests.Fixtures;
+using Pico.ClusterTests.Load;
+
+namespace Pico.ClusterTests.Workload;
+
+/// <summary>A workload cluster in the <c>auth.issuers</c> of 0.9.0 becomes a PicoWorkloadCluster. The nodes need that release's images.</summary>
+[Collection(nameof(Alone))]
+[RunsLast(2)]
+public sealed class IssuerMigrationTests(PicoRelease pico)
+{
+    private const string BeforeTheResource = "0867d03";
+    private const string Home = PicoRelease.Namespace;
+    private const string Crd = "crd/picoworkloadclusters.pico.dev";
+    private const int Servers = 2;
+    private const int RequestsPerSecond = 5;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    private readonly ClusterKey _key = new();
+
+    [Fact]
+    public async Task Issuer_UpgradedWithoutCrdAndPermissions_AndThenMigrated_FailsNoRequest()
+    {
+        var kubectl = await pico.ClusterWithoutItAsync();
+        await using var scene = await TestNamespace.CreateAsync(pico);
+        try
+        {
+            await InstallReleasedAsync(scene);
+            await using var client = await LoadClient.StartAsync(scene, Home);
+            await using var load = await client.BeginAsync("edge-web", RequestsPerSecond);
+
+            // The old roles stay, as if an administrator managed them. Another cluster's keys are lost, which must stop no server.
+            await AnnotateRolesAsync("helm.sh/resource-policy=keep");
+            await kubectl.RunAsync("delete", "configmap/west-keys", "--namespace", Home);
+            var notes = await UpgradeAsync("--set", string.Join(',', [.. Images.ChartValues, "crd.install=false", "rbac.create=false"]));
+            Assert.Contains("west refers to the ConfigMap west-keys, which does not exist", notes, StringComparison.Ordinal);
+            Assert.Null(await kubectl.FindAsync("", Crd));
+            await pico.UntilLedAsync();
+            await scene.ApplyAsync(Manifests.Endpoint("web", scene.Endpoint("web"), "web"));
+            await kubectl.UntilAsync("the new controller works", scene.Name, "pep/web", Patience, (JsonNode pep) => Conditions.IsTrue(pep, "Accepted"));
+
+            await UpgradeAsync("--set", "crd.install=true,rbac.create=true");
+            await kubectl.ApplyAsync(Home, _key.Resource("edge"));
+            await UntilAsync("the resource waits for the name", cluster => Conditions.IsFalse(cluster, "Accepted", "NameInUse"));
+
+            await UpgradeAsync("--set-json", "auth.issuers=[]");
+            await UntilAsync("the resource is in effect", cluster => Conditions.IsTrue(cluster, "Ready"));
+            await load.EndWithoutFailureAsync();
+
+            await pico.UninstallAsync();
+            await UntilAsync("the resource outlives the release", cluster => Conditions.IsFalse(cluster, "Ready", "Uninstalled"));
+        }
+        finally
+        {
+            await AnnotateRolesAsync("helm.sh/resource-policy-");
+            await pico.ClusterWithoutItAsync();
+            await kubectl.TryAsync("delete", "pwc/edge", "--namespace", Home);
+            await kubectl.TryAsync("delete", "configmap", "edge-keys", "west-keys", "--namespace", Home);
+        }
+    }
+
+    private async Task InstallReleasedAsync(TestNamespace scene)
+    {
+        var kubectl = scene.Kubectl;
+        await kubectl.RunAsync("delete", Crd, "--ignore-not-found");
+        await kubectl.TryAsync("create", "namespace", Home);
+        List<string> values = [$"server.replicas={Servers}", "controller.replicas=1"];
+        foreach (var (index, name, key) in new[] { (0, "edge", _key), (1, "west", new ClusterKey()) })
+        {
+            await kubectl.RunAsync("create", "configmap", $"{name}-keys", $"--from-literal=jwks.json={key.Jwks}", "--namespace", Home);
+            var issuer = $"auth.issuers[{index}]";
+            values.Add($"{issuer}.name={name},{issuer}.configMap={name}-keys,{issuer}.namespaces.shop={{{name}-*}}");
+        }
+
+        await scene.ApplyAsync(Manifests.Service("web", ""));
+        await kubectl.RunAsync("expose", "deployment/web", "--port", "8080", "--namespace", scene.Name);
+        await pico.InstallReleasedAsync(BeforeTheResource, values);
+        await kubectl.RunAsync(
+            "run", "agent", "--namespace", scene.Name, $"--image={Images.Agent.Replace(Images.Version, BeforeTheResource, StringComparison.Ordinal)}", "--",
+            "agent", "--server", $"ws://pico-upstream.{Home}.svc:8001", "--token", _key.MintToken(), "--endpoints", "edge-web/web:8080");
+    }
+
+    private async Task<string> UpgradeAsync(params string[] options)
+    {
+        var notes = Helm.NotesIn(await pico.HelmAsync(["upgrade", PicoRelease.Name, Helm.Chart, "--namespace", Home, "--reuse-values", "--wait", .. options]));
+        await pico.UntilServersAsync(Servers);
+        return Helm.Unwrapped(notes);
+    }
+
+    private Task<string> AnnotateRolesAsync(string annotation) => pico.Kubectl.RunAsync(
+        "annotate", "roles,rolebindings,clusterroles,clusterrolebindings", "--selector=app.kubernetes.io/instance=pico", "--namespace", Home, annotation);
+
+    private Task<JsonNode> UntilAsync(string wish, Func<JsonNode, bool> condition) => pico.Kubectl.UntilAsync(wish, Home, "pwc/edge", Patience, condition);
+}
