@@ -162,6 +162,7 @@ public sealed class IssuerSetTests : IDisposable
         var abroad = new IssuerOptions { Name = "eu", Namespaces = new Dictionary<string, IReadOnlyList<string>> { ["shop"] = ["orders"] } };
         abroad.Tokens.JwksUrl = web.Urls.First() + "/keys";
         await using var issuers = await StartAsync(new TokenAuthOptions(), _ => calls++ == 0 ? Task.FromResult(_home.Jwks) : hanging.Task, Platform(), abroad);
+        await issuers.Issuers[1].Keys.RefreshForUnknownKeyAsync(); // the start does not wait for a workload cluster's keys
         set = _abroad.Jwks;
         _time.Advance(Seldom); // not yet the time at which either is fetched without a reason
 
