@@ -13,6 +13,9 @@ namespace Pico.AgentCommands.Logs;
 internal sealed class ConsoleLog : ILoggerFactory
 {
     private const int Capacity = 1024;
+    private const string OwnCategory = "Pico";
+    private const int DroppedEvent = 5005;
+    private const int CommandEvent = 5006;
 
     // What a stopping process waits for a reader that doesn't read.
     private static readonly TimeSpan FlushDeadline = TimeSpan.FromSeconds(2);
@@ -25,6 +28,7 @@ internal sealed class ConsoleLog : ILoggerFactory
     private readonly Task _writing;
     private readonly Channel<byte[]> _lines = Channel.CreateBounded<byte[]>(new BoundedChannelOptions(Capacity) { SingleReader = true });
     private long _dropped;
+    private volatile bool _isClosed;
 
     public ConsoleLog(LogLevels levels, LogFormat format, Stream output, TimeProvider time)
     {
@@ -46,10 +50,19 @@ internal sealed class ConsoleLog : ILoggerFactory
 
     public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The log supports only one output.");
 
+    /// <summary>Logs a command's own warning or failure, at any log level. Writes it to <paramref name="fallback"/> if the log is full or closed.</summary>
+    public void Report(LogLevel level, string message, TextWriter fallback)
+    {
+        var line = Format(new(_time.GetUtcNow(), level, OwnCategory, CommandEvent, message, Exception: null, Fields: null));
+        if (!_lines.Writer.TryWrite(line))
+            fallback.Write(Encoding.UTF8.GetString(line));
+    }
+
     public void Dispose()
     {
         Companion?.Dispose();
         _levels.Changed -= OnLevelsChanged;
+        _isClosed = true;
         _lines.Writer.TryComplete();
         _writing.Wait(FlushDeadline);
         _output.Dispose();
@@ -63,6 +76,13 @@ internal sealed class ConsoleLog : ILoggerFactory
 
     private void Write(in LogEvent message)
     {
+        // A background task can outlive the log. Its message says nothing about the output's speed.
+        if (!_lines.Writer.TryWrite(Format(message)) && !_isClosed)
+            Interlocked.Increment(ref _dropped);
+    }
+
+    private byte[] Format(in LogEvent message)
+    {
         var line = new ArrayBufferWriter<byte>(256);
         if (IsForJournal)
             line.Write(Journal.PrefixOf(message.Level));
@@ -70,8 +90,13 @@ internal sealed class ConsoleLog : ILoggerFactory
             LogLine.WriteJson(line, message);
         else
             LogLine.WriteText(line, message);
-        if (!_lines.Writer.TryWrite(line.WrittenSpan.ToArray()))
-            Interlocked.Increment(ref _dropped);
+        return line.WrittenSpan.ToArray();
+    }
+
+    private byte[] FormatDropped(long count)
+    {
+        var text = $"{count} messages were not logged: the output is too slow.";
+        return Format(new(_time.GetUtcNow(), LogLevel.Warning, OwnCategory, DroppedEvent, text, Exception: null, [new("Count", count)]));
     }
 
     private async Task WriteAllAsync()
@@ -82,7 +107,7 @@ internal sealed class ConsoleLog : ILoggerFactory
             {
                 await _output.WriteAsync(line);
                 if (_dropped > 0)
-                    await _output.WriteAsync(Encoding.UTF8.GetBytes($"{Interlocked.Exchange(ref _dropped, 0)} messages were not logged: the output is too slow.\n"));
+                    await _output.WriteAsync(FormatDropped(Interlocked.Exchange(ref _dropped, 0)));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

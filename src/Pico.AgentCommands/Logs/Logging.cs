@@ -24,6 +24,8 @@ public static partial class Logging
         var logger = log.CreateLogger("Pico.Configuration");
         log.Companion = new FileWatcher(Timeout.InfiniteTimeSpan, TimeProvider.System, () => ReadingFiles(logger));
         context.OnTerminalClosed(() => TerminalClosed(logger));
+        if (options.Format == LogFormat.Json)
+            context.Reporter = (message, isFailure) => log.Report(isFailure ? LogLevel.Error : LogLevel.Warning, message, context.Error);
         var everything = options.Level <= LogLevel.Debug;
         var shown = context.Effective.Where(o => everything || !o.IsDefault).ToArray();
         if (shown.Length > 0)
@@ -36,10 +38,11 @@ public static partial class Logging
     [LoggerMessage(5001, LogLevel.Information, "Configuration: {Options}")]
     private static partial void EffectiveConfiguration(ILogger logger, string options);
 
-    [LoggerMessage(5003, LogLevel.Information, "SIGHUP: reading the watched files again and reopening log files. Changed options need a restart.")]
+    [LoggerMessage(5003, LogLevel.Information, "SIGHUP: reloading the watched files and reopening log files. Changes to options require a restart.")]
     private static partial void ReadingFiles(ILogger logger);
 
-    [LoggerMessage(5004, LogLevel.Warning, "SIGHUP: stopping, because the terminal has closed. To outlive it, redirect standard error to a file.")]
+    [LoggerMessage(5004, LogLevel.Warning,
+        "SIGHUP: stopping because the terminal was closed. To keep running without a terminal, redirect standard error to a file.")]
     private static partial void TerminalClosed(ILogger logger);
 
     [LoggerMessage(5002, LogLevel.Warning, "{Warning}")]

@@ -19,6 +19,14 @@ internal static class LastWords
         var cause => cause is OutOfMemoryException,
     };
 
+    /// <summary>Describes an exception that ends a command. Only an unexpected one includes its stack trace.</summary>
+    public static string Describe(Exception failure) => failure switch
+    {
+        _ when IsNoMemory(failure) => NoMemory,
+        IOException or TimeoutException or UnauthorizedAccessException or HttpRequestException => failure.Message,
+        _ => failure.ToString(),
+    };
+
     /// <summary>Registers the crash handler and encodes its message now, since there may be no memory later.</summary>
     public static void Prepare(string program)
     {

@@ -97,11 +97,6 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
             UsageReport.WriteNoVerb(error, name, verbs, parse.UnmatchedTokens);
             return ExitCode.Usage;
         }
-        catch (Exception e) when (LastWords.IsNoMemory(e))
-        {
-            await error.WriteLineAsync($"{name}: {LastWords.NoMemory}");
-            return ExitCode.Failure;
-        }
         catch (Exception e)
         {
             await ReportAsync(e, error);
@@ -111,10 +106,9 @@ public sealed class PicoProgram(string name, string description, IReadOnlyList<V
 
     private async Task ReportAsync(Exception failure, TextWriter error)
     {
-        var isExpected = failure is IOException or TimeoutException or UnauthorizedAccessException or HttpRequestException;
         try
         {
-            await error.WriteLineAsync($"{name}: {(isExpected ? failure.Message : failure)}");
+            await error.WriteLineAsync($"{name}: {LastWords.Describe(failure)}");
         }
         catch (IOException)
         {

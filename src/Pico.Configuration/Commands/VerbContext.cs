@@ -18,6 +18,9 @@ public sealed record VerbContext(
     /// <summary>The bytes of <see cref="ConfigFile"/>, as they were read.</summary>
     public ReadOnlyMemory<byte> ConfigContent { get; init; }
 
+    /// <summary>If set, gets each message of <see cref="Warn"/> (with false) and <see cref="Fail"/> (with true), to keep text out of a JSON log.</summary>
+    public Action<string, bool>? Reporter { get; set; }
+
     internal ShutdownSignals? Signals { get; init; }
 
     /// <summary>Calls <paramref name="report"/> before the verb is stopped because its terminal has closed.</summary>
@@ -43,12 +46,20 @@ public sealed record VerbContext(
     }
 
     /// <summary>Tells people something that does not end the verb.</summary>
-    public void Warn(string message) => Error.WriteLine($"{Verb}: {message}");
+    public void Warn(string message) => Report(message, isFailure: false);
 
     /// <summary>Says why the verb failed, and gives the exit code.</summary>
     public int Fail(string message, int exitCode = ExitCode.Failure)
     {
-        Warn(message);
+        Report(message, isFailure: true);
         return exitCode;
+    }
+
+    private void Report(string message, bool isFailure)
+    {
+        if (Reporter is { } reporter)
+            reporter(message, isFailure);
+        else
+            Error.WriteLine($"{Verb}: {message}");
     }
 }

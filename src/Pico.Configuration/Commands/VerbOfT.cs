@@ -140,14 +140,23 @@ public sealed class Verb<T> : Verb
         }
 
         using var signals = new ShutdownSignals(isLongRunning: _options.Value.HasLog, environment.Signals);
+        var context = new VerbContext(verb, environment.Out, environment.Error, loaded.Effective, isLogged ? loaded.Warnings : [], signals.Stopping)
+        {
+            Signals = signals,
+            ConfigFile = loaded.File,
+            ConfigContent = loaded.Content,
+        };
         try
         {
-            var context = new VerbContext(verb, environment.Out, environment.Error, loaded.Effective, isLogged ? loaded.Warnings : [], signals.Stopping);
-            return await _run(loaded.Value, context with { Signals = signals, ConfigFile = loaded.File, ConfigContent = loaded.Content });
+            return await _run(loaded.Value, context);
         }
         catch (OperationCanceledException) when (signals.Stopping.IsCancellationRequested)
         {
             return ExitCode.Clean;
+        }
+        catch (Exception e) when (context.Reporter is not null)
+        {
+            return context.Fail(LastWords.Describe(e));
         }
     }
 

@@ -55,8 +55,53 @@ public sealed partial class ConsoleLogTests
 
         var lines = Encoding.UTF8.GetString(output.ToArray()).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var told = Assert.Single(lines, l => l.EndsWith("messages were not logged: the output is too slow.", StringComparison.Ordinal));
-        Assert.Equal(5000, lines.Length - 1 + int.Parse(told.Split(' ')[0]));
+        Assert.Equal(5000, lines.Length - 1 + int.Parse(told.Split("warn  Pico: ")[1].Split(' ')[0]));
         await output.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Json_WhoseReaderIsSlow_ReportsTheDroppedLinesAsJson()
+    {
+        await using var output = new StalledStream();
+        using var log = new ConsoleLog(new LogLevels(LogLevel.Information, Time), LogFormat.Json, output, Time);
+        for (var i = 0; i < 5000; i++)
+            Met(log.CreateLogger("Pico.Room"), "a", i);
+
+        output.Release();
+
+        await WhenWrittenAsync(output, 2);
+        using var notice = JsonDocument.Parse(Encoding.UTF8.GetString(output.ToArray()).Split('\n')[1]);
+        Assert.InRange(notice.RootElement.GetProperty("fields").GetProperty("Count").GetInt32(), 5000 - 1025, 5000 - 1024);
+    }
+
+    [Fact]
+    public async Task Message_WhileTheLogIsClosing_IsNotBlamedOnTheOutput()
+    {
+        await using var output = new StalledStream();
+        var log = new ConsoleLog(new LogLevels(LogLevel.Information, Time), LogFormat.Text, output, Time);
+        var logger = log.CreateLogger("Pico.Room");
+        Met(logger, "a", 1);
+        Met(logger, "a", 2);
+        log.Dispose();
+
+        Met(logger, "late", 3);
+        output.Release();
+
+        await WhenWrittenAsync(output, 2);
+        Assert.EndsWith("Met a 2 times", Encoding.UTF8.GetString(output.ToArray()).Split('\n')[1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Failure_AfterTheLogHasClosed_IsStillWrittenAsJson()
+    {
+        using var error = new StringWriter();
+        var log = new ConsoleLog(new LogLevels(LogLevel.None, Time), LogFormat.Json, Stream.Null, Time);
+        log.Dispose();
+
+        log.Report(LogLevel.Error, "two\nlines", error);
+
+        using var line = JsonDocument.Parse(error.ToString());
+        Assert.Equal("two\nlines", line.RootElement.GetProperty("message").GetString());
     }
 
     [Fact]
@@ -119,5 +164,8 @@ public sealed partial class ConsoleLogTests
             await _released.Task;
             Write(buffer.Span);
         }
+
+        // It stays writable, as standard error does.
+        protected override void Dispose(bool disposing) => base.Dispose(disposing: false);
     }
 }
