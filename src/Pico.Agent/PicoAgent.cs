@@ -22,7 +22,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
     internal const string TunnelPath = "/pico/v1/tunnel";
 
     private const string DrainingMessage =
-        "Draining: open streams have {Seconds} s to finish if another agent takes over. Otherwise only HTTP requests do: "
+        "Draining: open streams have {Seconds} s to finish if another agent takes over. Otherwise, only HTTP requests get that long: "
         + "TCP connections, WebSockets and event streams, including new ones, can be closed {AloneSeconds} s from now";
 
     /// <summary>
@@ -140,12 +140,12 @@ public sealed partial class PicoAgent : IAsyncDisposable
         using var leave = CancellationTokenSource.CreateLinkedTokenSource(stop, _drain.Token);
         await using var draining = leave.Token.UnsafeRegister(static state => ((PicoAgent)state!).BeginDrain(), this);
         var aside = Task.WhenAll(
-            _local?.RunAsync(over.Token).LogFaultAsync(_logger, "answering on the agent's port") ?? Task.CompletedTask,
-            _status?.RunAsync(over.Token).LogFaultAsync(_logger, "answering pico-agent status") ?? Task.CompletedTask,
-            _pod?.RunAsync(_readiness.WhenDraining, stop, over.Token).LogFaultAsync(_logger, "following the pod's termination") ?? Task.CompletedTask,
+            _local?.RunAsync(over.Token).LogFaultAsync(_logger, "serving the agent's port") ?? Task.CompletedTask,
+            _status?.RunAsync(over.Token).LogFaultAsync(_logger, "serving status requests") ?? Task.CompletedTask,
+            _pod?.RunAsync(_readiness.WhenDraining, stop, over.Token).LogFaultAsync(_logger, "monitoring the pod's termination") ?? Task.CompletedTask,
             _options.Source?.WatchAsync(UpdateEndpoints, leave.Token).LogFaultAsync(_logger, "watching the endpoints' files") ?? Task.CompletedTask,
             _credentials.WatchAsync(leave.Token).LogFaultAsync(_logger, "watching the token"),
-            new FirstContact(_table, _credentials, _time, _logger).RunAsync(leave.Token).LogFaultAsync(_logger, "trying the services"),
+            new FirstContact(_table, _credentials, _time, _logger).RunAsync(leave.Token).LogFaultAsync(_logger, "probing the services"),
             _health.RunAsync(leave.Token).LogFaultAsync(_logger, "checking the services' health"));
         if (_options.Source is not null)
             UpdateEndpoints(); // it may have changed before anybody followed it
@@ -258,15 +258,15 @@ public sealed partial class PicoAgent : IAsyncDisposable
             throw new AgentConfigurationException(errors);
     }
 
-    [LoggerMessage(3001, LogLevel.Information, "Agent {Name} connects to {Servers} and serves: {Endpoints}")]
+    [LoggerMessage(3001, LogLevel.Information, "Agent {Name} is connecting to {Servers}. Endpoints: {Endpoints}")]
     private partial void LogStarted(string name, string servers, string endpoints);
 
-    [LoggerMessage(3002, LogLevel.Information, DrainingMessage + ". A second signal stops the agent at once")]
+    [LoggerMessage(3002, LogLevel.Information, DrainingMessage + ". A second signal stops the agent immediately")]
     private partial void LogDraining(double seconds, double aloneSeconds);
 
     [LoggerMessage(3003, LogLevel.Information, "The agent has stopped")]
     private partial void LogStopped();
 
-    [LoggerMessage(3005, LogLevel.Information, "Stopping at once: all connections end now")]
+    [LoggerMessage(3005, LogLevel.Information, "Stopping immediately and closing all connections")]
     private partial void LogHalting();
 }

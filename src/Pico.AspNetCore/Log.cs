@@ -10,26 +10,26 @@ internal static partial class Log
     /// <summary>The category of these events. The tunnels log as <c>Pico.Agent</c>.</summary>
     public const string Category = "Pico.AspNetCore";
 
-    [LoggerMessage(4001, LogLevel.Error, "The tunnels for {Endpoints} have ended after an internal error")]
+    [LoggerMessage(4001, LogLevel.Error, "The tunnels for {Endpoints} closed after an internal error")]
     public static partial void AgentFailed(ILogger logger, Exception exception, string endpoints);
 
-    [LoggerMessage(4002, LogLevel.Information, "The token provider has given a new token; replacing the tunnels that cannot adopt it")]
+    [LoggerMessage(4002, LogLevel.Information, "The token provider returned a new token; replacing the tunnels that cannot switch to it")]
     public static partial void TokenReplaced(ILogger logger);
 
     [LoggerMessage(4003, LogLevel.Error, "Cannot get a new token; keeping the previous one: {Reason}")]
     public static partial void TokenNotRenewed(ILogger logger, string reason);
 
-    [LoggerMessage(4004, LogLevel.Information, "The application runs on a test server, so it opens no tunnel")]
+    [LoggerMessage(4004, LogLevel.Information, "The application is running on a test server, so no tunnel is opened")]
     public static partial void RunsOnTestServer(ILogger logger);
 
     [LoggerMessage(4005, LogLevel.Warning,
-        "The web server logs clients in with Windows, but requests from Pico's tunnel do not pass it, and arrive as anonymous. "
-        + "Close what they must not reach with RequireAuthorization, RefusePico or PathPrefixes")]
+        "The web server uses Windows authentication, but requests from Pico's tunnel bypass it and arrive as anonymous. "
+        + "Protect restricted routes with RequireAuthorization, RefusePico or PathPrefixes")]
     public static partial void TunnelSkipsServerLogin(ILogger logger);
 
     [LoggerMessage(4006, LogLevel.Warning,
-        "The configuration key {Key} restricts nothing, since it is outside the section Pico. "
-        + "Write such keys as Pico:PathPrefixes, or as PICO__PATHPREFIXES with two underscores in a variable")]
+        "The configuration key {Key} restricts nothing, because it is outside the Pico section. "
+        + "Use the form Pico:PathPrefixes, or PICO__PATHPREFIXES (two underscores) for an environment variable")]
     public static partial void StrayKey(ILogger logger, string key);
 
     [LoggerMessage(4007, LogLevel.Warning, "Check Pico's configuration: {Reason}")]

@@ -9,7 +9,10 @@ internal static partial class GossipLog
     [LoggerMessage(1100, LogLevel.Information, "Gossip listens on {Bind} and advertises {Address} as {Life}")]
     public static partial void Started(ILogger logger, EndPoint bind, IPEndPoint address, NodeLife life);
 
-    [LoggerMessage(1101, LogLevel.Warning, "GOSSIP IS NOT ENCRYPTED AND NOT AUTHENTICATED: no key is configured. Anyone who can reach the gossip port can join the cluster and take its traffic. Configure the same key on every node (openssl rand -base64 32)")]
+    [LoggerMessage(1101, LogLevel.Warning,
+        "GOSSIP IS NOT ENCRYPTED AND NOT AUTHENTICATED: no key is configured. "
+        + "Anyone who can reach the gossip port can join the cluster and intercept its traffic. "
+        + "Configure the same key on every server (openssl rand -base64 32)")]
     public static partial void NoKey(ILogger logger);
 
     [LoggerMessage(1102, LogLevel.Information, "Member {Life} at {Address} is up")]
@@ -21,10 +24,12 @@ internal static partial class GossipLog
     [LoggerMessage(1104, LogLevel.Information, "Joined. Other members: {Members}")]
     public static partial void Joined(ILogger logger, int members);
 
-    [LoggerMessage(1105, LogLevel.Error, "This node ({Life}) was removed from the cluster: {Reason}. Replaced means that another node with this ID started later, or that this machine's clock is behind that of the previous run")]
+    [LoggerMessage(1105, LogLevel.Error,
+        "This server ({Life}) was removed from the cluster ({Reason}). "
+        + "'Replaced' means that another server with this ID started later, or that this host's clock has gone back since the previous run")]
     public static partial void Expelled(ILogger logger, NodeLife life, MemberDownReason reason);
 
-    [LoggerMessage(1106, LogLevel.Warning, "Cannot resolve {Target} to join: {Reason}; will keep trying")]
+    [LoggerMessage(1106, LogLevel.Warning, "Cannot resolve the join address {Target}; will keep trying: {Reason}")]
     public static partial void CannotResolve(ILogger logger, string target, string reason);
 
     [LoggerMessage(1107, LogLevel.Debug, "State sync with {Peer} failed: {Reason}")]
@@ -39,12 +44,14 @@ internal static partial class GossipLog
     [LoggerMessage(1110, LogLevel.Warning, "Packets are being dropped: {Reason} ({Count} in total), most recently from {Address}")]
     public static partial void Dropping(ILogger logger, PacketDrop reason, long count, EndPoint address);
 
-    [LoggerMessage(1112, LogLevel.Information, "This node advertises {Address}, its address on the route to {Other}")]
+    [LoggerMessage(1112, LogLevel.Information, "Advertising {Address}, this server's address on the route to {Other}")]
     public static partial void Relocated(ILogger logger, IPEndPoint address, IPEndPoint other);
 
     [LoggerMessage(1111, LogLevel.Error, "Internal error in the gossip loop; continuing")]
     public static partial void LoopFailed(ILogger logger, Exception exception);
 
-    [LoggerMessage(1113, LogLevel.Warning, "The cluster knows a run of this node that started {Seconds} s later than this one. This machine's clock is behind, or was ahead then. The node joins as {Life}")]
+    [LoggerMessage(1113, LogLevel.Warning,
+        "The cluster remembers an instance of this server that started {Seconds} s later than this one. "
+        + "This host's clock is behind, or was ahead at that time. Joining as {Life}")]
     public static partial void StartMoved(ILogger logger, long seconds, NodeLife life);
 }

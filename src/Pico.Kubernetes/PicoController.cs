@@ -190,7 +190,7 @@ public sealed partial class PicoController : IAsyncDisposable
 
     private static string RandomHex(int bytes) => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(bytes));
 
-    [LoggerMessage(6001, LogLevel.Information, "Controller {Identity} in namespace {Namespace} watches namespaces: {Watched}")]
+    [LoggerMessage(6001, LogLevel.Information, "Controller {Identity} started in namespace {Namespace}. Watched namespaces: {Watched}")]
     private partial void LogStarted(string identity, string @namespace, string watched);
 
     [LoggerMessage(6003, LogLevel.Warning, "A task did not stop within {Seconds} s; shutting down without waiting for it")]

@@ -17,6 +17,6 @@ public static partial class BackgroundWork
             LogStopped(logger, fault.GetBaseException(), job);
     }
 
-    [LoggerMessage(1010, LogLevel.Error, "Internal error: {Job} has stopped. Restart this program, and report the error.")]
+    [LoggerMessage(1010, LogLevel.Error, "Internal error while {Job}; this background task has stopped. Restart the process, and report the error.")]
     private static partial void LogStopped(ILogger logger, Exception exception, string job);
 }

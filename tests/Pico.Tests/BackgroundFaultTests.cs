@@ -21,7 +21,7 @@ public sealed class BackgroundFaultTests
 
         var (level, message) = Assert.Single(log.Messages);
         Assert.Equal(LogLevel.Error, level);
-        Assert.Contains("accepting has stopped", message, StringComparison.Ordinal);
+        Assert.Contains("while accepting; this background task has stopped", message, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 60_000)]

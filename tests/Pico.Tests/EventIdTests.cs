@@ -19,6 +19,13 @@ public sealed partial class EventIdTests
         Assert.Empty(ids.GroupBy(i => i.Id).Where(g => g.Count() > 1).Select(g => $"{g.Key}: {string.Join(", ", g.Select(i => i.File))}"));
     }
 
+    // A peer's or the system's text may be a clause or several sentences, so nothing can follow it.
+    [Fact]
+    public void QuotedText_EndsItsMessage() => Assert.Empty(JoinedText().Matches(ProductSource.Read()).Select(match => match.Value));
+
+    [GeneratedRegex(@"\[LoggerMessage\([^\]]*: \{(Reason|Message|Detail)\}[.;)][^""]*")]
+    private static partial Regex JoinedText();
+
     [GeneratedRegex(@"LoggerMessage\(\s*(?:EventId = )?(\d+),")]
     private static partial Regex Id();
 }

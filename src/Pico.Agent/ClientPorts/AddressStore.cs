@@ -108,12 +108,13 @@ internal sealed partial class AddressStore
     }
 
     [LoggerMessage(3651, LogLevel.Warning,
-        "The ports file {File} is not whole: {Damage}. {Count} targets keep their addresses. Workers must POST the others again, and get new addresses.")]
+        "The ports file {File} is damaged: {Damage}. Restored the addresses of {Count} targets. "
+        + "Workers must POST the other targets again to get new addresses.")]
     private partial void LogDamaged(string file, string damage, int count);
 
-    [LoggerMessage(3656, LogLevel.Information, "What the ports file held is kept in {File}")]
+    [LoggerMessage(3656, LogLevel.Information, "Saved the previous contents of the ports file to {File}")]
     private partial void LogCopied(string file);
 
-    [LoggerMessage(3652, LogLevel.Warning, "No new target gets an address while the ports file {File} cannot be written: {Reason}. {Remedy}.")]
+    [LoggerMessage(3652, LogLevel.Warning, "Cannot write the ports file {File}, so new targets cannot get an address. {Remedy}. Cause: {Reason}")]
     private partial void LogUnwritable(string file, string reason, string remedy);
 }

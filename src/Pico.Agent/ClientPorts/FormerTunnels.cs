@@ -78,8 +78,9 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
     }
 
     [LoggerMessage(3670, LogLevel.Warning,
-        "{Tunnels} tunnels of former tokens use up the memory or file descriptors. Closing the longest idle one, whose connections ({Count}) have not moved. "
-        + "Give pooled connections a lifetime, update agents before 0.5.0, or raise the limit. Logged at most once a minute.")]
+        "Running out of memory or file descriptors with {Tunnels} tunnels that still use old tokens. "
+        + "Closing the one that has been idle longest, and its remaining connections ({Count}). "
+        + "Set a maximum lifetime for pooled connections, upgrade agents older than 0.5.0, or raise the limit. Logged at most once a minute.")]
     private partial void LogClosed(int tunnels, int count);
 
     /// <summary>A tunnel and its last known use. The byte counters are compared at each token renewal, so the data path needs no timestamps.</summary>

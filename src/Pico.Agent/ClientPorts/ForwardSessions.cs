@@ -133,11 +133,12 @@ internal sealed partial class ForwardSessions : IDisposable
     }
 
     [LoggerMessage(3637, LogLevel.Warning,
-        "The new token has another subject or issuer ('{Subject}', before '{Former}'). The open connections ({Count}) end with their server, as in a roll. "
-        + "Open them again, or renew tokens with the same sub and iss")]
+        "The new token has a different subject or issuer ('{Subject}', previously '{Former}'). "
+        + "The open connections ({Count}) will close if their server stops, such as in a rolling update. "
+        + "Reopen them, or renew tokens with the same sub and iss")]
     private partial void LogOtherSubject(string subject, string former, int count);
 
-    [LoggerMessage(3626, LogLevel.Information, "Open connections wait for another way to their agent: {Reason}")]
+    [LoggerMessage(3626, LogLevel.Information, "Open connections are waiting for a new route to their agent: {Reason}")]
     private partial void LogLost(string reason);
 
     /// <summary>

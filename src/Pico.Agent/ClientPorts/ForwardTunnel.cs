@@ -107,7 +107,7 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     public async Task<Credential?> TryReadCredentialAsync() => (await ReadCredentialAsync(CancellationToken.None)).Credential;
 
     /// <summary>Closes the tunnel, if there is one.</summary>
-    public ValueTask CloseAsync() => _held?.Tunnel.CloseAsync(TunnelError.None, "the forwarder stops") ?? ValueTask.CompletedTask;
+    public ValueTask CloseAsync() => _held?.Tunnel.CloseAsync(TunnelError.None, "the forwarder is shutting down") ?? ValueTask.CompletedTask;
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -369,13 +369,15 @@ internal sealed partial class ForwardTunnel(ITunnelDialer dialer, TimeProvider t
     }
 
     [LoggerMessage(3246, LogLevel.Warning,
-        "{Address} answered the handshake, but no large message. The path may drop large packets (MTU). New connections use segments of {Size} bytes.")]
+        "{Address} completed the handshake, but did not respond to a large message. The network may be dropping large packets (MTU). "
+        + "New connections will use TCP segments of {Size} bytes.")]
     private partial void LogLargePackets(string address, int size);
 
-    [LoggerMessage(3606, LogLevel.Warning, "No tunnel opens with the new token yet. Open connections keep the previous one while it lasts: {Reason}")]
+    [LoggerMessage(3606, LogLevel.Warning,
+        "Cannot open a tunnel with the new token yet; open connections keep using the previous token until it expires: {Reason}")]
     private partial void LogNotRenewed(string reason);
 
-    [LoggerMessage(3620, LogLevel.Information, "The server {Server} at {Address} is silent. Connections that need it dial beside its tunnel")]
+    [LoggerMessage(3620, LogLevel.Information, "Server {Server} at {Address} is not responding. Connections that need a tunnel will try to open a new one")]
     private partial void LogSilent(string server, string address);
 
     /// <param name="Tunnel">The tunnel.</param>

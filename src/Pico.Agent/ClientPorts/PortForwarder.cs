@@ -299,7 +299,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     private partial void LogListening(IPEndPoint address, string endpoint, Uri server);
 
     [LoggerMessage(3650, LogLevel.Information,
-        "Forwarding port {Port} to any endpoint through {Server}. Workers ask at {Address} for their addresses, and {Count} are known")]
+        "Forwarding port {Port} to any endpoint through {Server}. Workers can request addresses at {Address} ({Count} already assigned)")]
     private partial void LogListeningForAll(int port, Uri server, IPEndPoint address, int count);
 
     [LoggerMessage(3602, LogLevel.Warning, "Resetting connections to {Endpoint}: {Reason}")]
@@ -314,6 +314,6 @@ public sealed partial class PortForwarder : IAsyncDisposable
     [LoggerMessage(3628, LogLevel.Warning, "Resetting the open connections ({Count}), which did not finish within the grace period of {Seconds} s")]
     private partial void LogUnfinished(int count, double seconds);
 
-    [LoggerMessage(3605, LogLevel.Information, "Connections to {Endpoint} work again")]
+    [LoggerMessage(3605, LogLevel.Information, "Connections to {Endpoint} are succeeding again")]
     private partial void LogRecovered(string endpoint);
 }

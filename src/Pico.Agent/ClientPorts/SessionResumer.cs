@@ -232,9 +232,9 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
     private static TimeSpan GrowingPause(int count) =>
         DialRule.Default.Pause(Setback.NotKnown, count, elapsed: default, isHurried: true, Random.Shared.NextDouble());
 
-    [LoggerMessage(3624, LogLevel.Debug, "The session {Session:x16} to {Endpoint} goes on through {Server}")]
+    [LoggerMessage(3624, LogLevel.Debug, "Session {Session:x16} to {Endpoint} resumed through {Server}")]
     private partial void LogResumed(ulong session, string endpoint, string server);
 
-    [LoggerMessage(3625, LogLevel.Debug, "The session {Session:x16} to {Endpoint} has no new leg yet: {Reason}")]
+    [LoggerMessage(3625, LogLevel.Debug, "Session {Session:x16} to {Endpoint} has not resumed yet: {Reason}")]
     private partial void LogFailed(ulong session, string endpoint, string reason);
 }

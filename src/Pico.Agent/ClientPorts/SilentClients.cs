@@ -32,10 +32,9 @@ internal sealed partial class SilentClients(string target, TimeProvider time, IL
             LogSilent(logger, target, Patience.TotalSeconds);
     }
 
-    [LoggerMessage(
-        3690, LogLevel.Warning,
-        "A connection to {Endpoint} has carried no byte for {Seconds} s. If its client waits for a database's greeting, the endpoint probably speaks HTTP: "
-        + "begin its address at the agent with tcp://")]
+    [LoggerMessage(3690, LogLevel.Warning,
+        "A connection to {Endpoint} has carried no data for {Seconds} s. "
+        + "If the client is waiting for a database's greeting, the endpoint is probably registered as HTTP: use a tcp:// address in the agent")]
     private static partial void LogSilent(ILogger logger, string endpoint, double seconds);
 
     private sealed class Connection(SilentClients clients, TunnelStream stream, TimeProvider time) : IDisposable

@@ -266,13 +266,13 @@ internal sealed partial class TargetPorts : IDisposable
         _ => failure.Message,
     };
 
-    [LoggerMessage(3653, LogLevel.Debug, "{Address} leads to {Endpoint}")]
+    [LoggerMessage(3653, LogLevel.Debug, "Assigned {Address} to {Endpoint}")]
     private partial void LogAdded(IPAddress address, string endpoint);
 
-    [LoggerMessage(3654, LogLevel.Warning, "A target gets no address: {Reason}")]
+    [LoggerMessage(3654, LogLevel.Warning, "Cannot assign an address to a target: {Reason}")]
     private partial void LogRefused(string reason);
 
-    [LoggerMessage(3655, LogLevel.Warning, "{Count} addresses of the ports file do not listen until their next POST: {Reason}")]
+    [LoggerMessage(3655, LogLevel.Warning, "Cannot listen on {Count} addresses from the ports file; will retry each at its next POST: {Reason}")]
     private partial void LogNotRestored(int count, string reason);
 
     private sealed record Listener(IPAddress Address, ListeningPort Port, StreamRoom.Place Place);

@@ -89,6 +89,6 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
     [LoggerMessage(3114, LogLevel.Error, "{Problem}")]
     private partial void LogRejected(string problem);
 
-    [LoggerMessage(3119, LogLevel.Warning, "The new token in {File} waits for a server with room for its tunnels: {Reason}")]
+    [LoggerMessage(3119, LogLevel.Warning, "Cannot use the new token in {File} until a server has capacity for its tunnels: {Reason}")]
     private partial void LogNoRoom(string file, string reason);
 }

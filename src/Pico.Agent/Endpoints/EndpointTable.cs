@@ -142,6 +142,6 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
     [LoggerMessage(3290, LogLevel.Warning, "{Notice}")]
     private static partial void LogMayLackTcp(ILogger logger, string notice);
 
-    [LoggerMessage(3253, LogLevel.Warning, "Access to {Endpoint} has ended at {Until}, as its setting until says")]
+    [LoggerMessage(3253, LogLevel.Warning, "Access to {Endpoint} expired at {Until}, the time in its 'until' setting")]
     private static partial void LogExpired(ILogger logger, string endpoint, string until);
 }

@@ -260,12 +260,13 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(3250, LogLevel.Error, "The connection log cannot be written: {Reason}. Once {Count} lines wait, the agent refuses new connections.")]
+    [LoggerMessage(3250, LogLevel.Error,
+        "The connection log cannot be written, and the agent will refuse new connections once {Count} lines are queued: {Reason}")]
     private partial void LogUnwritable(string reason, int count);
 
-    [LoggerMessage(3251, LogLevel.Error, "The agent stops, and {Count} lines of the connection log are not written")]
+    [LoggerMessage(3251, LogLevel.Error, "The agent is shutting down with {Count} lines of the connection log still unwritten")]
     private partial void LogLost(int count);
 
-    [LoggerMessage(3254, LogLevel.Warning, "The agent waits for a slow reader to take the last {Count} lines of the connection log")]
+    [LoggerMessage(3254, LogLevel.Warning, "Waiting for a slow reader to consume the last {Count} lines of the connection log")]
     private partial void LogWaiting(int count);
 }

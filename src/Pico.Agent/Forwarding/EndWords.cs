@@ -20,6 +20,7 @@ internal static class EndWords
             EndReason.ServiceReset when end.Failure is { } failure => Cause.Of(failure),
             EndReason.Aborted => "the agent broke it off",
             EndReason.NodeLost => "the tunnel has ended",
+            EndReason.NodeStopped => "the server stops",
             var reason => FindShared(reason) ?? "the caller or the server broke it off",
         });
 
@@ -31,6 +32,7 @@ internal static class EndWords
         EndReason.Closed or EndReason.Moved or EndReason.ClientReset or EndReason.Aborted => null,
         _ when end is { Facts.IsSession: true, PeerReason: { } history } => history,
         EndReason.ServiceReset => "the service reset the connection, or the server lost its route to the service. See the server's log",
+        EndReason.NodeStopped => "the server is shutting down",
         EndReason.NodeLost when end.Facts.Code == StreamError.PathLost => SessionRules.Of(StreamError.PathLost).Reason,
         var reason => FindShared(reason) ?? end.PeerReason ?? SessionRules.Of(end.Facts.Code).Reason,
     };
@@ -40,7 +42,6 @@ internal static class EndWords
         EndReason.AccessWithdrawn => SessionRules.Of(StreamError.AccessWithdrawn).Reason,
         EndReason.CustomerSuspended => SessionRules.Of(StreamError.CustomerSuspended).Reason,
         EndReason.IdleTimeout => SessionRules.Of(StreamError.IdleTimeout).Reason,
-        EndReason.NodeStopped => "the server stops",
         EndReason.OutOfMemory => OutOfMemory,
         _ => null,
     };

@@ -21,7 +21,7 @@ internal static partial class SocketMemory
     }
 
     [LoggerMessage(3204, LogLevel.Warning,
-        "Stalled transfers fill the memory limit of {Limit} MiB, so the largest are reset: {Count} since the start. "
-        + "Raise the limit, or find out why their readers have stopped. Logged at most once a minute.")]
+        "Stalled transfers are exhausting the memory limit of {Limit} MiB; resetting the largest ({Count} since startup). "
+        + "Raise the limit, or find out why their receivers stopped reading. Logged at most once a minute.")]
     private static partial void LogReset(ILogger logger, long limit, long count);
 }

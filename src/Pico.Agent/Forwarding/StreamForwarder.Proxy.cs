@@ -112,6 +112,6 @@ internal sealed partial class StreamForwarder
         return outcome;
     }
 
-    [LoggerMessage(3252, LogLevel.Warning, "The proxy {Endpoint} has not connected a client to {Destination}: {Reason}. Logged at most once a minute.")]
+    [LoggerMessage(3252, LogLevel.Warning, "Proxy endpoint {Endpoint} did not connect a client to {Destination} (logged at most once a minute): {Reason}")]
     private partial void LogNotConnected(string endpoint, string destination, string reason);
 }

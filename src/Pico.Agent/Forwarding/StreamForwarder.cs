@@ -223,7 +223,7 @@ internal sealed partial class StreamForwarder(
         _connects.Dispose();
     }
 
-    [LoggerMessage(3201, LogLevel.Warning, "The service of {Endpoint} cannot be reached: {Reason}. Its requests are refused. Logged at most once a minute.")]
+    [LoggerMessage(3201, LogLevel.Warning, "The service of {Endpoint} cannot be reached, so its requests are refused (logged at most once a minute): {Reason}")]
     private partial void LogRefused(EndpointSpec endpoint, string reason);
 
     [LoggerMessage(3202, LogLevel.Debug, "A connection to the service of {Endpoint} failed: {Reason}")]

@@ -18,7 +18,7 @@ internal sealed partial class UnprotectedReport(TimeProvider time, ILogger logge
     }
 
     [LoggerMessage(3623, LogLevel.Warning,
-        "Transfers whose readers have stalled hold the memory that others need, so {Count} of them are no longer protected. " +
-        "Until their readers have caught up, the loss of a server resets them. Logged at most once a minute.")]
+        "Released the resume buffers of {Count} stalled transfers to free memory for other connections. "
+        + "Until their receivers catch up, these transfers will be reset if a server on their path stops. Logged at most once a minute.")]
     private partial void LogUnprotected(int count);
 }

@@ -80,6 +80,7 @@ internal static partial class ListeningSocket
     }
 
     [LoggerMessage(3621, LogLevel.Warning,
-        "Another program has port {Port} on ::1, and clients of localhost may reach that program. Choose another port, or let them use 127.0.0.1.")]
+        "Another program is listening on port {Port} of ::1, so clients that connect to localhost may reach it instead. "
+        + "Choose another port, or have clients connect to 127.0.0.1.")]
     private static partial void LogShared(ILogger logger, int port);
 }

@@ -100,6 +100,7 @@ internal sealed partial class Departure(TunnelSession[] sessions, TimeSpan grace
         }
     }));
 
-    [LoggerMessage(3331, LogLevel.Information, "No other agent takes over, and only WebSockets, event streams or TCP streams remain. Closing them so that a restart is not delayed")]
+    [LoggerMessage(3331, LogLevel.Information,
+        "No other agent is taking over, and only WebSockets, event streams or TCP streams remain. Closing them to avoid delaying a restart")]
     private partial void LogAlone();
 }

@@ -290,12 +290,12 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
     [LoggerMessage(3301, LogLevel.Information, "Registered {Endpoint} at node {Node}")]
     private partial void LogRegistered(EndpointSpec endpoint, string node);
 
-    [LoggerMessage(3302, LogLevel.Error, "Node {Node} refuses {Endpoint}: {Reason}. Will retry.")]
+    [LoggerMessage(3302, LogLevel.Error, "Server {Node} refused to register {Endpoint}; will retry: {Reason}")]
     private partial void LogRefused(EndpointSpec endpoint, string node, string reason);
 
-    [LoggerMessage(3303, LogLevel.Information, "Withdrew {Endpoint} from node {Node}")]
+    [LoggerMessage(3303, LogLevel.Information, "Withdrew {Endpoint} from server {Node}")]
     private partial void LogDeregistered(EndpointSpec endpoint, string node);
 
-    [LoggerMessage(3304, LogLevel.Warning, "Node {Node}: {Warning}")]
+    [LoggerMessage(3304, LogLevel.Warning, "Server {Node}: {Warning}")]
     private partial void LogWarned(string node, string warning);
 }

@@ -135,9 +135,9 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
             LogNotRenewed(tunnel.Remote.Id, reason);
     }
 
-    [LoggerMessage(3324, LogLevel.Information, "The tunnel to node {Node} now uses the new token")]
+    [LoggerMessage(3324, LogLevel.Information, "The tunnel to server {Node} now uses the new token")]
     private partial void LogRenewed(string node);
 
-    [LoggerMessage(3325, LogLevel.Information, "The tunnel to node {Node} keeps the previous token, and closes when that expires: {Reason}")]
+    [LoggerMessage(3325, LogLevel.Information, "The tunnel to server {Node} keeps the previous token, and will close when that token expires: {Reason}")]
     private partial void LogNotRenewed(string node, string reason);
 }

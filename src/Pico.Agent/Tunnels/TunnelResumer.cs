@@ -69,7 +69,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     {
         LogSilent(tunnel.Remote.Id);
         if (_resumed is { } resumed && time.GetElapsedTime(resumed.At) < FruitlessWithin && dialer.Segments.RecordStall(resumed.At))
-            LogLargePackets(tunnel.Remote.Id, SegmentSize.IsSupported ? $"New connections use segments of {SegmentSize.Small} bytes" : "Lower the MTU");
+            LogLargePackets(tunnel.Remote.Id, SegmentSize.IsSupported ? $"New connections will use TCP segments of {SegmentSize.Small} bytes" : "Lower the MTU");
         Request();
     }
 
@@ -133,7 +133,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             var isGone = verdict == ResumeVerdict.GiveUp && tunnel.IsResuming; // 3
             if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
             {
-                var reason = isGone ? "it cannot be resumed" : "the agent stops, and it cannot be resumed";
+                var reason = isGone ? "it cannot be resumed" : "it cannot be resumed while the agent is shutting down";
                 // After TransportLost, sessions wait for another tunnel. A rejected credential must end them, so close with the rejection's own error code.
                 var end = isGone && error.IsRejection() ? error : tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None;
                 await tunnel.CloseAsync(end, $"{reason}: {failure.Message}");
@@ -256,23 +256,23 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
 
     private sealed record Moment(long At);
 
-    [LoggerMessage(3240, LogLevel.Information, "The tunnel to node {Node} is silent. Dialling beside its connection")]
+    [LoggerMessage(3240, LogLevel.Information, "The tunnel to server {Node} is not responding; trying a new connection in parallel")]
     private partial void LogSilent(string node);
 
-    [LoggerMessage(3241, LogLevel.Information, "The tunnel to node {Node} lost its connection ({Reason}). Its streams wait for a new one")]
+    [LoggerMessage(3241, LogLevel.Information, "The tunnel to server {Node} lost its connection; its streams are paused until it reconnects: {Reason}")]
     private partial void LogLost(string node, string reason);
 
-    [LoggerMessage(3242, LogLevel.Information, "The tunnel to node {Node} resumed at {Address}")]
+    [LoggerMessage(3242, LogLevel.Information, "The tunnel to server {Node} resumed at {Address}")]
     private partial void LogResumed(string node, string address);
 
-    [LoggerMessage(3243, LogLevel.Debug, "The tunnel to node {Node} has not resumed yet: {Reason}. Next try in {Seconds:0.0} s.")]
+    [LoggerMessage(3243, LogLevel.Debug, "The tunnel to server {Node} has not resumed yet; retrying in {Seconds:0.0} s: {Reason}")]
     private partial void LogFailed(string node, string reason, double seconds);
 
-    [LoggerMessage(3244, LogLevel.Warning, "No tunnel: {Reason}. The streams to node {Node} still wait. Next try in {Seconds:0.0} s.")]
+    [LoggerMessage(3244, LogLevel.Warning, "Cannot reconnect the tunnel to server {Node}, so its streams remain paused; retrying in {Seconds:0.0} s: {Reason}")]
     private partial void LogOutage(string reason, string node, double seconds);
 
     [LoggerMessage(3245, LogLevel.Warning,
-        "Two new connections to node {Node} fell silent right after their handshake. "
-        + "The path may drop large packets (MTU); pico-agent check tests that. {Remedy}.")]
+        "Two new connections to server {Node} stopped responding right after the handshake. "
+        + "The network may be dropping large packets (MTU); run pico-agent check to test this. {Remedy}.")]
     private partial void LogLargePackets(string node, string remedy);
 }

@@ -103,9 +103,9 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
         _hasMissedHome = true;
     }
 
-    [LoggerMessage(3317, LogLevel.Debug, "There is still no other node: {Reason}")]
+    [LoggerMessage(3317, LogLevel.Debug, "Still no other server is available: {Reason}")]
     private partial void LogNotFound(string reason);
 
-    [LoggerMessage(3319, LogLevel.Warning, "A tunnel stays at another server until its own is back: {Reason}.")]
+    [LoggerMessage(3319, LogLevel.Warning, "A tunnel is using a fallback server until its preferred server is available again: {Reason}")]
     private partial void LogAway(string reason);
 }

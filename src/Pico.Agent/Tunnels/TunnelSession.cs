@@ -246,7 +246,7 @@ internal sealed class TunnelSession : ITunnelHandler
         var spread = left < 2 * LongestSpread ? left.Value / 2 : LongestSpread;
         if (spread > TimeSpan.Zero)
             await Task.Delay(spread * Random.Shared.NextDouble(), _time, over);
-        return new TunnelEnd(TunnelError.None, "there is a new token");
+        return new TunnelEnd(TunnelError.None, "the token has changed");
     }
 
     private async Task RegisterAsync()

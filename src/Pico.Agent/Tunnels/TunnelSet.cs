@@ -104,11 +104,11 @@ internal sealed partial class TunnelSet(
         foreach (var session in Sessions)
             session.Resumer?.Stop();
         foreach (var session in Sessions.Where(s => !s.CanServeOn))
-            Finish(session, "the agent stops");
+            Finish(session, "the agent is shutting down");
         if (await new Departure(Sessions, options.GracePeriod, time, logger) { KeepsStreams = Pod is not null }.RunAsync(over.Token))
             await over.CancelAsync();
         foreach (var session in Sessions)
-            Finish(session, "the agent stops");
+            Finish(session, "the agent is shutting down");
         Task[] finishing;
         lock (_lock)
             finishing = [.. _finishing];
@@ -249,9 +249,9 @@ internal sealed partial class TunnelSet(
     [LoggerMessage(3321, LogLevel.Information, "Tunnel to node {Node} at {Address} is up")]
     private partial void LogConnected(string node, string address);
 
-    [LoggerMessage(3322, LogLevel.Information, "Tunnel to node {Node} closed ({Error}: {Reason})")]
+    [LoggerMessage(3322, LogLevel.Information, "Tunnel to server {Node} closed (code {Error}): {Reason}")]
     private partial void LogEnded(string node, TunnelError error, string reason);
 
-    [LoggerMessage(3323, LogLevel.Warning, "Aborted the streams ({Count}) on the tunnel to node {Node} that did not finish in time")]
+    [LoggerMessage(3323, LogLevel.Warning, "Aborted the streams ({Count}) on the tunnel to server {Node} that did not finish in time")]
     private partial void LogCut(string node, int count);
 }

@@ -227,9 +227,10 @@ internal sealed partial class TunnelSlot
         };
         if (failure is not TunnelLostException)
             _set.Statistics.CountFailed(failure is TunnelException { Error: var error } ? error : TunnelError.Internal);
-        if (failure is not TunnelException { Error: TunnelError.Duplicate or TunnelError.Rebalance or TunnelError.NodeUnreachable })
+        var isRedirected = failure is TunnelException { Error: TunnelError.Duplicate or TunnelError.Rebalance or TunnelError.NodeUnreachable };
+        if (!isRedirected)
             _set.RecordFailure(failure);
-        if (failure is TunnelException { Error: TunnelError.Duplicate or TunnelError.Rebalance or TunnelError.NodeUnreachable })
+        if (isRedirected || IsExpectedInADrain(failure))
             LogNotThere(failure.Message);
         else if (failure is TunnelLostException && _leaving is not null)
             LogReplacing(delay.TotalSeconds);
@@ -243,26 +244,30 @@ internal sealed partial class TunnelSlot
             LogFailed(failure.Message, delay.TotalSeconds);
     }
 
+    // In a rolling update, a load balancer sends some attempts to the draining server, whose tunnel still serves.
+    private bool IsExpectedInADrain(Exception failure) =>
+        failure is TunnelException { Error: TunnelError.Draining } && _leaving is { IsNodeDraining: true, Tunnel.Completion.IsCompleted: false };
+
     private static bool IsRejected(Exception failure) => failure is TunnelException { IsRejection: true };
 
-    [LoggerMessage(3311, LogLevel.Warning, "No tunnel: {Reason}. Next try in {Seconds:0.0} s.")]
+    [LoggerMessage(3311, LogLevel.Warning, "Tunnel connection failed; retrying in {Seconds:0.0} s: {Reason}")]
     private partial void LogFailed(string reason, double seconds);
 
-    [LoggerMessage(3312, LogLevel.Debug, "Still no tunnel: {Reason}. Next try in {Seconds:0.0} s.")]
+    [LoggerMessage(3312, LogLevel.Debug, "Tunnel connection failed again; retrying in {Seconds:0.0} s: {Reason}")]
     private partial void LogFailedAgain(string reason, double seconds);
 
-    [LoggerMessage(3313, LogLevel.Error, "The credential is rejected: {Reason}. Will read the token again and retry in {Seconds:0} s, or as soon as it changes.")]
+    [LoggerMessage(3313, LogLevel.Error, "The credential was rejected; will reload the token and retry in {Seconds:0} s, or as soon as it changes: {Reason}")]
     private partial void LogRejected(string reason, double seconds);
 
-    [LoggerMessage(3314, LogLevel.Debug, "Looking for another node: {Reason}")]
+    [LoggerMessage(3314, LogLevel.Debug, "Looking for another server: {Reason}")]
     private partial void LogNotThere(string reason);
 
-    [LoggerMessage(3315, LogLevel.Information, "Replacing the tunnel to node {Node} ({Error}: {Reason})")]
+    [LoggerMessage(3315, LogLevel.Information, "Replacing the tunnel to server {Node} (code {Error}): {Reason}")]
     private partial void LogLeaving(string node, TunnelError error, string reason);
 
-    [LoggerMessage(3316, LogLevel.Debug, "Connecting to another node in {Seconds:0.0} s")]
+    [LoggerMessage(3316, LogLevel.Debug, "Connecting to another server in {Seconds:0.0} s")]
     private partial void LogReplacing(double seconds);
 
-    [LoggerMessage(3318, LogLevel.Error, "No tunnel: {Reason}. Next try in {Seconds:0} s.")]
+    [LoggerMessage(3318, LogLevel.Error, "Tunnel connection failed; retrying in {Seconds:0} s: {Reason}")]
     private partial void LogNoToken(string reason, double seconds);
 }

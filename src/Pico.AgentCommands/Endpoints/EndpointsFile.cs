@@ -214,7 +214,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     [LoggerMessage(3101, LogLevel.Information, "Read {Count} {Noun} from {File}")]
     private partial void LogRead(string file, int count, string noun);
 
-    [LoggerMessage(3102, LogLevel.Error, "The endpoints file has an error; until it is mended, only what narrows access applies: {Error}")]
+    [LoggerMessage(3102, LogLevel.Error, "The endpoints file has an error; until it is fixed, only changes that restrict access are applied: {Error}")]
     private partial void LogBroken(string error);
 
     [LoggerMessage(3103, LogLevel.Warning, "The endpoints file {File} cannot be read yet; waiting for it: {Reason}")]
@@ -223,7 +223,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     [LoggerMessage(3104, LogLevel.Error, "The endpoints file {File} can no longer be read; keeping the current endpoints: {Reason}")]
     private partial void LogGone(string file, string reason);
 
-    [LoggerMessage(3105, LogLevel.Warning, "Cannot watch {File} for changes ({Reason}); polling it every {Seconds} s")]
+    [LoggerMessage(3105, LogLevel.Warning, "Cannot watch {File} for changes; polling it every {Seconds} s: {Reason}")]
     private partial void LogNotWatched(string file, string reason, double seconds);
 
     [LoggerMessage(3109, LogLevel.Warning, "The endpoints file {File} is empty: {Outcome}")]

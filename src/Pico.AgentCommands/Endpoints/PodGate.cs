@@ -105,15 +105,15 @@ internal sealed partial class PodGate : IDisposable
             LogCopy(_logger, AgentLabel);
     }
 
-    [LoggerMessage(3151, LogLevel.Information, "The pod's other containers are ready, so the agent registers its endpoints")]
+    [LoggerMessage(3151, LogLevel.Information, "The pod's other containers are ready; registering endpoints")]
     private static partial void LogReady(ILogger logger);
 
-    [LoggerMessage(3152, LogLevel.Information, "Another container of the pod is not ready, so the agent withholds its endpoints")]
+    [LoggerMessage(3152, LogLevel.Information, "Another container in the pod is not ready; endpoints stay unregistered until it is")]
     private static partial void LogNotReady(ILogger logger);
 
-    [LoggerMessage(3153, LogLevel.Warning, "Pico's controller has not said whether the pod is ready, so the agent registers its endpoints anyway")]
+    [LoggerMessage(3153, LogLevel.Warning, "Pico's controller has not reported whether the pod is ready; registering endpoints anyway")]
     private static partial void LogNoVerdict(ILogger logger);
 
-    [LoggerMessage(3154, LogLevel.Warning, "The pod lacks the label {Label}, as a copy for debugging does, so the agent withholds its endpoints")]
+    [LoggerMessage(3154, LogLevel.Warning, "Not registering endpoints because the pod lacks the label {Label}. This is expected in a debug copy of a pod")]
     private static partial void LogCopy(ILogger logger, string label);
 }

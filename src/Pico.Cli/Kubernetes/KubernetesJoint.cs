@@ -91,7 +91,8 @@ internal static partial class KubernetesJoint
             auth.RevokedFeed.Set(lists.TryGetValue(entry, out var text) ? text : "");
     }
 
-    [LoggerMessage(4101, LogLevel.Warning, "Cannot use the Kubernetes API; discovering nodes through cluster.join only, and opening no ports for PicoEndpoints: {Reason}")]
+    [LoggerMessage(4101, LogLevel.Warning,
+        "Cannot use the Kubernetes API; discovering servers through cluster.join only, and not opening ports for PicoEndpoints: {Reason}")]
     private static partial void LogNoApi(ILogger logger, string reason);
 
     [LoggerMessage(6612, LogLevel.Warning, "upstream.auth.customers-file is set, so this server ignores every PicoCustomer")]

@@ -59,6 +59,7 @@ internal sealed partial class ProblemReporter(KubeClient client, ControllerOptio
             await client.MergeConditionsAsync(type, key, new JsonArray([.. changes]), stop);
     }
 
-    [LoggerMessage(6581, LogLevel.Warning, "The Deployment {Deployment} gets no conditions: that needs the verb get on it, and patch on its status. {Reason}")]
+    [LoggerMessage(6581, LogLevel.Warning,
+        "Cannot set conditions on the Deployment {Deployment}; the controller needs permission to get it and to patch its status: {Reason}")]
     private partial void LogForbidden(string deployment, string reason);
 }

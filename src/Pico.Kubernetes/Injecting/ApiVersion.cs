@@ -94,10 +94,11 @@ internal sealed partial class ApiVersion(KubeClient client, TimeProvider time, I
     private static ServerVersion? OfKubelet(string? text) =>
         Version.TryParse(text?.TrimStart('v').Split('-', '+')[0], out var version) ? new ServerVersion(version.Major, version.Minor) : null;
 
-    [LoggerMessage(6303, LogLevel.Warning, "Nodes cannot be listed. If a kubelet is older than 1.29, set --agent.sidecar-mode container: {Reason}")]
+    [LoggerMessage(6303, LogLevel.Warning,
+        "Cannot list nodes to check their versions. If any kubelet is older than 1.29, set --agent.sidecar-mode container. Cause: {Reason}")]
     private partial void LogNodesUnknown(string reason);
 
-    [LoggerMessage(6301, LogLevel.Information, "The API server is Kubernetes {Version}: agents are {Form}")]
+    [LoggerMessage(6301, LogLevel.Information, "Detected Kubernetes {Version}; agents are injected as {Form}")]
     private partial void LogVersion(ServerVersion version, string form);
 
     [LoggerMessage(6302, LogLevel.Warning, "Cannot get the API server's version: {Reason}")]

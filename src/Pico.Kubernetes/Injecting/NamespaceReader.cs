@@ -42,6 +42,6 @@ internal sealed partial class NamespaceReader(KubeClient client, TimeProvider ti
         }
     }
 
-    [LoggerMessage(6314, LogLevel.Warning, "The {Kind} of namespace {Namespace} cannot be listed, so the agent is not fitted to them: {Reason}")]
+    [LoggerMessage(6314, LogLevel.Warning, "Cannot list the {Kind} of namespace {Namespace}, so the agent's resources are not adjusted to them: {Reason}")]
     private partial void LogUnread(string kind, string @namespace, string reason);
 }

@@ -179,7 +179,7 @@ internal sealed partial class LeaderElector(
     [LoggerMessage(6201, LogLevel.Information, "{Identity} is now the leader")]
     private partial void LogLeading(string identity);
 
-    [LoggerMessage(6202, LogLevel.Warning, "Lost the lease and stopped the leader's work; the last known holder is \"{Holder}\"")]
+    [LoggerMessage(6202, LogLevel.Warning, "Lost the leader lease and stopped reconciling; the last known holder is \"{Holder}\"")]
     private partial void LogLost(string holder);
 
     [LoggerMessage(6203, LogLevel.Warning, "The lease {Lease} cannot be read or written: {Reason}")]
@@ -188,6 +188,6 @@ internal sealed partial class LeaderElector(
     [LoggerMessage(6204, LogLevel.Information, "Released the lease {Lease}")]
     private partial void LogGivenBack(string lease);
 
-    [LoggerMessage(6205, LogLevel.Error, "The leader's work failed; restarting it")]
+    [LoggerMessage(6205, LogLevel.Error, "The leader's control loops failed; restarting them")]
     private partial void LogWorkFailed(Exception exception);
 }

@@ -238,12 +238,13 @@ public sealed partial class ControllerCleanup : IDisposable
     [LoggerMessage(6543, LogLevel.Information, "There is no Deployment {Deployment} to stop")]
     private partial void LogNoDeployment(string deployment);
 
-    [LoggerMessage(6544, LogLevel.Warning, "The Deployment {Deployment} still has pods after {Seconds} s, perhaps on a dead node. The cleanup goes on")]
+    [LoggerMessage(6544, LogLevel.Warning,
+        "The Deployment {Deployment} still has pods after {Seconds} s, possibly on an unreachable node; continuing the cleanup")]
     private partial void LogNotStopped(ObjectKey deployment, double seconds);
 
-    [LoggerMessage(6545, LogLevel.Information, "Left {Namespace}/{Name} to the release {Release}")]
+    [LoggerMessage(6545, LogLevel.Information, "Skipped {Namespace}/{Name}, which belongs to the release {Release}")]
     private partial void LogLeft(string @namespace, string name, string release);
 
-    [LoggerMessage(6546, LogLevel.Information, "Cannot {What}, the cleanup goes on: {Reason}")]
+    [LoggerMessage(6546, LogLevel.Information, "Cannot {What}; continuing the cleanup: {Reason}")]
     private partial void LogSkipped(string what, string reason);
 }

@@ -38,9 +38,9 @@ internal sealed partial class GossipKeyMaker(KubeClient client, ControllerOption
         }
     }
 
-    [LoggerMessage(6561, LogLevel.Information, "Made the gossip key in the Secret {Secret}")]
+    [LoggerMessage(6561, LogLevel.Information, "Generated the gossip key in the Secret {Secret}")]
     private partial void LogMade(string secret);
 
-    [LoggerMessage(6562, LogLevel.Warning, "The Secret {Secret} for the gossip key cannot be made. If it is missing, the servers wait for it: {Reason}")]
+    [LoggerMessage(6562, LogLevel.Warning, "Cannot create the Secret {Secret} for the gossip key; servers cannot start without it: {Reason}")]
     private partial void LogFailed(string secret, string reason);
 }

@@ -88,11 +88,11 @@ internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view
         }
     }
 
-    [LoggerMessage(6524, LogLevel.Information, "Removed the {Kind} {Key}, which was made for a PicoEndpoint that no longer exists")]
+    [LoggerMessage(6524, LogLevel.Information, "Removed the {Kind} {Key}, which was created for a PicoEndpoint that no longer exists")]
     private partial void LogRemoved(string kind, ObjectKey key);
 
     [LoggerMessage(6525, LogLevel.Warning,
-        "The namespace {Namespace} may have {Resource} of agents whose PicoEndpoint no longer exists. "
-        + "Delete them, or let the controller list and delete them: {Reason}")]
+        "The namespace {Namespace} may contain leftover agent {Resource} whose PicoEndpoint no longer exists. "
+        + "Delete them, or allow the controller to list and delete them. Cause: {Reason}")]
     private partial void LogRefused(string resource, string? @namespace, string reason);
 }

@@ -55,6 +55,6 @@ internal sealed partial class PullSecretCopier(KubeClient client, ClusterView vi
         await client.ApplyAsync(ResourceTypes.Secrets, copy, stop);
     }
 
-    [LoggerMessage(6571, LogLevel.Warning, "The namespace {Namespace} has no pull secret {Name} to copy: make it with kubectl create secret docker-registry")]
+    [LoggerMessage(6571, LogLevel.Warning, "The namespace {Namespace} has no pull secret {Name} to copy: create it with kubectl create secret docker-registry")]
     private partial void LogNoSource(string @namespace, string name);
 }

@@ -115,7 +115,7 @@ internal sealed partial class ServerWatcher(RemoteView view, TimeProvider time, 
         }
     }
 
-    [LoggerMessage(6591, LogLevel.Warning, "Cannot ask the admin port of server {Pod} about remote endpoints; will retry: {Reason}")]
+    [LoggerMessage(6591, LogLevel.Warning, "Cannot query the admin port of server {Pod} for remote endpoints; will retry: {Reason}")]
     private partial void LogSilent(string pod, string reason);
 
     private sealed class Follower(RunningServer server, CancellationTokenSource stop)

@@ -127,12 +127,16 @@ internal sealed partial class ServiceReconciler(KubeClient client, RemoteView vi
         false, Programming.NoFreePort, $"Every port in {servers.Range} is in use, or was freed within the last {PortLedger.Quarantine.TotalMinutes} minutes: "
             + "widen server.servicePorts.");
 
-    [LoggerMessage(6594, LogLevel.Warning, "The Service {Key} led to the port of another endpoint. It selects no server until its PicoEndpoint has a port.")]
+    [LoggerMessage(6594, LogLevel.Warning,
+        "The Service {Key} pointed to another endpoint's port. It will not select any servers until its PicoEndpoint is assigned a port.")]
     private partial void LogDisconnected(ObjectKey key);
 
-    [LoggerMessage(6595, LogLevel.Information, "No PicoEndpoint wants the Service {Key}, so it selects no server. Restore its resource, or delete it.")]
+    [LoggerMessage(6595, LogLevel.Information,
+        "No PicoEndpoint uses the Service {Key}, so it no longer selects any servers. "
+        + "Restore the resource that it was created for, or delete the Service.")]
     private partial void LogUnwanted(ObjectKey key);
 
-    [LoggerMessage(6596, LogLevel.Warning, "The Service {Key} is a copy of {Original}, but led to another's port. It selects no server: copy it again.")]
+    [LoggerMessage(6596, LogLevel.Warning,
+        "The Service {Key} is a copy of {Original}, but pointed to another endpoint's port, so it no longer selects any servers. Copy the original again.")]
     private partial void LogMisledCopy(ObjectKey key, string? original);
 }

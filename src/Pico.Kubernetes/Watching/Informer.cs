@@ -193,10 +193,10 @@ internal sealed partial class Informer<T, TItem>(
     [LoggerMessage(6101, LogLevel.Warning, "Watching {Resource} failed; keeping the cached state and retrying: {Reason}")]
     private partial void LogFailed(string resource, string reason);
 
-    [LoggerMessage(6102, LogLevel.Debug, "Watching {Resource} still fails: {Reason}")]
+    [LoggerMessage(6102, LogLevel.Debug, "Watching {Resource} is still failing: {Reason}")]
     private partial void LogFailedAgain(string resource, string reason);
 
-    [LoggerMessage(6103, LogLevel.Information, "Watching {Resource} works again")]
+    [LoggerMessage(6103, LogLevel.Information, "Resumed watching {Resource}")]
     private partial void LogRecovered(string resource);
 
     [LoggerMessage(6104, LogLevel.Debug, "The resource version of {Resource} has expired; listing them again")]

@@ -57,7 +57,7 @@ internal sealed partial class Workers<TKey>(
         }
     }
 
-    [LoggerMessage(6111, LogLevel.Warning, "{Key} could not be reconciled, next try in {Seconds:0.0} s: {Reason}")]
+    [LoggerMessage(6111, LogLevel.Warning, "{Key} could not be reconciled; retrying in {Seconds:0.0} s: {Reason}")]
     private partial void LogFailed(string key, double seconds, string reason);
 
     [LoggerMessage(6112, LogLevel.Debug, "{Key} changed during reconciliation; will retry: {Reason}")]

@@ -23,23 +23,27 @@ internal static partial class AuthLog
     [LoggerMessage(2705, LogLevel.Warning, "A token for the audience '{Audience}' is accepted although --{Option} is '{Expected}'. They differ by a trailing slash; use the same value in the issuer and the option")]
     public static partial void AudienceDiffers(ILogger logger, string audience, string expected, string option);
 
-    [LoggerMessage(2713, LogLevel.Warning, "--{Issuer}: no namespace can be called '{Name}'. Give each in full and in lower case, or * for all others")]
+    [LoggerMessage(2713, LogLevel.Warning,
+        "--{Issuer}: '{Name}' is not a valid namespace name. Specify each name in full and in lowercase, or use * for all other namespaces")]
     public static partial void NoNamespace(ILogger logger, string issuer, string name);
 
-    [LoggerMessage(2714, LogLevel.Warning, "{Port}: the revoked list keeps nobody out, since this port asks for no token. Give the port a key")]
+    [LoggerMessage(2714, LogLevel.Warning,
+        "{Port}: the revocation list has no effect, because this port does not require tokens. Configure a key for the port")]
     public static partial void RevokedWithoutKeys(ILogger logger, string port);
 
-    [LoggerMessage(2715, LogLevel.Warning, "The record of {Customer} has clients, but this server admits no ServiceAccount as a client. "
-        + "Set proxy.client-audience; the chart does that with auth.serviceAccounts.enabled")]
+    [LoggerMessage(2715, LogLevel.Warning,
+        "PicoCustomer {Customer} lists clients, but this server does not accept ServiceAccounts as clients. "
+        + "Set proxy.client-audience, or auth.serviceAccounts.enabled in the chart")]
     public static partial void ClientsWithoutAudience(ILogger logger, string customer);
 
     [LoggerMessage(2716, LogLevel.Warning, "{Warning}")]
     public static partial void NoAudience(ILogger logger, string warning);
 
-    [LoggerMessage(2767, LogLevel.Error, "Internal error while ending what a withdrawn token has open.")]
+    [LoggerMessage(2767, LogLevel.Error, "Internal error while closing the connections of a token that is no longer valid.")]
     public static partial void NotEnded(ILogger logger, Exception exception);
 
-    [LoggerMessage(2704, LogLevel.Error, "{Source} has no key that can be used for signatures, so tokens that depend on it are refused. Supported are RSA keys of at least 2048 "
-        + "bits, EC keys on P-256, P-384 or P-521, and shared secrets of at least 32 bytes")]
+    [LoggerMessage(2704, LogLevel.Error,
+        "{Source} has no key that can be used for signatures, so tokens that depend on it are refused. "
+        + "Use an RSA key of at least 2048 bits, an EC key on P-256, P-384 or P-521, or a shared secret of at least 32 bytes")]
     public static partial void NoKeys(ILogger logger, string source);
 }

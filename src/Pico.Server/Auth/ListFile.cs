@@ -126,6 +126,7 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
         }
     }
 
-    [LoggerMessage(2760, LogLevel.Error, "{Source} is not all in force. A wrong entry admits nothing, and what cannot be read stays as it was: {Reason}")]
+    [LoggerMessage(2760, LogLevel.Error,
+        "{Source} was not fully applied. Invalid entries grant no access, and unreadable parts keep their previous values: {Reason}")]
     private static partial void LogNotApplied(ILogger logger, string source, string reason);
 }

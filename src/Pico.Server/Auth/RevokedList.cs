@@ -154,14 +154,15 @@ internal sealed partial class RevokedList : IDisposable
             : null;
     }
 
-    [LoggerMessage(2761, LogLevel.Information, "{Port}: subjects, token IDs or fingerprints that are revoked: {Count}")]
+    [LoggerMessage(2761, LogLevel.Information, "{Port}: loaded the revocation list. Revoked subjects, token IDs and fingerprints: {Count}")]
     private static partial void LogLoaded(ILogger logger, string port, int count);
 
-    [LoggerMessage(2769, LogLevel.Warning, "{Port}: line {Line} of the revoked list may miss its token: {Doubt}")]
+    [LoggerMessage(2769, LogLevel.Warning, "{Port}: line {Line} of the revocation list might not match the intended token: {Doubt}")]
     private static partial void LogDoubt(ILogger logger, string port, int line, string doubt);
 
-    [LoggerMessage(2712, LogLevel.Warning, "{Port}: the token {Fingerprint} is not revoked, but line {Line} of the revoked list resembles its name. "
-        + "To revoke it, write exactly this on a line of its own, in the same letter case: {Name}")]
+    [LoggerMessage(2712, LogLevel.Warning,
+        "{Port}: the token {Fingerprint} is not revoked, but line {Line} of the revocation list resembles its name. "
+        + "To revoke it, add exactly this line (case-sensitive): {Name}")]
     private static partial void LogNearMiss(ILogger logger, string port, string fingerprint, int line, string name);
 
     // A word in the revocation list. A token that nearly matches it causes at most one warning until the list changes.

@@ -36,6 +36,6 @@ internal sealed partial class TokenWarnings(string prefix, TimeProvider time, IL
         LogClaims(logger, prefix, token.Fingerprint, PrintableText.Of(token.Subject), text);
     }
 
-    [LoggerMessage(2710, LogLevel.Warning, "{Port}: the claims of the token {Fingerprint} (subject '{Subject}') need a correction: {Warnings}")]
+    [LoggerMessage(2710, LogLevel.Warning, "{Port}: the token {Fingerprint} (subject '{Subject}') has claims that need to be corrected: {Warnings}")]
     private static partial void LogClaims(ILogger logger, string port, string fingerprint, string subject, string warnings);
 }

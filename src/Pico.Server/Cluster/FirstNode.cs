@@ -67,7 +67,7 @@ internal sealed partial class FirstNode(
             LogOpen(
                 _address, guard.Scope == JoinScope.ThisMachine
                     ? "from this host only, or from any host if all servers share a gossip key (cluster.key-files)"
-                    : "start them with --cluster.join and this machine's name or address");
+                    : "start them with --cluster.join and this host's name or address");
             _waiting = WaitAsync(door, _address);
         }
         catch (SocketException exception)
@@ -209,12 +209,12 @@ internal sealed partial class FirstNode(
         }
     }
 
-    [LoggerMessage(2697, LogLevel.Information, "Other nodes can join this one at {Address}: {How}.")]
+    [LoggerMessage(2697, LogLevel.Information, "Other servers can join this one at {Address}: {How}.")]
     private partial void LogOpen(IPEndPoint address, string how);
 
-    [LoggerMessage(2696, LogLevel.Warning, "No other node can join this one, so it serves alone: {Reason}")]
+    [LoggerMessage(2696, LogLevel.Warning, "No other server can join this one, so it is running standalone: {Reason}")]
     private partial void LogClosed(string reason);
 
-    [LoggerMessage(2698, LogLevel.Warning, "Another node could not join this one: {Reason} Accepting joins again in {Seconds:0} s.")]
+    [LoggerMessage(2698, LogLevel.Warning, "Another server could not join this one; accepting joins again in {Seconds:0} s: {Reason}")]
     private partial void LogNotJoined(string reason, double seconds);
 }

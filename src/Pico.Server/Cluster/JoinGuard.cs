@@ -99,16 +99,14 @@ internal sealed partial class JoinGuard
 
     private sealed record OwnAddresses(HashSet<IPAddress> All, long ReadAt);
 
-    [LoggerMessage(
-        2694, LogLevel.Warning,
-        "Node {Node} at {Address} has joined without a gossip key. Anyone in your private networks who can reach this port can join and "
-        + "take traffic. To prevent that, create a key: openssl rand -base64 32 > gossip.key; then start every node with it: pico server "
-        + "--cluster.key-files gossip.key")]
+    [LoggerMessage(2694, LogLevel.Warning,
+        "Server {Node} at {Address} has joined without a gossip key. "
+        + "Anyone in your private networks who can reach this port can join and intercept traffic. "
+        + "To prevent that, create a key: openssl rand -base64 32 > gossip.key; then start every server with it: pico server --cluster.key-files gossip.key")]
     private partial void LogJoined(string node, IPEndPoint address);
 
-    [LoggerMessage(
-        2695, LogLevel.Warning,
-        "Refused to talk to {Address} on the gossip port: without a gossip key {Rule}. If that node is yours, create a key: openssl rand "
-        + "-base64 32 > gossip.key; then start every node with it: pico server --cluster.key-files gossip.key")]
+    [LoggerMessage(2695, LogLevel.Warning,
+        "Rejected {Address} on the gossip port: without a gossip key, {Rule}. If that server is yours, create a key: "
+        + "openssl rand -base64 32 > gossip.key; then start every server with it: pico server --cluster.key-files gossip.key")]
     private partial void LogRefused(IPAddress address, string rule);
 }

@@ -24,7 +24,7 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
         seeker.Start(gossip);
         evictor.Start();
         _ = WatchJoiningAsync(gossip).LogFaultAsync(logger, "joining the cluster");
-        _ = WatchLifeAsync(gossip).LogFaultAsync(logger, "watching this node's membership");
+        _ = WatchLifeAsync(gossip).LogFaultAsync(logger, "watching this server's membership");
     }
 
     /// <inheritdoc/>
@@ -118,15 +118,15 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
         }
     }
 
-    [LoggerMessage(2691, LogLevel.Information, "Joined the cluster. Other nodes that are up: {Nodes}.")]
+    [LoggerMessage(2691, LogLevel.Information, "Joined the cluster. Other servers that are up: {Nodes}.")]
     private partial void LogJoined(int nodes);
 
-    [LoggerMessage(2692, LogLevel.Warning, "No other node was found at {Targets} within {Seconds:0.#} s. This node serves alone and keeps looking.")]
+    [LoggerMessage(2692, LogLevel.Warning, "No other server was found at {Targets} within {Seconds:0.#} s. Running standalone and continuing to look.")]
     private partial void LogAlone(string targets, double seconds);
 
-    [LoggerMessage(2693, LogLevel.Error, "The cluster has declared this node dead ({Reason}); draining and exiting.")]
+    [LoggerMessage(2693, LogLevel.Error, "The cluster has declared this server dead ({Reason}); draining and exiting.")]
     private partial void LogExpelled(MemberDownReason reason);
 
-    [LoggerMessage(2690, LogLevel.Error, "{Problem} The node is not ready, and goes on trying.")]
+    [LoggerMessage(2690, LogLevel.Error, "{Problem} This server is not ready; will keep trying.")]
     private partial void LogCannotJoin(string problem);
 }

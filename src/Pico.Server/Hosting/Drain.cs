@@ -115,6 +115,6 @@ internal sealed partial class Drain(
         }
     }
 
-    [LoggerMessage(2011, LogLevel.Information, "The node is draining. Open client connections: {Connections}. A second signal stops it at once.")]
+    [LoggerMessage(2011, LogLevel.Information, "The server is draining. Open client connections: {Connections}. A second signal stops it immediately.")]
     private partial void LogDraining(int connections);
 }

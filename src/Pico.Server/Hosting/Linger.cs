@@ -67,9 +67,10 @@ internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle,
         return left - (tenth < LastCall ? tenth : LastCall);
     }
 
-    [LoggerMessage(2013, LogLevel.Information, "The node has left service. It lingers for its sessions ({Sessions}), at the latest until {Until:u}.")]
+    [LoggerMessage(2013, LogLevel.Information,
+        "The server has stopped accepting traffic. Waiting for its long-lived connections ({Sessions}) to close, until {Until:u} at the latest.")]
     private partial void LogLingering(int sessions, DateTime until);
 
-    [LoggerMessage(2014, LogLevel.Warning, "The node ends its sessions, because it would not learn that access is withdrawn: {Reason}.")]
+    [LoggerMessage(2014, LogLevel.Warning, "Closing the remaining long-lived connections, because this server can no longer detect revoked access: {Reason}")]
     private partial void LogWatchFailed(string reason);
 }

@@ -64,6 +64,6 @@ internal sealed partial class LoneDrain(ClientConnections connections, Sessions 
     }
 
     [LoggerMessage(2012, LogLevel.Information,
-        "No other node takes over. Closing the connections ({Count}) with WebSockets, event streams or TCP streams so that a restart is not delayed.")]
+        "No other server is taking over. Closing the connections ({Count}) with WebSockets, event streams or TCP streams to avoid delaying a restart.")]
     private partial void LogCut(int count);
 }

@@ -145,7 +145,7 @@ public sealed partial class PicoServer : IAsyncDisposable
         await _app.StopAsync(end.Token);
         var sessions = _app.Services.GetRequiredService<Sessions>();
         var (idle, inUse) = (sessions.ClosedIdle, sessions.ClosedInUse);
-        var how = !isComplete || inUse > 0 ? "unfinished work was aborted" : idle > 0 ? "only idle sessions were left" : "everything was finished";
+        var how = !isComplete || inUse > 0 ? "unfinished work was aborted" : idle > 0 ? "only idle connections remained" : "all work finished";
         LogStopped(how, inUse, idle);
     }
 
@@ -169,6 +169,6 @@ public sealed partial class PicoServer : IAsyncDisposable
     [LoggerMessage(2001, LogLevel.Information, "Node {NodeId} listens for clients on {Proxy}, for agents on {Upstream}; admin on {Admin}.")]
     private partial void LogStarted(string nodeId, IPEndPoint proxy, IPEndPoint upstream, IPEndPoint admin);
 
-    [LoggerMessage(2002, LogLevel.Information, "The node has stopped: {How}. It cut {InUse} sessions that were in use, and closed {Idle} idle ones.")]
+    [LoggerMessage(2002, LogLevel.Information, "The server has stopped: {How}. Long-lived connections closed: {InUse} active, {Idle} idle.")]
     private partial void LogStopped(string how, int inUse, int idle);
 }

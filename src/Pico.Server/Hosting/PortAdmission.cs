@@ -77,6 +77,8 @@ internal sealed partial class PortAdmission(
         socket.Receive(stackalloc byte[4096], SocketFlags.None, out _); // an unread request would turn the close into a reset
     }
 
-    [LoggerMessage(2003, LogLevel.Warning, "The process may have {Limit} file descriptors. That is room for about {Room} connections of clients, although proxy.max-connections is {Configured}. Raise the limit: ulimit -n, or LimitNOFILE in a systemd unit.")]
+    [LoggerMessage(2003, LogLevel.Warning,
+        "The file descriptor limit of {Limit} allows only about {Room} client connections, but proxy.max-connections is {Configured}. "
+        + "Raise the limit: ulimit -n, or LimitNOFILE in a systemd unit.")]
     private partial void LogFewDescriptors(int limit, int room, int configured);
 }

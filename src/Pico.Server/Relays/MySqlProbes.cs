@@ -62,13 +62,15 @@ internal sealed partial class MySqlProbes(ILogger logger)
     private static bool IsVncGreeting(ulong first) => (uint)(first >> 32) == BinaryPrimitives.ReadUInt32BigEndian("RFB "u8);
 
     [LoggerMessage(2403, LogLevel.Warning,
-        "Clients connect to {Endpoint} and leave without a byte, and its service is MySQL or MariaDB. After max_connect_errors (100) of these in a row, "
-        + "it blocks the agent, and so all clients. Let load balancers check /ready on the admin port instead.")]
+        "Clients are connecting to {Endpoint} and disconnecting without sending data, and its service is MySQL or MariaDB. "
+        + "After max_connect_errors (100) such connections in a row, the database blocks the agent, and with it all clients. "
+        + "Point load balancer health checks at /ready on the admin port instead.")]
     private partial void LogProbed(string endpoint);
 
     [LoggerMessage(2404, LogLevel.Warning,
-        "Clients connect to {Endpoint} and leave without a byte, and its service is VNC. After a few of these, a VNC server refuses the agent, "
-        + "and so all clients. Let load balancers check /ready on the admin port instead.")]
+        "Clients are connecting to {Endpoint} and disconnecting without sending data, and its service is VNC. "
+        + "After a few such connections, a VNC server blocks the agent, and with it all clients. "
+        + "Point load balancer health checks at /ready on the admin port instead.")]
     private partial void LogVncProbed(string endpoint);
 
     private sealed class Probes

@@ -101,6 +101,6 @@ internal sealed partial class Relay(
         relayed.Watch?.End(upstream.EndpointId, status: 0, error);
     }
 
-    [LoggerMessage(2401, LogLevel.Debug, "A connection to {Endpoint} was aborted: {Reason}.")]
+    [LoggerMessage(2401, LogLevel.Debug, "A connection to {Endpoint} was aborted: {Reason}")]
     private partial void LogBroken(string endpoint, StreamError reason);
 }

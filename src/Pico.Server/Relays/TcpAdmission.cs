@@ -199,6 +199,6 @@ internal sealed partial class TcpAdmission(
         return ConnectResult.Failed(ProxyError.ClientGone, "The client disconnected.");
     }
 
-    [LoggerMessage(2402, LogLevel.Information, "Endpoint {EndpointId}: no stream to the service, {Error}: {Detail}")]
+    [LoggerMessage(2402, LogLevel.Information, "Endpoint {EndpointId}: cannot open a stream to the service ({Error}): {Detail}")]
     private partial void LogNotConnected(string endpointId, ProxyError error, string detail);
 }

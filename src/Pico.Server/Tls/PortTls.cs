@@ -192,15 +192,15 @@ internal sealed partial class PortTls : IDisposable
     [LoggerMessage(2025, LogLevel.Error, "{Port}: '{File}' no longer contains a CA certificate; all client certificates are refused until it does.")]
     private partial void LogNoAuthority(string port, string file);
 
-    [LoggerMessage(EventId = 2024, Message = "{Port}: refused {Client}: {Reason}. Refusals so far: {Count}.")]
+    [LoggerMessage(EventId = 2024, Message = "{Port}: refused {Client} (refusals so far: {Count}): {Reason}")]
     private partial void LogRefused(LogLevel level, string port, EndPoint? client, string reason, long count);
 
-    [LoggerMessage(2026, LogLevel.Warning, "{Port}: {Reason}.")]
+    [LoggerMessage(2026, LogLevel.Warning, "{Port}: {Reason}")]
     private partial void LogUnused(string port, string reason);
 
-    [LoggerMessage(
-        EventId = 2027,
-        Message = "{Port}: '{File}' has no certificate of the issuer {Issuer}, and this machine does not know it. Unless that is a root which clients have, "
-            + "the chain is incomplete: put the intermediate certificates after the first one, as fullchain.pem has them.")]
+    [LoggerMessage(EventId = 2027, Message =
+        "{Port}: the certificate of the issuer {Issuer} is neither in '{File}' nor in this host's trust store. "
+        + "Unless it is a root CA that clients trust, the chain is incomplete: append the intermediate certificates to the server's certificate, "
+        + "as in fullchain.pem.")]
     private partial void LogUnknownIssuer(LogLevel level, string port, string file, string issuer);
 }

@@ -83,7 +83,7 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
         return holder.Namespace.Length == 0 ? $"{named} and permits {holder.Endpoints}" : named;
     }
 
-    [LoggerMessage(2314, LogLevel.Warning, "An agent at {Address} was refused ({Failure}): {Reason} ({Untold} earlier refusals were not logged.)")]
+    [LoggerMessage(2314, LogLevel.Warning, "An agent at {Address} was refused ({Failure}; {Untold} earlier refusals were not logged): {Reason}")]
     private partial void LogUnauthorized(IPAddress? address, TokenFailure failure, string reason, int untold);
 
     [LoggerMessage(2765, LogLevel.Warning, "Disconnecting agent {Agent} ({AgentId}): {Reason}")]

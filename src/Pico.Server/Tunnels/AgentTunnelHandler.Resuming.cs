@@ -32,7 +32,8 @@ internal sealed partial class AgentTunnelHandler
     }
 
     [LoggerMessage(2382, LogLevel.Information,
-        "The tunnel of agent {Agent} ({AgentId}) lost its connection: {Reason}. Its streams wait for {Seconds} s, or longer if others were cut with it.")]
+        "The tunnel of agent {Agent} ({AgentId}) lost its connection; keeping its streams for {Seconds} s, or longer if many tunnels are affected: "
+        + "{Reason}")]
     private partial void LogConnectionLost(string agent, string agentId, string reason, double seconds);
 
     [LoggerMessage(2383, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) resumed from {Address}.")]

@@ -73,7 +73,7 @@ internal sealed partial class AgentTunnelHandler(
             return;
 
         routes.Withdraw(upstream);
-        LogDeregistered(tunnel.Remote.Name, tunnel.Remote.Id, upstream.EndpointId);
+        LogIfWithdrawn(tunnel, upstream.EndpointId);
     }
 
     /// <inheritdoc/>
@@ -82,7 +82,7 @@ internal sealed partial class AgentTunnelHandler(
     /// <inheritdoc/>
     public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
     {
-        var cause = reason == TunnelError.None ? "no fault" : $"{reason}";
+        var cause = reason == TunnelError.None ? "no error" : $"{reason}";
         LogGoAway(tunnel.Remote.Name, tunnel.Remote.Id, cause, message);
         WithdrawAll();
         if (message.StartsWith(GoAwayText.Replaced, StringComparison.Ordinal))
@@ -178,6 +178,7 @@ internal sealed partial class AgentTunnelHandler(
             if (!HasSuccessor(leaving) || !tunnel.Upstreams.TryRemove(id, out _))
                 continue;
             routes.Withdraw(leaving);
+            LogIfWithdrawn(tunnel.Connection, leaving.EndpointId);
             tunnel.Connection.EndRegistration(id, "Another agent serves the endpoint.");
         }
     }
@@ -191,6 +192,18 @@ internal sealed partial class AgentTunnelHandler(
         }
 
         return false;
+    }
+
+    // An agent that drains, or changes an endpoint, registers it again before it removes the old registration.
+    private void LogIfWithdrawn(TunnelConnection tunnel, string endpointId)
+    {
+        foreach (var upstream in routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [])
+        {
+            if (upstream is LocalUpstream local && local.Tunnel == tunnel)
+                return;
+        }
+
+        LogDeregistered(tunnel.Remote.Name, tunnel.Remote.Id, endpointId);
     }
 
     private void WithdrawAll()
@@ -208,21 +221,22 @@ internal sealed partial class AgentTunnelHandler(
     [LoggerMessage(2301, LogLevel.Information, "Agent {Agent} ({AgentId}) registered {Endpoint} ({Protocol}).")]
     private partial void LogRegistered(string agent, string agentId, string endpoint, EndpointProtocol protocol);
 
-    [LoggerMessage(2302, LogLevel.Warning, "Agent {Agent} ({AgentId}) may not register {Endpoint}: {Reason} ({Untold} earlier refusals were not logged.)")]
+    [LoggerMessage(2302, LogLevel.Warning, "Agent {Agent} ({AgentId}) may not register {Endpoint} ({Untold} earlier refusals were not logged): {Reason}")]
     private partial void LogRefused(string agent, string agentId, string endpoint, string reason, int untold);
 
     [LoggerMessage(2303, LogLevel.Information, "Agent {Agent} ({AgentId}) withdrew {Endpoint}.")]
     private partial void LogDeregistered(string agent, string agentId, string endpoint);
 
-    [LoggerMessage(2304, LogLevel.Information, "Agent {Agent} ({AgentId}) is leaving and gets no new requests ({Reason}): {Message}")]
+    [LoggerMessage(2304, LogLevel.Information, "Agent {Agent} ({AgentId}) is draining a tunnel, which gets no new requests ({Reason}): {Message}")]
     private partial void LogGoAway(string agent, string agentId, string reason, string message);
 
     [LoggerMessage(2305, LogLevel.Warning, "Agent {Agent} ({AgentId}): {Warning}")]
     private partial void LogWarned(string agent, string agentId, string warning);
 
-    [LoggerMessage(2306, LogLevel.Information, "Agent {Agent} ({AgentId}) has not answered for {Seconds} s. It gets only the requests that no other agent can take.")]
+    [LoggerMessage(2306, LogLevel.Information,
+        "Agent {Agent} ({AgentId}) has not responded for {Seconds} s. It gets only the requests that no other agent can serve.")]
     private partial void LogSilent(string agent, string agentId, double seconds);
 
-    [LoggerMessage(2307, LogLevel.Information, "Agent {Agent} ({AgentId}) answers again.")]
+    [LoggerMessage(2307, LogLevel.Information, "Agent {Agent} ({AgentId}) is responding again.")]
     private partial void LogAnswers(string agent, string agentId);
 }

@@ -164,8 +164,9 @@ internal sealed partial class RegistrationKeeper(
     [LoggerMessage(2321, LogLevel.Warning, "Revoked the registration of {Endpoint} by agent {Agent} ({AgentId}): {Reason}")]
     private partial void LogEnded(string agent, string agentId, string endpoint, string reason);
 
-    [LoggerMessage(2322, LogLevel.Warning, "Cannot read PicoEndpoints yet, so agents can register only endpoints that their tokens name in full. The server needs the verbs list and "
-        + "watch on picoendpoints (pico.dev); will keep trying.")]
+    [LoggerMessage(2322, LogLevel.Warning,
+        "Cannot read PicoEndpoints yet, so agents can register only endpoints whose exact IDs their tokens list. "
+        + "The server needs the verbs list and watch on picoendpoints (pico.dev); will keep trying.")]
     private partial void LogNotKnown();
 
     [LoggerMessage(2766, LogLevel.Warning, "Cannot read PicoCustomers yet, so customers' agents get 503. The server needs the verbs list and watch on "
@@ -178,9 +179,9 @@ internal sealed partial class RegistrationKeeper(
     [LoggerMessage(2323, LogLevel.Error, "Watching PicoEndpoints failed and has stopped; endpoint ownership is no longer updated.")]
     private partial void LogFailed(Exception exception);
 
-    [LoggerMessage(2327, LogLevel.Error, "Internal error while applying a change to {Endpoints}; a part of it may be missing until the next change.")]
+    [LoggerMessage(2327, LogLevel.Error, "Internal error while applying a change to {Endpoints}; it may remain partially applied until the next change.")]
     private partial void LogNotApplied(Exception exception, string endpoints);
 
-    [LoggerMessage(2324, LogLevel.Error, "Internal error while rechecking the registrations of agent {Agent} ({AgentId}); they stay until the next change.")]
+    [LoggerMessage(2324, LogLevel.Error, "Internal error while rechecking the registrations of agent {Agent} ({AgentId}); keeping them until the next change.")]
     private partial void LogNotJudged(Exception exception, string agent, string agentId);
 }

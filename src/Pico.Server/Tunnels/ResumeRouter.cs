@@ -117,6 +117,7 @@ internal sealed partial class ResumeRouter
         : TunnelError.NodeIsolated;
 
     [LoggerMessage(2385, LogLevel.Warning,
-        "Many agents lost their connections at once, so their tunnels wait for upstream.resume-timeout. Check the load balancer and the network.")]
+        "Many agents lost their connections at once; keeping their tunnels for up to upstream.resume-timeout so that they can resume. "
+        + "Check the load balancer and the network.")]
     private static partial void LogOutage(ILogger logger);
 }

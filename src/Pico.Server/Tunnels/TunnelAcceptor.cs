@@ -179,7 +179,7 @@ internal sealed partial class TunnelAcceptor(
     [LoggerMessage(2311, LogLevel.Information, "Agent {Agent} ({AgentId}, {Software}) connected from {Address}.")]
     private partial void LogConnected(string agent, string agentId, string software, string address);
 
-    [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) from {Address} ended: {Reason}. {Message}")]
+    [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) from {Address} ended ({Reason}): {Message}")]
     private partial void LogEnded(string agent, string agentId, string address, string reason, string message);
 
     [LoggerMessage(2381, LogLevel.Error, "Internal error in the tunnel of agent {Agent} ({AgentId}).")]

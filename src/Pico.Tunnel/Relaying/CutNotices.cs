@@ -49,7 +49,7 @@ public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, 
         if (!_hasWaiting)
             return Task.CompletedTask;
         lock (_lock)
-            return _sending ??= Task.Run(SendAllAsync).LogFaultAsync(logger, "telling a node of cut connections");
+            return _sending ??= Task.Run(SendAllAsync).LogFaultAsync(logger, "reporting dropped connections to a server");
     }
 
     private async Task SendAllAsync()

@@ -56,7 +56,7 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
 
         await TimeAsync("only idle connections are left, and the old pods are gone", () => pico.Kubectl.UntilAsync(
             "only three servers are left", Home, PicoRelease.ServerPods, TimeSpan.FromMinutes(5), pods => pods.Count == 3));
-        Assert.All(await LastLinesAsync(first), line => Assert.Contains("It cut 0 sessions", line, StringComparison.Ordinal));
+        Assert.All(await LastLinesAsync(first), line => Assert.Contains("connections closed: 0 active", line, StringComparison.Ordinal));
         await EndsWhenDeletedByForceAsync();
         await EndsAfterUninstallAsync();
     }
@@ -82,7 +82,7 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
     private static async Task<string[]> LastLinesAsync(Dictionary<string, BackgroundProcess> servers)
     {
         await Task.WhenAll(servers.Values.Select(log => log.WaitForExitAsync(Patience)));
-        string[] lines = [.. servers.Values.Select(log => log.Log.Split('\n').Last(line => line.Contains("The node has stopped: ", StringComparison.Ordinal)))];
+        string[] lines = [.. servers.Values.Select(log => log.Log.Split('\n').Last(line => line.Contains("The server has stopped: ", StringComparison.Ordinal)))];
         Report(string.Join('\n', lines));
         return lines;
     }
@@ -122,7 +122,7 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
 
         await pico.UntilServersAsync(3);
         await UntilAsync(session, "the session is cut", log => log.Contains("busy-1 failed", StringComparison.Ordinal));
-        Assert.Contains(await LastLinesAsync(servers), line => !line.Contains("It cut 0 sessions", StringComparison.Ordinal));
+        Assert.Contains(await LastLinesAsync(servers), line => !line.Contains("connections closed: 0 active", StringComparison.Ordinal));
         await _scene.Client.RunAsync(": >upgraded");
         return usual;
     }
@@ -141,7 +141,7 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
         var servers = await FollowServersAsync();
         var session = await OpenAsync("never", "last=websocket:initech-web@pico-proxy.pico:8000");
         await pico.Kubectl.RunAsync(["delete", "pods", .. servers.Keys, "--namespace", Home, "--wait=false"]);
-        await Eventually.TrueAsync("the servers linger", Patience, () => servers.Values.All(log => log.Log.Contains("It lingers", StringComparison.Ordinal)));
+        await Eventually.TrueAsync("the servers linger", Patience, () => servers.Values.All(log => log.Log.Contains("Waiting for its long-lived connections", StringComparison.Ordinal)));
         return (servers, session);
     }
 
@@ -168,7 +168,7 @@ public sealed class LingeringServersTests(PicoRelease pico) : IAsyncDisposable
 
         await LastLinesAsync(servers);
         Assert.InRange(time, TimeSpan.Zero, TimeSpan.FromMinutes(3));
-        Assert.Contains(servers.Values, log => log.Log.Contains("would not learn that access is withdrawn", StringComparison.Ordinal));
+        Assert.Contains(servers.Values, log => log.Log.Contains("can no longer detect revoked access", StringComparison.Ordinal));
         await UntilAsync(session, "the session has ended", log => log.Contains("last failed", StringComparison.Ordinal));
     }
 

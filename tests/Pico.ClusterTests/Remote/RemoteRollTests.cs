@@ -48,7 +48,7 @@ public sealed class RemoteRollTests(PicoRelease pico, RemoteScene scene) : IClas
         await scene.Client.RunAsync($"kill {said[0]}");
         Report($"{PoolSize} connections were replaced {said.Count(line => line == "closed")} times");
         Assert.All(said.Skip(1), line => Assert.Equal("closed", line));
-        Assert.All(logs, log => Assert.Contains("It cut 0 sessions that were in use", log, StringComparison.Ordinal));
+        Assert.All(logs, log => Assert.Contains("connections closed: 0 active", log, StringComparison.Ordinal));
     }
 
     // pgbench ends at the first failure to connect, so it runs in rounds. It tries nothing again.

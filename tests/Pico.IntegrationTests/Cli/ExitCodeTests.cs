@@ -96,7 +96,7 @@ public sealed class ExitCodeTests
         server.Signal(Terminate);
 
         Assert.Equal(0, await server.WaitForExitAsync(Patience));
-        Assert.Contains("The node has stopped", server.Log, StringComparison.Ordinal);
+        Assert.Contains("The server has stopped", server.Log, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class ExitCodeTests
         // It would drain for ten minutes.
         await using var server = await StartServerAsync("--drain-delay", "10m", "--grace-period", "20m");
         server.Signal(Terminate);
-        await server.WaitUntilAsync("the server drains", _ => Task.FromResult(server.Log.Contains("The node is draining", StringComparison.Ordinal)));
+        await server.WaitUntilAsync("the server drains", _ => Task.FromResult(server.Log.Contains("The server is draining", StringComparison.Ordinal)));
 
         server.Signal(Terminate);
 

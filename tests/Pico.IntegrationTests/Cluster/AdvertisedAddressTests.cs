@@ -7,7 +7,7 @@ namespace Pico.IntegrationTests.Cluster;
 [Slow(OnlyWaits = true)]
 public sealed class AdvertisedAddressTests : IAsyncLifetime
 {
-    private const string Changed = "This node advertises";
+    private const string Changed = "Advertising";
     private const string ChangeAddress = "ip address flush dev line1 && ip address add 198.18.1.7/24 dev line1";
 
     private Site _first = null!;

@@ -45,7 +45,7 @@ public sealed class FirstNodeTests
             }
 
             // Its first address is none that the second node reaches: that one's greeting showed the right one.
-            await nodes[isFirstFirst ? 0 : 1].Process.WaitForLogAsync("This node advertises 198.18.1.11:8002");
+            await nodes[isFirstFirst ? 0 : 1].Process.WaitForLogAsync("Advertising 198.18.1.11:8002");
         }
         finally
         {

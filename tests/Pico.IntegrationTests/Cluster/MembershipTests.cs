@@ -20,7 +20,7 @@ public sealed class MembershipTests
 
         Assert.Matches(@"(?m)^pico_relays_opened_total(\{.*\})? 2$", await Readiness.GetAsync(new(cluster.Nodes[1].Admin, "/metrics")));
         foreach (var node in cluster.Nodes)
-            Assert.DoesNotContain("serves alone", node.Process.Log, StringComparison.Ordinal);
+            Assert.DoesNotContain("standalone", node.Process.Log, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 360_000)]

@@ -100,7 +100,7 @@ public sealed class ProductionTrafficTests(ITestOutputHelper output)
 
         var known = TimeProvider.System.GetElapsedTime(since);
         output.WriteLine($"All nodes knew it within {known.TotalMilliseconds:F0} ms.");
-        await Eventually.TrueAsync("both tunnels have ended by their closed connections", Patience, () => Regex.Count(cluster.Log(), "agent only .*ended: TransportLost") >= 2);
+        await Eventually.TrueAsync("both tunnels have ended by their closed connections", Patience, () => Regex.Count(cluster.Log(), "agent only .*ended .TransportLost") >= 2);
         Assert.All(await Task.WhenAll(cluster.Nodes.Select(node => CurlAsync(node, "web"))), answer => answer.IsPicoError(502, "no_available_upstreams"));
     }
 

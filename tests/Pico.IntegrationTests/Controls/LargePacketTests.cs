@@ -20,7 +20,7 @@ public sealed class LargePacketTests
         var download = await vendor.RunAsync("curl -sS --retry 20 --retry-connrefused 127.0.0.1:9000/large | wc -c");
 
         Assert.Equal($"{Size}", download.Succeeded().Text.Trim());
-        Assert.Contains("may drop large packets (MTU)", agent.Log, StringComparison.Ordinal);
+        Assert.Contains("may be dropping large packets (MTU)", agent.Log, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
@@ -50,7 +50,7 @@ public sealed class LargePacketTests
         var answer = await customer.RunAsync($"curl -sS -H 'x-large: {new string('a', 20_000)}' 127.0.0.1:7000/large | wc -c");
 
         Assert.Equal($"{Size}", answer.Succeeded().Text.Trim());
-        Assert.Contains("may drop large packets (MTU)", forwarder.Log, StringComparison.Ordinal);
+        Assert.Contains("may be dropping large packets (MTU)", forwarder.Log, StringComparison.Ordinal);
     }
 
     [Theory(Timeout = 300_000)]

@@ -266,7 +266,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
 
         var count = await RunAsync("pico-agent stop acme >/dev/null; journalctl --sync; journalctl -u pico-agent@acme -o cat | grep -c '^{'");
         Assert.Equal($"{Burst}\n", count);
-        await RunAsync("journalctl -u pico-agent@acme -p warning -o cat | grep -v '^<'", part: "Access to old has ended");
+        await RunAsync("journalctl -u pico-agent@acme -p warning -o cat | grep -v '^<'", part: "Access to old expired");
     }
 
     /// <summary>The systemd that runs the unit is Debian's. SystemdUnitTests show that the unit has no setting that 239 lacks.</summary>

@@ -87,7 +87,7 @@ public sealed class DisconnectTests(ITestOutputHelper output)
         await UseNewSecretAsync();
         await vendor.RevokeAsync(jwt);
         await vendor.UntilAsync(
-            "the JWT is revoked", node => Task.FromResult(vendor.Nodes[node].Process.Log.Contains("are revoked", StringComparison.Ordinal)));
+            "the JWT is revoked", node => Task.FromResult(vendor.Nodes[node].Process.Log.Contains("loaded the revocation list", StringComparison.Ordinal)));
 
         await vendor.InviteAsync("acme", "--record", vendor.Folder.Write("record.yaml", vendor.Records["acme"]));
         await UseNewSecretAsync();
@@ -115,7 +115,7 @@ public sealed class DisconnectTests(ITestOutputHelper output)
             await WaitUntilAllTunnelsUseAsync(vendor, secret);
         }
 
-        static int Readings(ServerProcess node) => Regex.Count(node.Process.Log, "customers are in force");
+        static int Readings(ServerProcess node) => Regex.Count(node.Process.Log, "Loaded PicoCustomers");
     }
 
     // Their number varies while an agent looks for another node.

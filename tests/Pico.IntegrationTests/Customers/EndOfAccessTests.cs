@@ -187,10 +187,10 @@ public sealed class EndOfAccessTests : IAsyncDisposable
         foreach (var node in _nodes)
         {
             node.Process.Signal(HangUp);
-            await node.Process.WaitUntilAsync("it has read the change", () => Regex.Count(node.Process.Log, "customers are in force") == 2);
+            await node.Process.WaitUntilAsync("it has read the change", () => Regex.Count(node.Process.Log, "Loaded PicoCustomers") == 2);
         }
 
-        await _nodes[0].Process.WaitForLogAsync("are revoked");
+        await _nodes[0].Process.WaitForLogAsync("loaded the revocation list");
     }
 
     // Every agent reads its file again, also one whose file is the same. An empty file counts only after a while, so that row goes first.

@@ -33,7 +33,7 @@ public sealed class InvitationTests(ITestOutputHelper output)
         var seen = await LookAsync(vendor);
         vendor.Records["acme"] = record.Replace("sha256: ", $"sha256: {secret} # ", StringComparison.Ordinal);
         vendor.Apply();
-        await vendor.Nodes[0].Process.WaitForLogAsync("is not all in force");
+        await vendor.Nodes[0].Process.WaitForLogAsync("was not fully applied");
 
         Assert.DoesNotContain(secret[20..60], seen + await LookAsync(vendor) + vendor.Log + record, StringComparison.Ordinal);
     }

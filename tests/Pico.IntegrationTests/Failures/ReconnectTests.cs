@@ -23,7 +23,7 @@ public sealed class ReconnectTests(ITestOutputHelper output)
 
         await pico.Server.Process.DisposeAsync();
         // Without the cap, a delay that doubles would need days for so many tries.
-        await Eventually.TrueAsync("the agent has tried fifty times", Patience, () => pico.Agent.Process.Log.AsSpan().Count("Next try in") >= 50);
+        await Eventually.TrueAsync("the agent has tried fifty times", Patience, () => pico.Agent.Process.Log.AsSpan().Count("retrying in") >= 50);
         await pico.Server.RestartAsync();
         var start = TimeProvider.System.GetTimestamp();
 

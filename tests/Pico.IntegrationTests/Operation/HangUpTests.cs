@@ -7,7 +7,7 @@ public sealed class HangUpTests
 {
     private const int HangUp = 1;
     private const int Terminate = 15;
-    private const string Reading = "SIGHUP: reading the watched files again";
+    private const string Reading = "SIGHUP: reloading the watched files";
 
     // Runs a command in a terminal, closes the terminal once the command has logged, and prints the exit code.
     private const string CloseTerminal = """
@@ -104,7 +104,7 @@ public sealed class HangUpTests
 
     [Theory]
     [InlineData("pipe", Reading)]
-    [InlineData("terminal", "stopping, because the terminal has closed")]
+    [InlineData("terminal", "stopping because the terminal was closed")]
     public async Task Forward_OnSighupAfterItsShellHasGone_StopsOnlyIfItLogsToTheTerminal(string log, string expected)
     {
         var result = await Command.RunAsync(Tool.Python, ["-c", LeaveShell, log, .. Forward]);

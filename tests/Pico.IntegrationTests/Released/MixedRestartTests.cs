@@ -39,7 +39,7 @@ public sealed class MixedRestartTests
 
         await WaitForBothAsync(server);
         if (release == ReleasedPrograms.Fourth)
-            await agent.Process.WaitForLogAsync("No tunnel: it cannot be resumed");
+            await agent.Process.WaitForLogAsync(": it cannot be resumed");
         await using var forward = await ForwardProcess.StartAsync(server.Proxy, "tcp", old);
         await using var connection = await RawConnection.ConnectAsync(new Uri($"tcp://127.0.0.1:{forward.Port}"));
         await connection.SendAsync("back");

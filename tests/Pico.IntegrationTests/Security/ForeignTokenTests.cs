@@ -81,7 +81,7 @@ public sealed class ForeignTokenTests(ForeignTokens tokens) : IClassFixture<Fore
         await using var agent = AgentProcess.Launch(
             tokens.Server.Upstream, $"{algorithm.ToLowerInvariant()}/http://127.0.0.1:1", "--token-file", tokens.Write(token), "--connections", "1", "--log.level", "trace");
 
-        await agent.Process.WaitUntilAsync("the agent is refused", () => agent.Process.Log.Contains("credential is rejected", StringComparison.Ordinal));
+        await agent.Process.WaitUntilAsync("the agent is refused", () => agent.Process.Log.Contains("credential was rejected", StringComparison.Ordinal));
 
         Assert.Contains(reason, agent.Process.Log, StringComparison.Ordinal);
         Assert.DoesNotContain(token, agent.Process.Log, StringComparison.Ordinal);

@@ -61,9 +61,9 @@ public sealed class SecretsTests
         await using var behindProxy = PicoProgram.Start(
             "agent", ["--endpoints", "web/1", .. withCertificate, "--token-file", agentToken, "--http-proxy", $"http://me:{ProxyPassword}@127.0.0.1:{corporate.Port}"]);
         await agent.WaitUntilAsync("both endpoints are registered", () => Count(agent.Log, "Registered ") == 2);
-        await refused.WaitUntilAsync("the stranger's token is refused", () => refused.Log.Contains("credential is rejected", StringComparison.Ordinal));
-        await nobody.WaitUntilAsync("no tunnel without a certificate", () => nobody.Log.Contains("No tunnel", StringComparison.Ordinal));
-        await behindProxy.WaitUntilAsync("no tunnel through the proxy", () => behindProxy.Log.Contains("No tunnel", StringComparison.Ordinal));
+        await refused.WaitUntilAsync("the stranger's token is refused", () => refused.Log.Contains("credential was rejected", StringComparison.Ordinal));
+        await nobody.WaitUntilAsync("no tunnel without a certificate", () => nobody.Log.Contains("Tunnel connection failed", StringComparison.Ordinal));
+        await behindProxy.WaitUntilAsync("no tunnel through the proxy", () => behindProxy.Log.Contains("Tunnel connection failed", StringComparison.Ordinal));
 
         // Clients: each way in with a good token and with others.
         string[] curl = ["--cacert", tls.Certificate, "-H", "x-pico-endpoint: web", $"https://127.0.0.1:{server.Proxy.Port}/"];

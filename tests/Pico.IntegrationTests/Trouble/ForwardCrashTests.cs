@@ -35,7 +35,7 @@ public sealed class ForwardCrashTests
     [Slow(OnlyWaits = true)]
     public async Task StalledTransfers_InTheWayOfAnother_LoseTheirProtectionWithAWarning_AndAnIdleConnectionGoesOn()
     {
-        const string Warning = "no longer protected";
+        const string Warning = "Released the resume buffers";
         var small = new Surroundings { Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "3000000" } };
         var (flood, over) = (new byte[8 * 1024 * 1024], new TaskCompletionSource());
         await using var service = RawService.Start(async connection =>

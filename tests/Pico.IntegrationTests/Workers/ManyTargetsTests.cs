@@ -44,7 +44,7 @@ public sealed class ManyTargetsTests : IAsyncDisposable
         await echoing;
         Assert.Distinct(addresses);
         Assert.Equal(addresses[^1], await PostAsync("c4999"));
-        Assert.Contains("5000 are known", sidecar.Log, StringComparison.Ordinal);
+        Assert.Contains("5000 already assigned", sidecar.Log, StringComparison.Ordinal);
         Assert.StartsWith("429 a forwarder supports at most 5000 targets. Send a DELETE", await AskAsync(HttpMethod.Post, "more"), StringComparison.Ordinal);
         await AskAsync(HttpMethod.Delete, "c0");
         Assert.DoesNotContain(await PostAsync("more"), addresses);

@@ -145,7 +145,7 @@ public sealed class AddressFileTests : IDisposable
         Assert.Equal(kept, addresses.Count);
         Assert.All(addresses, entry => Assert.Equal(before[entry.Key], entry.Value));
         Assert.Equal(addresses, Open().Table.Addresses);
-        Assert.StartsWith($"The ports file {Path} is not whole: {warning}", Assert.Single(Warnings), StringComparison.Ordinal);
+        Assert.StartsWith($"The ports file {Path} is damaged: {warning}", Assert.Single(Warnings), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -199,7 +199,7 @@ public sealed class AddressFileTests : IDisposable
 
         Assert.Equal(before, store.Table.Addresses);
         Assert.StartsWith($"the ports file {Path} cannot be written: ", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains($"while the ports file {Path} cannot be written", Assert.Single(Warnings), StringComparison.Ordinal);
+        Assert.Contains($"Cannot write the ports file {Path}", Assert.Single(Warnings), StringComparison.Ordinal);
         store.Remove("acme-db");
         obstacle.Delete();
         Add(store, "umbrella-db");

@@ -12,7 +12,7 @@ namespace Pico.Tests.Agent;
 /// <summary>The tunnels that a forwarder's former tokens leave behind.</summary>
 public sealed class FormerTunnelsTests
 {
-    private const string Moved = "goes on through";
+    private const string Moved = "resumed through";
 
     [Fact]
     public void Plan_Of128MiB_HoldsAtLeast200() => Assert.InRange(new MemoryPlan(96 << 20, IsLimited: true).FormerTunnels, 200, 300);
@@ -39,7 +39,7 @@ public sealed class FormerTunnelsTests
         await RenewAsync();
 
         Assert.Equal(open[1], Assert.Single(open, known => known.Pair.Client.End is not null));
-        Assert.Contains("longest idle", Assert.Single(log.Messages).Message, StringComparison.Ordinal);
+        Assert.Contains("idle longest", Assert.Single(log.Messages).Message, StringComparison.Ordinal);
         foreach (var (pair, _) in open)
             await pair.DisposeAsync();
         await Eventually.TrueAsync(() => room.FreePlaces == free);

@@ -65,7 +65,7 @@ public sealed class ForwardOutageTests : IAsyncDisposable
         var (stream, _) = await (await _other.NextTunnelAsync(Stop)).Handler.Opened.Reader.ReadAsync(Stop);
         await stream.WriteAsync("served"u8.ToArray(), Stop);
         await client.ExpectAsync("served");
-        Assert.Contains(_log.Messages, line => line.Message.StartsWith("The server node-1 at ", StringComparison.Ordinal));
+        Assert.Contains(_log.Messages, line => line.Message.StartsWith("Server node-1 at ", StringComparison.Ordinal));
     }
 
     [Fact(Timeout = 180_000)]
@@ -191,7 +191,7 @@ public sealed class ForwardOutageTests : IAsyncDisposable
 
         await using var forwarder = new PortForwarder(new() { Listen = new LocalhostEndPoint(port), EndpointId = "db" }, _log, PacedClock.Shared);
 
-        await _log.WaitForAsync($"Another program has port {port} on ::1", Patience);
+        await _log.WaitForAsync($"Another program is listening on port {port} of ::1", Patience);
     }
 
     [Fact(Timeout = 180_000)]

@@ -83,7 +83,7 @@ public sealed class TokenRotationTests : IDisposable
         old.Renewals.Answer(refusal: null);
         await Eventually.TrueAsync(() => !session.IsOutdated);
         await _time.RunUntilAsync(session.NeedsReplacement, speed: 6);
-        Assert.Equal("there is a new token", (await session.NeedsReplacement).Message);
+        Assert.Equal("the token has changed", (await session.NeedsReplacement).Message);
     }
 
     [Fact]
@@ -183,7 +183,7 @@ public sealed class TokenRotationTests : IDisposable
 
         node.Refuses = head => head.Contains(first, StringComparison.Ordinal);
         await old.CloseAsync(TunnelError.Unauthorized, "revoked");
-        await _logger.WaitForAsync("The credential is rejected", TimeSpan.FromMinutes(1));
+        await _logger.WaitForAsync("The credential was rejected", TimeSpan.FromMinutes(1));
         await Eventually.TrueAsync(() =>
         {
             _time.Advance(TimeSpan.FromSeconds(1));

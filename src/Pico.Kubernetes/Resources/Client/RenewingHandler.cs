@@ -98,6 +98,6 @@ internal sealed partial class RenewingHandler(KubeSettings settings, Func<KubeCe
 
     private static bool IsLost(string? before, string? now) => !string.IsNullOrEmpty(before) && string.IsNullOrEmpty(now);
 
-    [LoggerMessage(6621, LogLevel.Warning, "Cannot read the certificates for the Kubernetes API again, so the previous ones stay in use: {Reason}")]
+    [LoggerMessage(6621, LogLevel.Warning, "Cannot reload the certificates for the Kubernetes API; keeping the previous ones: {Reason}")]
     private static partial void LogNotRead(ILogger logger, string reason);
 }

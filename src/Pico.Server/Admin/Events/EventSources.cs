@@ -33,7 +33,7 @@ internal sealed class EventSources(EventLog log)
         services.GetRequiredService<CustomerBook>().Recreating += outcomes.Forget;
         services.GetRequiredService<ClientAccess>().RequestNotPermitted += (id, token) => outcomes.RecordOpen(id, ProxyError.EndpointNotPermitted, token);
         var logger = services.GetRequiredService<ILogger<Inheritance>>();
-        _ = services.GetRequiredService<Inheritance>().RunAsync().LogFaultAsync(logger, "asking other nodes for their history");
+        _ = services.GetRequiredService<Inheritance>().RunAsync().LogFaultAsync(logger, "fetching history from other servers");
         Listen(services.GetRequiredService<AgentTunnels>());
         Listen(services.GetRequiredService<RouteTable>());
         Listen(services.GetRequiredService<UpstreamConnector>());
@@ -74,7 +74,7 @@ internal sealed class EventSources(EventLog log)
         {
             var (agent, connection) = (tunnel.Connection.Remote, tunnel.Connection);
             var end = connection.Completion.IsCompletedSuccessfully ? connection.Completion.Result : null;
-            var reason = end is { Error: TunnelError.None, Message.Length: > 0 } ? end.Message : $"{TunnelRecord.NameReason(end)}. {end?.Message}";
+            var reason = end is { Error: TunnelError.None, Message.Length: > 0 } ? end.Message : Describe(end);
             var isLost = end is null || end.Error is TunnelError.TransportLost or TunnelError.PingTimeout or TunnelError.ProtocolError or TunnelError.Flood
                 or TunnelError.Internal or TunnelError.TooManyTunnels; // only a tunnel without a connection gives up its place
             log.Add(
@@ -85,6 +85,9 @@ internal sealed class EventSources(EventLog log)
                 customer: tunnel.Token.Customer);
         };
     }
+
+    private static string Describe(TunnelEnd? end) =>
+        end is { Message.Length: > 0 } ? $"{end.Message.TrimEnd('.')} ({TunnelRecord.NameReason(end)})" : TunnelRecord.NameReason(end);
 
     private static string OwnerOf(TunnelRecord tunnel) => tunnel.Token.Customer.Length > 0 ? $" of {tunnel.Token.Customer}" : "";
 

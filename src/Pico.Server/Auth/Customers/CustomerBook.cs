@@ -285,18 +285,19 @@ internal sealed partial class CustomerBook : IDisposable
         }
     }
 
-    [LoggerMessage(2762, LogLevel.Information, "The records of the customers are in force: {Count}")]
+    [LoggerMessage(2762, LogLevel.Information, "Loaded PicoCustomers: {Count}")]
     private static partial void LogLoaded(ILogger logger, int count);
 
-    [LoggerMessage(2768, LogLevel.Warning, "The entry of {Endpoint} has from, which only Kubernetes enforces. Use access.networks or a firewall here.")]
+    [LoggerMessage(2768, LogLevel.Warning,
+        "The PicoCustomer entry for {Endpoint} sets 'from', which is enforced only in Kubernetes. Use access.networks or a firewall instead.")]
     private static partial void LogFromIgnored(ILogger logger, string endpoint);
 
     [LoggerMessage(2798, LogLevel.Warning, "{Warning}")]
     private static partial void LogAdmitsNobody(ILogger logger, string warning);
 
-    [LoggerMessage(2770, LogLevel.Error, "Internal error after a change of the customers' records; the new records are in force.")]
+    [LoggerMessage(2770, LogLevel.Error, "Internal error after a change to the PicoCustomers; the new versions are in effect.")]
     private static partial void LogNotApplied(ILogger logger, Exception exception);
 
-    [LoggerMessage(2764, LogLevel.Error, "Watching the customers' records failed and has stopped; the last records stay in force.")]
+    [LoggerMessage(2764, LogLevel.Error, "Watching PicoCustomers failed and has stopped; the last known versions remain in effect.")]
     private static partial void LogFailed(ILogger logger, Exception exception);
 }

@@ -77,6 +77,6 @@ internal sealed partial class Rebalancer(
             .Select(static p => p.Load).OfType<NodeLoad>().Select(static l => l.Tunnels),
     ];
 
-    [LoggerMessage(2681, LogLevel.Information, "Rebalancing: moving {Count} of {Tunnels} tunnels to other nodes, whose tunnel counts are {Others}.")]
+    [LoggerMessage(2681, LogLevel.Information, "Rebalancing: moving {Count} of {Tunnels} tunnels to other servers, whose tunnel counts are {Others}.")]
     private partial void LogMoves(int count, int tunnels, string others);
 }

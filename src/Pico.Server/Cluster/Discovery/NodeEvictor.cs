@@ -44,7 +44,7 @@ internal sealed partial class NodeEvictor(
         peers.Went += (peer, reason) =>
         {
             if (reason == MemberDownReason.Failed && peer.Facts is { Place.Length: > 0 } facts)
-                _ = LookAfterAsync(discovery, peer, facts.Place, stop).LogFaultAsync(logger, "evicting the pod of a lost node");
+                _ = LookAfterAsync(discovery, peer, facts.Place, stop).LogFaultAsync(logger, "evicting the pod of an unreachable server");
         };
     }
 
@@ -137,12 +137,14 @@ internal sealed partial class NodeEvictor(
     private Task<MachineState[]> AskAsync(IEnumerable<IPEndPoint> addresses, CancellationToken stop) =>
         Task.WhenAll(addresses.Select(address => MachineProbe.AskAsync(address, time, stop)));
 
-    [LoggerMessage(2618, LogLevel.Warning, "Node {Node} ({Instance}) was evicted: other nodes cannot reach it, and its machine does not answer at {Address}.")]
+    [LoggerMessage(2618, LogLevel.Warning,
+        "Server {Node} ({Instance}) was evicted: other servers cannot reach it, and its node is not responding at {Address}.")]
     private partial void LogEvicted(string node, string instance, IPEndPoint address);
 
-    [LoggerMessage(2619, LogLevel.Information, "Eviction of unreachable node {Node} ({Instance}) was refused (disruption budget), or its pod is already gone; will retry.")]
+    [LoggerMessage(2619, LogLevel.Information,
+        "Eviction of unreachable server {Node} ({Instance}) was refused (disruption budget), or its pod is already gone; will retry.")]
     private partial void LogNotNow(string node, string instance);
 
-    [LoggerMessage(2620, LogLevel.Warning, "Cannot evict unreachable node {Node} ({Instance}); will retry: {Reason}")]
+    [LoggerMessage(2620, LogLevel.Warning, "Cannot evict unreachable server {Node} ({Instance}); will retry: {Reason}")]
     private partial void LogNotEvicted(string node, string instance, string reason);
 }

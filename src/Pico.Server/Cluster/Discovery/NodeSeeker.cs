@@ -101,18 +101,19 @@ internal sealed partial class NodeSeeker(
         }
     }
 
-    [LoggerMessage(2617, LogLevel.Warning, "cluster.kubernetes.pod-uid is not set: if this pod is deleted, other nodes notice only when their probes time out.")]
+    [LoggerMessage(2617, LogLevel.Warning,
+        "cluster.kubernetes.pod-uid is not set: if this pod is deleted, other servers notice only when their probes time out.")]
     private partial void LogNoInstance();
 
-    [LoggerMessage(2614, LogLevel.Information, "The pod of node {Node} ({Instance}) is gone; removing the node.")]
+    [LoggerMessage(2614, LogLevel.Information, "The pod of server {Node} ({Instance}) is gone; removing the server from the cluster.")]
     private partial void LogGone(string node, string instance);
 
-    [LoggerMessage(2615, LogLevel.Information, "This node is in the zone {Zone}.")]
+    [LoggerMessage(2615, LogLevel.Information, "This server is in zone {Zone}.")]
     private partial void LogZone(string zone);
 
-    [LoggerMessage(2623, LogLevel.Information, "The pod of this node is being deleted, with the deadline {Deadline:u}. A drain ends by then.")]
+    [LoggerMessage(2623, LogLevel.Information, "This server's pod is being deleted; draining will finish by its deadline, {Deadline:u}.")]
     private partial void LogDeadline(DateTime deadline);
 
-    [LoggerMessage(2616, LogLevel.Error, "Node discovery failed and has stopped; gossip continues.")]
+    [LoggerMessage(2616, LogLevel.Error, "Server discovery failed and has stopped; gossip continues.")]
     private partial void LogFailed(Exception exception);
 }

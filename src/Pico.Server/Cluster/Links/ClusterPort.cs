@@ -45,7 +45,7 @@ internal sealed partial class ClusterPort(LinkAcceptor links, JoinGuard guard, C
     public void Start(GossipNode gossip)
     {
         metrics.Watch(gossip);
-        _ = AcceptAsync(_listener!, gossip, _closed.Token).LogFaultAsync(logger, "accepting other nodes");
+        _ = AcceptAsync(_listener!, gossip, _closed.Token).LogFaultAsync(logger, "accepting connections from other servers");
     }
 
     /// <summary>Accepts nothing more; links live on. Idempotent.</summary>

@@ -108,10 +108,10 @@ internal sealed partial class LinkAcceptor(
         }
     }
 
-    [LoggerMessage(2611, LogLevel.Information, "Accepted a peer link from node {Node} at {Address}.")]
+    [LoggerMessage(2611, LogLevel.Information, "Accepted a peer link from server {Node} at {Address}.")]
     private partial void LogAccepted(string node, string address);
 
-    [LoggerMessage(2612, LogLevel.Information, "The peer link of {Node} at {Address} ended: {Reason}. {Message}")]
+    [LoggerMessage(2612, LogLevel.Information, "The peer link from {Node} at {Address} ended ({Reason}): {Message}")]
     private partial void LogEnded(string node, string address, string reason, string message);
 
     [LoggerMessage(2613, LogLevel.Debug, "Rejected a peer link from {Address} on the gossip port: {Reason}")]

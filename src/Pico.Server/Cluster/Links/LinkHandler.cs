@@ -108,6 +108,6 @@ internal sealed partial class LinkHandler(
     [LoggerMessage(2632, LogLevel.Error, "Internal error while relaying a stream to {Endpoint}.")]
     private partial void LogFault(Exception exception, string endpoint);
 
-    [LoggerMessage(2384, LogLevel.Debug, "An agent at {Address} did not resume its tunnel through the node {Node}: {Reason}")]
+    [LoggerMessage(2384, LogLevel.Debug, "An agent at {Address} could not resume its tunnel through server {Node}: {Reason}")]
     private partial void LogNotResumed(string address, string node, string reason);
 }

@@ -173,7 +173,7 @@ internal sealed partial class PeerLink : ITunnelHandler
             if (_isHeld)
                 _replace?.TrySetResult(); // out of stream IDs
             else
-                _ = HoldAsync().LogFaultAsync(_logger, "keeping a peer link");
+                _ = HoldAsync().LogFaultAsync(_logger, "maintaining a peer link");
             _isHeld = true;
             return attempt.Task;
         }
@@ -305,12 +305,12 @@ internal sealed partial class PeerLink : ITunnelHandler
     [LoggerMessage(2601, LogLevel.Information, "Peer link to {Node} at {Address} is up.")]
     private partial void LogConnected(string node, string address);
 
-    [LoggerMessage(2602, LogLevel.Information, "A peer link to {Node} ended: {Reason}. {Message}")]
+    [LoggerMessage(2602, LogLevel.Information, "A peer link to {Node} ended ({Reason}): {Message}")]
     private partial void LogEnded(string node, string reason, string message);
 
-    [LoggerMessage(2603, LogLevel.Warning, "No peer link to {Node}: {Reason}")]
+    [LoggerMessage(2603, LogLevel.Warning, "Cannot open a peer link to {Node}: {Reason}")]
     private partial void LogFailed(string node, string reason);
 
-    [LoggerMessage(2604, LogLevel.Debug, "Still no peer link to {Node} after {Tries} tries: {Reason}")]
+    [LoggerMessage(2604, LogLevel.Debug, "Still cannot open a peer link to {Node} after {Tries} attempts: {Reason}")]
     private partial void LogFailedAgain(string node, int tries, string reason);
 }

@@ -93,9 +93,9 @@ internal sealed partial class MemberObserver(
         time,
         loggers.CreateLogger<PeerLink>());
 
-    [LoggerMessage(2641, LogLevel.Information, "Node {Node} is draining.")]
+    [LoggerMessage(2641, LogLevel.Information, "Server {Node} is draining.")]
     private partial void LogDrains(string node);
 
-    [LoggerMessage(2642, LogLevel.Warning, "Node {Node} announced metadata that this version cannot read; it gets no traffic.")]
+    [LoggerMessage(2642, LogLevel.Warning, "Server {Node} announced metadata that this version cannot read; not routing traffic to it.")]
     private partial void LogNotUnderstood(string node);
 }

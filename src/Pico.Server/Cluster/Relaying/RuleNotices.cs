@@ -42,7 +42,7 @@ internal sealed partial class RuleNotices
     public RuleNotices(OpenStreams streams, PeerDirectory peers, TimeProvider time, ILogger<RuleNotices> logger)
     {
         (_streams, _peers, _time, _logger) = (streams, peers, time, logger);
-        streams.Reviewed += (ids, narrowed) => _ = SendAsync([.. ids], narrowed).LogFaultAsync(logger, "sending changed access rules to other nodes");
+        streams.Reviewed += (ids, narrowed) => _ = SendAsync([.. ids], narrowed).LogFaultAsync(logger, "sending changed access rules to other servers");
     }
 
     /// <summary>Applies the changed access rules that another node sends on <paramref name="stream"/>.</summary>
@@ -135,7 +135,7 @@ internal sealed partial class RuleNotices
         }
     }
 
-    [LoggerMessage(2633, LogLevel.Warning, "The node {Node} did not take changed access rules, so the open streams of its clients may go on. {Reason}")]
+    [LoggerMessage(2633, LogLevel.Warning, "Server {Node} did not confirm the changed access rules, so its clients' streams may remain open: {Reason}")]
     private static partial void LogNotSent(ILogger logger, string node, string reason);
 
     private sealed class Receiver(OpenStreams streams, string nodeId) : IPeerAnswers

@@ -112,6 +112,8 @@ internal sealed partial class RemoteRoutes(RouteTable routes, OpenStreams stream
         return null;
     }
 
-    [LoggerMessage(2651, LogLevel.Warning, "Node {Node} serves {Endpoint} with protocol {Protocol}, but other upstreams use {Other}. Only one protocol gets traffic. Give the services different endpoints.")]
+    [LoggerMessage(2651, LogLevel.Warning,
+        "Server {Node} serves {Endpoint} with protocol {Protocol}, but other upstreams use {Other}. Only one protocol gets traffic. "
+        + "Give the services different endpoint IDs.")]
     private partial void LogOtherProtocol(string node, string endpoint, EndpointProtocol protocol, EndpointProtocol other);
 }

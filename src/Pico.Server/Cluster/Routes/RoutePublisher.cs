@@ -120,6 +120,6 @@ internal sealed partial class RoutePublisher(RouteTable routes, OpenStreams stre
         return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits) { Policy = routes.Policies.Merge(upstreams) };
     }
 
-    [LoggerMessage(2661, LogLevel.Error, "Cannot announce {Endpoint} to other nodes: {Reason}")]
+    [LoggerMessage(2661, LogLevel.Error, "Cannot announce {Endpoint} to other servers: {Reason}")]
     private partial void LogNotPublished(string endpoint, string reason);
 }

@@ -295,6 +295,6 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
     [LoggerMessage(2032, LogLevel.Information, "Closed port {Port} of the endpoint {Endpoint}.")]
     private partial void LogClosed(int port, string endpoint);
 
-    [LoggerMessage(2033, LogLevel.Warning, "Cannot open '{Address}' for the endpoint {Endpoint} ({Source}): {Reason} The node tries again every second.")]
+    [LoggerMessage(2033, LogLevel.Warning, "Cannot open '{Address}' for the endpoint {Endpoint} ({Source}); retrying every second: {Reason}")]
     private partial void LogFailed(string address, string endpoint, string source, string reason);
 }

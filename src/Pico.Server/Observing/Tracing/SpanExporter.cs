@@ -61,6 +61,6 @@ internal sealed partial class SpanExporter(OtlpExporterOptions options, int capa
         + "(OTEL_EXPORTER_OTLP_PROTOCOL). Cause: {Reason}")]
     private partial void LogAway(string receiver, string reason);
 
-    [LoggerMessage(2862, LogLevel.Information, "Spans are sent to {Receiver} again; {Count} were lost.")]
+    [LoggerMessage(2862, LogLevel.Information, "Resumed sending spans to {Receiver}; {Count} were lost.")]
     private partial void LogBack(string receiver, long count);
 }

@@ -103,10 +103,11 @@ internal sealed partial class PlainHttpAtTls(ProxyOptions options, TimeProvider 
             : $"https://{Encoding.Latin1.GetString(request.Host(head))}{Encoding.Latin1.GetString(target)}";
     }
 
-    [LoggerMessage(2109, LogLevel.Information, "{RemoteEndPoint} sent plain HTTP to the {Port} port, which speaks TLS. It needs https:// or wss://.")]
+    [LoggerMessage(2109, LogLevel.Information,
+        "{RemoteEndPoint} sent plain HTTP to the {Port} port, which requires TLS. The client must use https:// or wss://.")]
     private partial void LogPlain(EndPoint? remoteEndPoint, string port);
 
     [LoggerMessage(2108, LogLevel.Information,
-        "{RemoteEndPoint} sent SOCKS5 in clear to the proxy port, which speaks TLS. It needs CONNECT with an https:// proxy.")]
+        "{RemoteEndPoint} sent unencrypted SOCKS5 to the proxy port, which requires TLS. The client must use CONNECT with an https:// proxy URL.")]
     private partial void LogSocks(EndPoint? remoteEndPoint);
 }

@@ -95,7 +95,8 @@ internal sealed partial class DroppedHeaders(TimeProvider time, ILogger<DroppedH
     private partial void LogBehindProxyProtocol(IPAddress sender, string header);
 
     [LoggerMessage(2112, LogLevel.Warning,
-        "{Sender} begins connections with a PROXY protocol header. They are refused because proxy.proxy-protocol is off. Enable it if the sender is your load balancer. Each of proxy.ports has its own setting proxy-protocol.")]
+        "{Sender} begins connections with a PROXY protocol header. They are refused because proxy.proxy-protocol is off. "
+        + "Enable it if the sender is your load balancer. Each entry of proxy.ports has its own proxy-protocol setting.")]
     private partial void LogProxyProtocolOff(IPAddress sender);
 
     [LoggerMessage(2113, LogLevel.Warning,

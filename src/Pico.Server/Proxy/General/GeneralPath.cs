@@ -201,9 +201,9 @@ internal sealed partial class GeneralPath(
     [LoggerMessage(2120, LogLevel.Debug, "Request {RequestId} for endpoint '{EndpointId}' failed: {Error}. {Detail}")]
     private partial void LogFailed(string requestId, string endpointId, string error, string detail);
 
-    [LoggerMessage(2124, LogLevel.Information, "The door refused a plain request from {Address}: {Reason}")]
+    [LoggerMessage(2124, LogLevel.Information, "The SOCKS5 and HTTP proxy refused a plain HTTP request from {Address}: {Reason}")]
     private partial void LogLoginRefused(IPAddress? address, string reason);
 
-    [LoggerMessage(2122, LogLevel.Information, "Endpoint {EndpointId}: {Error}. {Detail}")]
+    [LoggerMessage(2122, LogLevel.Information, "A request to endpoint {EndpointId} failed: {Error}. {Detail}")]
     private partial void LogServiceFault(string endpointId, ProxyError error, string detail);
 }

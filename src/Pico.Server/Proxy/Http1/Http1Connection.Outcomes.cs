@@ -43,7 +43,7 @@ internal sealed partial class Http1Connection
         var error = _outcome.Error;
         if (_intake.Endpoint!.MayLogFault(error, _path.Heartbeat.Time))
         {
-            var when = _relay.Fault ?? (_relay.IsFinal ? "in the middle of a response" : _relay.HasStarted ? "in a response's head" : "before a response");
+            var when = _relay.Fault ?? (_relay.IsFinal ? "in the middle of a response" : _relay.HasStarted ? "in the response headers" : "before a response");
             _path.LogServiceFault(_upstream!.EndpointId, _upstream.Description, error, when);
         }
 

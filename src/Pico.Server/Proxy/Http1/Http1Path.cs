@@ -68,9 +68,9 @@ internal sealed partial class Http1Path(
     [LoggerMessage(2202, LogLevel.Debug, "Connection {ConnectionId}: a request was answered with {Error}.")]
     public partial void LogRefused(string connectionId, ProxyError error);
 
-    [LoggerMessage(2203, LogLevel.Information, "Endpoint {EndpointId}: no stream to the service, {Error}: {Detail}")]
+    [LoggerMessage(2203, LogLevel.Information, "Endpoint {EndpointId}: cannot open a stream to the service ({Error}): {Detail}")]
     public partial void LogNotConnected(string endpointId, ProxyError error, string detail);
 
-    [LoggerMessage(2204, LogLevel.Information, "Endpoint {EndpointId} via {Upstream}: {Error} {When}.")]
+    [LoggerMessage(2204, LogLevel.Information, "A request to endpoint {EndpointId} via {Upstream} failed: {Error} {When}.")]
     public partial void LogServiceFault(string endpointId, string upstream, ProxyError error, string when);
 }

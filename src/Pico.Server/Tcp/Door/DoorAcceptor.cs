@@ -144,12 +144,12 @@ internal sealed partial class DoorAcceptor(
             LogRefusedToo(caller.Peer, reason);
     }
 
-    [LoggerMessage(2451, LogLevel.Information, "The door refused a client at {Address}: {Reason}")]
+    [LoggerMessage(2451, LogLevel.Information, "The SOCKS5 and HTTP proxy refused a client at {Address}: {Reason}")]
     private partial void LogRefused(EndPoint? address, string reason);
 
-    [LoggerMessage(2453, LogLevel.Debug, "The door also refused a client at {Address}: {Reason}")]
+    [LoggerMessage(2453, LogLevel.Debug, "The SOCKS5 and HTTP proxy refused another client at {Address}: {Reason}")]
     private partial void LogRefusedToo(EndPoint? address, string reason);
 
-    [LoggerMessage(2452, LogLevel.Debug, "A client of the door at {Address} asked for no connection: {Reason}.")]
+    [LoggerMessage(2452, LogLevel.Debug, "The SOCKS5 and HTTP proxy received no valid connect request from {Address}: {Reason}")]
     private partial void LogNoRequest(EndPoint? address, string reason);
 }

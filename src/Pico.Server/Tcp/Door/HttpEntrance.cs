@@ -151,9 +151,9 @@ internal sealed partial class HttpEntrance(
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
     }
 
-    [LoggerMessage(
-        2459, LogLevel.Warning,
-        "A client at {Address} began TLS towards the HTTP endpoint {EndpointId}, and was refused. Let it ask for an http:// URL: the agent adds TLS if the "
-        + "endpoint's address begins with https://. For TLS from the client to the service, use a tcp:// endpoint.")]
+    [LoggerMessage(2459, LogLevel.Warning,
+        "Refused a client at {Address} that started a TLS handshake with the HTTP endpoint {EndpointId}. "
+        + "The client must use an http:// URL: the agent adds TLS if the endpoint's address begins with https://. "
+        + "For end-to-end TLS, use a tcp:// endpoint.")]
     private partial void LogTls(IPAddress? address, string endpointId);
 }

@@ -127,7 +127,7 @@ internal sealed partial class ForwardAcceptor(
     [LoggerMessage(2431, LogLevel.Debug, "A forward client ({Software}) connected from {Address}.")]
     private partial void LogConnected(string address, string software);
 
-    [LoggerMessage(2432, LogLevel.Debug, "The forward client at {Address} disconnected: {Reason}. {Message}")]
+    [LoggerMessage(2432, LogLevel.Debug, "The forward client at {Address} disconnected ({Reason}): {Message}")]
     private partial void LogEnded(string address, string reason, string message);
 
     [LoggerMessage(2434, LogLevel.Debug, "A forward client at {Address} was refused ({Failure}): {Reason}")]

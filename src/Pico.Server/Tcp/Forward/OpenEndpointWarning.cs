@@ -41,6 +41,6 @@ internal sealed partial class OpenEndpointWarning(RouteTable routes, ClientAcces
 
     [LoggerMessage(2435, LogLevel.Warning,
         "Anyone who reaches the proxy port can reach the TCP endpoint {Endpoint} with pico forward, without a token. "
-        + "Guard it with proxy.auth, or with its setting access. Only the first {MaxNamed} such endpoints are logged.")]
+        + "Protect it with proxy.auth, or with the endpoint's 'access' setting. Only the first {MaxNamed} such endpoints are logged.")]
     private partial void LogOpen(string endpoint, int maxNamed);
 }

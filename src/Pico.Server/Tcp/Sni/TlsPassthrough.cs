@@ -42,7 +42,7 @@ internal sealed partial class TlsPassthrough(
 
         if (Endpoint(name) is not { } endpointId) // 2
         {
-            LogRefused(connection.RemoteEndPoint, name, "it names no endpoint");
+            LogRefused(connection.RemoteEndPoint, name, "the server name does not identify an endpoint");
             await EndAsync(connection, TlsAlert.UnrecognizedName);
             return;
         }

@@ -248,12 +248,12 @@ internal sealed partial class OpenStreams
         }
     }
 
-    [LoggerMessage(2329, LogLevel.Information, "Ended an open stream to {Endpoint}: {Reason}.")]
+    [LoggerMessage(2329, LogLevel.Information, "Closed an open stream to {Endpoint}: {Reason}")]
     private static partial void LogCutOff(ILogger logger, string endpoint, string reason);
 
-    [LoggerMessage(2325, LogLevel.Information, "Ended {Count} open streams to {Endpoint}: {Reason}.")]
+    [LoggerMessage(2325, LogLevel.Information, "Closed {Count} open streams to {Endpoint}: {Reason}")]
     private static partial void LogEnded(ILogger logger, int count, string endpoint, string reason);
 
-    [LoggerMessage(2326, LogLevel.Debug, "Judged {Count} open streams again, after a change to {Endpoints} endpoints.")]
+    [LoggerMessage(2326, LogLevel.Debug, "Rechecked access for {Count} open streams after a change to {Endpoints} endpoints.")]
     private static partial void LogJudged(ILogger logger, int count, int endpoints);
 }

@@ -94,13 +94,13 @@ internal sealed partial class FleetLog(string path) : IDisposable
         }
     }
 
-    [GeneratedRegex("""The tunnel of agent (?<agent>\S+) \([^)]*\) (?:(?<lost>lost its connection)|resumed from|from .*? (?<end>ended: [^"]*))""")]
+    [GeneratedRegex("""The tunnel of agent (?<agent>\S+) \([^)]*\) (?:(?<lost>lost its connection)|resumed from|from .*? (?<end>ended[: ][^"]*))""")]
     private static partial Regex TunnelAtNode();
 
     [GeneratedRegex("""A peer link to \S+ ended[^"]*|Many agents lost their connections at once|Internal error[^"]*""")]
     private static partial Regex ClusterEvent();
 
-    [GeneratedRegex("""(?:Tunnel to node \S+ closed|Aborted the streams)[^"]*""")]
+    [GeneratedRegex("""(?:Tunnel to (?:node|server) \S+ closed|Aborted the streams)[^"]*""")]
     private static partial Regex EndAtAgent();
 
     // A process's last lines can arrive after it has been disposed.

@@ -42,7 +42,7 @@ public sealed class LongOutageTests
 
         proxy.Target = null;
         proxy.Cut();
-        await Task.WhenAll(log.WaitForAsync("No tunnel: ", Patience), Task.Delay(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel));
+        await Task.WhenAll(log.WaitForAsync("Cannot reconnect", Patience), Task.Delay(TimeSpan.FromSeconds(10), PacedClock.Shared, Cancel));
         proxy.Target = server.Server.UpstreamAddress;
 
         await log.WaitForAsync("resumed at", Patience);

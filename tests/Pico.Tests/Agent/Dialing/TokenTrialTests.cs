@@ -173,7 +173,7 @@ public sealed class TokenTrialTests : IAsyncDisposable
 
         await ChangeAsync("second");
 
-        await _logger.WaitForAsync("waits for a server with room", TimeSpan.FromMinutes(1));
+        await _logger.WaitForAsync("until a server has capacity", TimeSpan.FromMinutes(1));
         Assert.Equal((null, first), (_source.Problem, _source.Current));
     }
 

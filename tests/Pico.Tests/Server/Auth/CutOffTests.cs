@@ -52,7 +52,7 @@ public sealed class CutOffTests
         _date.Advance(Hour);
 
         await Assert.ThrowsAnyAsync<IOException>(() => cut.ReadAsync(new byte[1], Stop).AsTask());
-        await log.WaitForAsync("Ended an open stream to db: the client's token expired", TimeSpan.FromSeconds(60));
+        await log.WaitForAsync("Closed an open stream to db: the client's token expired", TimeSpan.FromSeconds(60));
         await kept.EchoAsync();
 
         static async Task<Stream> OpenAsync(TestAgent client)

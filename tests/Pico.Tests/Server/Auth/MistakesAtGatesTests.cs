@@ -187,7 +187,7 @@ public sealed class MistakesAtGatesTests : IDisposable
 
         await gate.StartAsync(Stop);
 
-        Assert.Equal(warns, Warnings.Any(warning => warning.Contains("keeps nobody out", StringComparison.Ordinal)));
+        Assert.Equal(warns, Warnings.Any(warning => warning.Contains("revocation list has no effect", StringComparison.Ordinal)));
     }
 
     [Theory(Timeout = 120_000)]

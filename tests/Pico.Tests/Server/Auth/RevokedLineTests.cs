@@ -65,7 +65,7 @@ public sealed class RevokedLineTests
         customers.Add("acme", "{name: db}");
         customers.Add("globex", "{name: db}");
 
-        var warnings = log.Messages.Select(logged => logged.Message).Where(message => message.Contains("may miss its token", StringComparison.Ordinal)).ToArray();
+        var warnings = log.Messages.Select(logged => logged.Message).Where(message => message.Contains("might not match the intended token", StringComparison.Ordinal)).ToArray();
         Assert.Equal(["2", "3", "4", "7", "5"], warnings.Select(warning => warning.Split(' ')[2]));
         Assert.Contains("acme is a customer's name", warnings[^1], StringComparison.Ordinal);
         Assert.DoesNotContain("7777", string.Concat(warnings), StringComparison.Ordinal);

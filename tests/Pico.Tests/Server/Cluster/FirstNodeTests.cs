@@ -80,7 +80,7 @@ public sealed class FirstNodeTests
         await using var server = await StartAsync("first", log, configure: o => o.Cluster.KeyFiles = [file]);
 
         Assert.Throws<InvalidOperationException>(() => server.Server.ClusterAddress);
-        Assert.Contains(log.Messages, m => m.Message.Contains("serves alone", StringComparison.Ordinal) && m.Message.Contains(file, StringComparison.Ordinal));
+        Assert.Contains(log.Messages, m => m.Message.Contains("standalone", StringComparison.Ordinal) && m.Message.Contains(file, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class FirstNodeTests
         await using var other = await StartAsync(
             "other", log, first.Server.ClusterAddress.ToString(), o => (o.Cluster.Key, o.Cluster.JoinTimeout) = (Convert.ToBase64String([.. Enumerable.Repeat((byte)1, 32)]), TimeSpan.FromSeconds(1)));
 
-        await Eventually.TrueAsync(() => log.Messages.Any(m => m.Message.StartsWith("No other node was found", StringComparison.Ordinal)));
+        await Eventually.TrueAsync(() => log.Messages.Any(m => m.Message.StartsWith("No other server was found", StringComparison.Ordinal)));
 
         // The node handles one packet after the other. Once it has taken this one, it has handled all before.
         await SendAsAStrangerAsync(first.Server.ClusterAddress);

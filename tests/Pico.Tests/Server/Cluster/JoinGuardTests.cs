@@ -96,7 +96,7 @@ public sealed class JoinGuardTests : IDisposable
             guard.Admits(IPAddress.Parse($"::ffff:203.0.113.{i}"));
         var told = Assert.Single(_log.Messages);
         Assert.Equal(LogLevel.Warning, told.Level);
-        Assert.Contains("talk to 203.0.113.0 on", told.Message, StringComparison.Ordinal);
+        Assert.Contains("Rejected 203.0.113.0 on", told.Message, StringComparison.Ordinal);
         Assert.Contains("pico server --cluster.key-files gossip.key", told.Message, StringComparison.Ordinal);
 
         _time.Advance(TimeSpan.FromMinutes(1));

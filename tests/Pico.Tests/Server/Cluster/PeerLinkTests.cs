@@ -322,7 +322,7 @@ public sealed class PeerLinkTests : IAsyncDisposable
         c.Observer.OnMemberDown(d.Member, MemberDownReason.Left);
         running.Stream!.Abort(StreamError.Cancelled);
 
-        string[] ends = ["ended: closed by this server. the link is no longer needed", "ended: closed by the other server. the link is no longer needed"];
+        string[] ends = ["ended (closed by this server): the link is no longer needed", "ended (closed by the other server): the link is no longer needed"];
         await Eventually.TrueAsync(() => ends.All(end => log.Messages.Any(m => m.Message.EndsWith(end, StringComparison.Ordinal))));
     }
 

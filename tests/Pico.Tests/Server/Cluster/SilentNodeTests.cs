@@ -44,7 +44,7 @@ public sealed class SilentNodeTests
 
         var cut = await Assert.ThrowsAsync<StreamException>(() => stream.ReadAsync(new byte[1], TestContext.Current.CancellationToken).AsTask());
         Assert.Equal(StreamError.PathLost, cut.Error); // no rule is known to refuse this client, so it is no withdrawal
-        await log.WaitForAsync("Ended 1 open streams to db: its access rule was tightened, and the client's server is not responding", Patience);
+        await log.WaitForAsync("Closed 1 open streams to db: its access rule was tightened, and the client's server is not responding", Patience);
 
         void Change(string settings)
         {

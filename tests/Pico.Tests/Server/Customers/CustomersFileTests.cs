@@ -114,7 +114,7 @@ public sealed class CustomersFileTests : IDisposable
         Replace("kind: [", clock);
         await Eventually.TrueAsync(() => book.FileError is not null);
         Assert.Equal(2, book.List.All.Count);
-        await _log.WaitForAsync("stays as it was: line ", TimeSpan.FromSeconds(60));
+        await _log.WaitForAsync("keep their previous values: line ", TimeSpan.FromSeconds(60));
 
         Replace(Acme.Replace("sha256", "sha", StringComparison.Ordinal), clock);
         await _log.WaitForAsync("line 1, customer acme", TimeSpan.FromSeconds(60));

@@ -23,12 +23,12 @@ public sealed class OpenStreamsTests
         var stream = await OpenAsync(client, "db");
 
         claims.Declare("db", "access=nobody");
-        await log.WaitForAsync("Judged 1 open streams", Patience);
+        await log.WaitForAsync("Rechecked access for 1 open streams", Patience);
         await stream.EchoAsync();
         claims.Declare("db", "access=192.0.2.0/24");
 
         await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(new byte[1], Stop).AsTask());
-        await log.WaitForAsync("Ended 1 open streams to db: its access rule does not allow the client's address", Patience);
+        await log.WaitForAsync("Closed 1 open streams to db: its access rule does not allow the client's address", Patience);
     }
 
     [Fact(Timeout = 120_000)]
@@ -69,7 +69,7 @@ public sealed class OpenStreamsTests
 
         customers.Change("c0", record => record with { Endpoints = [] });
 
-        await log.WaitForAsync($"Judged {Each} open streams again, after a change to 1 endpoints", Patience);
+        await log.WaitForAsync($"Rechecked access for {Each} open streams after a change to 1 endpoints", Patience);
         foreach (var stream in streams[..Each])
             await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(new byte[1], Stop).AsTask());
         await Task.WhenAll(streams[Each..].Select(stream => stream.EchoAsync()));

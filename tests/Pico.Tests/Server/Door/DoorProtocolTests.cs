@@ -135,7 +135,7 @@ public sealed class DoorProtocolTests
         await using var inClear = await scene.DialAsync();
         await inClear.SendAsync(Greeting);
         Assert.Equal("\u0005\u00FF", await inClear.ReadToEndAsync());
-        await scene.Log.WaitForAsync("sent SOCKS5 in clear to the proxy port", DoorScene.Patience);
+        await scene.Log.WaitForAsync("sent unencrypted SOCKS5 to the proxy port", DoorScene.Patience);
         Assert.Equal(("400", 0), (await scene.AskAsync(Connect, "acme-net", token), scene.Served));
 
         foreach (var (protocol, password) in new[] { (Socks, token), (Connect, token), (Socks, "wrong"), (Connect, "wrong") })

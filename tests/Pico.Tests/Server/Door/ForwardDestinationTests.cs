@@ -35,7 +35,7 @@ public sealed class ForwardDestinationTests
 
         await log.WaitForAsync("to acme-net/127.0.0.1:1: No agent of 'acme-net' could connect to the destination: it is not allowed", DoorScene.Patience);
         await log.WaitForAsync("to globex-net: endpoint_not_permitted", DoorScene.Patience);
-        Assert.DoesNotContain(log.Messages, line => line.Message.Contains("work again", StringComparison.Ordinal));
+        Assert.DoesNotContain(log.Messages, line => line.Message.Contains("succeeding again", StringComparison.Ordinal));
         var lines = await scene.LinesAsync(3);
         Assert.Contains("\"destination\":\"127.0.0.1:1\"", lines[0], StringComparison.Ordinal);
         Assert.Contains($"\"destination\":\"{scene.Service}\"", lines[2], StringComparison.Ordinal);

@@ -104,10 +104,10 @@ public sealed class ForwardToAllTests : IAsyncDisposable
         await slow.EchoAsync();
 
         Assert.Equal("502 full", await AskAsync("GET", "db"));
-        Assert.DoesNotContain("work again", _log.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("succeeding again", _log.ToString(), StringComparison.Ordinal);
         server.AutoAccept = true;
         await using var later = await OpenAsync(address, greeting: "");
-        await _log.WaitForAsync("work again", DoorScene.Patience);
+        await _log.WaitForAsync("succeeding again", DoorScene.Patience);
         Assert.Equal("200 ok", await AskAsync("GET", "db"));
     }
 

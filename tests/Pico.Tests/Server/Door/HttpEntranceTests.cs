@@ -168,7 +168,7 @@ public sealed class HttpEntranceTests : IAsyncDisposable
 
         Assert.EndsWith("wiki", await client.ReadToEndAsync(), StringComparison.Ordinal);
         await stopping; // a pool does not close its side
-        await scene.Log.WaitForAsync("everything was finished", DoorScene.Patience);
+        await scene.Log.WaitForAsync("all work finished", DoorScene.Patience);
     }
 
     [Theory(Timeout = 120_000)]

@@ -236,7 +236,7 @@ public sealed class OrdinaryProxyTests : IDisposable
         await Assert.ThrowsAsync<HttpRequestException>(() => client.GetAsync("https://wiki.corp/", Stop));
 
         Assert.Matches("\"endpoint\":\"acme-net\".*\"error\":\"protocol_mismatch\"", Assert.Single(await scene.LinesAsync(1)));
-        await scene.Log.WaitForAsync("Let it ask for an http:// URL", DoorScene.Patience);
+        await scene.Log.WaitForAsync("The client must use an http:// URL", DoorScene.Patience);
     }
 
     public void Dispose() => _service.Dispose();

@@ -106,7 +106,7 @@ public sealed class PlainRequestTests
         Assert.Equal("200 wiki", await AskAsync(client, "ACME-net", good, "http://other.corp/"));
         Assert.Equal("400 bad_request", await AskAsync(client, "acme-net", good, "https://other.corp/"));
         Assert.Equal("407 token_expired ann", Fields((await scene.LinesAsync(1))[0], "status", "error", "subject"));
-        await scene.Log.WaitForAsync("The door refused a plain request", DoorScene.Patience);
+        await scene.Log.WaitForAsync("proxy refused a plain HTTP request", DoorScene.Patience);
     }
 
     [Theory(Timeout = 120_000)]

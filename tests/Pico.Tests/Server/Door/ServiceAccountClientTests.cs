@@ -187,7 +187,7 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
         await Assert.ThrowsAnyAsync<Exception>(() => OpenAsync(way, Token("jobs/sync")));
         await other.WriteAsync("still"u8.ToArray(), Stop);
         await other.ExpectAsync("still");
-        Assert.DoesNotContain(_scene.Log.Messages, line => line.Message.Contains("keeps nobody out", StringComparison.Ordinal));
+        Assert.DoesNotContain(_scene.Log.Messages, line => line.Message.Contains("revocation list has no effect", StringComparison.Ordinal));
     }
 
     [Fact(Timeout = 120_000)]

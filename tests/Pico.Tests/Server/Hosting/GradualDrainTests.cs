@@ -98,7 +98,7 @@ public sealed class GradualDrainTests
 
         await client.EchoAsync();
         Assert.Equal("moved", (await scene.FirstLineAsync(clientsNode)).Error);
-        await scene.Log.WaitForAsync("everything was finished. It cut 0 sessions", TimeSpan.FromSeconds(30));
+        await scene.Log.WaitForAsync("all work finished. Long-lived connections closed: 0 active", TimeSpan.FromSeconds(30));
     }
 
     private static async Task<List<TestAgent>> ConnectAsync(TestServer server, int count)

@@ -78,7 +78,7 @@ public sealed class LingerTests : IDisposable
         busySocket.Close();
 
         await stopping;
-        AssertStopped("only idle sessions were left", inUse: 0, idle: 2);
+        AssertStopped("only idle connections remained", inUse: 0, idle: 2);
     }
 
     [Fact(Timeout = 120_000)]
@@ -112,7 +112,7 @@ public sealed class LingerTests : IDisposable
 
         await stopping;
         await WhenEndedAsync(session);
-        Assert.Contains(_log.Messages, entry => entry.Message.EndsWith("access is withdrawn: its watch has failed.", StringComparison.Ordinal));
+        Assert.Contains(_log.Messages, entry => entry.Message.EndsWith("revoked access: its watch has failed", StringComparison.Ordinal));
         AssertStopped("unfinished work was aborted", inUse: 1, idle: 0);
     }
 
@@ -190,7 +190,7 @@ public sealed class LingerTests : IDisposable
 
         await server.Server.StopAsync(TestContext.Current.CancellationToken);
 
-        AssertStopped("everything was finished", inUse: 0, idle: 0);
+        AssertStopped("all work finished", inUse: 0, idle: 0);
     }
 
     [Fact(Timeout = 120_000)]

@@ -19,9 +19,9 @@ public sealed class LegWaitTests
 
         scene.ForAgents.Target = null;
         scene.ForAgents.Cut();
-        await scene.Log.WaitForAsync("wait for another way to their agent", Patience);
+        await scene.Log.WaitForAsync("waiting for a new route to their agent", Patience);
         // The tries are at least a quarter of a second apart, so these take longer than the agent would wait for a forwarder.
-        await Eventually.TrueAsync(() => scene.Log.Messages.Count(static line => line.Message.Contains("no new leg", StringComparison.Ordinal)) > 22);
+        await Eventually.TrueAsync(() => scene.Log.Messages.Count(static line => line.Message.Contains("to acme-db has not resumed yet", StringComparison.Ordinal)) > 22);
         scene.ForAgents.Target = scene.Nodes[0].Server.UpstreamAddress;
 
         await client.EchoAsync();
@@ -76,7 +76,7 @@ public sealed class LegWaitTests
             await scene.WriteUnadoptedSecretAsync(next);
         }
 
-        await scene.Log.WaitForAsync(isAdopted ? "now uses the new token" : "goes on through", Patience);
+        await scene.Log.WaitForAsync(isAdopted ? "now uses the new token" : "resumed through", Patience);
         scene.Change(record => record with { Credentials = [new(CustomerSecret.Hash(next))] });
 
         await scene.Nodes[0].StatusAsync(status => status.Tunnels.Count == (isAdopted ? 1 : 0));
@@ -100,7 +100,7 @@ public sealed class LegWaitTests
 
         scene.ForAgents.Target = scene.Nodes[LegScene.Spare].Server.UpstreamAddress;
 
-        await scene.Log.WaitForAsync("goes on through", Patience);
+        await scene.Log.WaitForAsync("resumed through", Patience);
         await client.EchoAsync();
     }
 
@@ -165,7 +165,7 @@ public sealed class LegWaitTests
 
         client.Socket.Close(timeout: 0);
 
-        await scene.Log.WaitForAsync("has no new leg yet", TimeSpan.FromSeconds(20));
+        await scene.Log.WaitForAsync("to acme-db has not resumed yet", TimeSpan.FromSeconds(20));
         await Eventually.TrueAsync(() => scene.Ended == scene.Served);
         using var metrics = await scene.Nodes[LegScene.Spare].AdminAsync("/metrics");
         Assert.DoesNotMatch("""pico_session_resumes_total\{[^}]*\} [1-9]""", await metrics.Content.ReadAsStringAsync(Stop));
@@ -177,7 +177,7 @@ public sealed class LegWaitTests
         await using var scene = await LegScene.StartAsync(clientsNode: 1, "{name: db, public: true}", configure: o => o.GracePeriod = TimeSpan.FromSeconds(4));
         // The nodes' date stands still, and they tolerate half a minute.
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Jwt(hours: 0)));
-        await scene.Log.WaitForAsync("end with their server", Patience);
+        await scene.Log.WaitForAsync("will close if their server stops", Patience);
 
         scene.Date.Advance(TimeSpan.FromSeconds(31));
         await scene.DrainAsync(1);

@@ -24,7 +24,7 @@ public sealed class SurvivalTests
         await client.EchoAsync();
         Assert.Equal((id, "moved"), await scene.FirstLineAsync(clientsNode));
         Assert.Equal(id, Assert.Single(await scene.ConnectionsAsync(LegScene.Spare)).Session);
-        await scene.Log.WaitForAsync("everything was finished. It cut 0 sessions", TimeSpan.FromSeconds(30));
+        await scene.Log.WaitForAsync("all work finished. Long-lived connections closed: 0 active", TimeSpan.FromSeconds(30));
         await EndInOrderAsync(client);
         Assert.Equal(served, scene.Served);
         var lastNode = drained == clientsNode ? LegScene.Spare : clientsNode;
@@ -46,7 +46,7 @@ public sealed class SurvivalTests
 
         await client.EchoAsync();
         if (lost == clientsNode)
-            await scene.Log.WaitForAsync("wait for another way to their agent", TimeSpan.FromSeconds(30));
+            await scene.Log.WaitForAsync("waiting for a new route to their agent", TimeSpan.FromSeconds(30));
         await EndInOrderAsync(client);
         Assert.Equal(served, scene.Served);
         if (lost != clientsNode)
@@ -90,7 +90,7 @@ public sealed class SurvivalTests
         scene.ForAgents.Target = null;
         scene.ForAgents.Cut();
         await scene.LoseAsync(0);
-        await scene.Log.WaitForAsync("has no new leg yet", TimeSpan.FromSeconds(30));
+        await scene.Log.WaitForAsync("to acme-db has not resumed yet", TimeSpan.FromSeconds(30));
 
         scene.ResetAtService(served);
         scene.ForAgents.Target = scene.Nodes[LegScene.Spare].Server.UpstreamAddress;

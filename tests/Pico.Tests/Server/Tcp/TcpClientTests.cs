@@ -104,7 +104,7 @@ public sealed class TcpClientTests
         }
 
         await server.PortsAsync(page => page.Items is [{ Connections: 0 }]);
-        var warnings = log.Messages.Where(m => m.Level == LogLevel.Warning && m.Message.Contains("without a byte", StringComparison.Ordinal)).ToArray();
+        var warnings = log.Messages.Where(m => m.Level == LogLevel.Warning && m.Message.Contains("without sending data", StringComparison.Ordinal)).ToArray();
         Assert.Equal(service is null ? 0 : 1, warnings.Length);
         Assert.All(warnings, m => Assert.Contains($"its service is {service}", m.Message, StringComparison.Ordinal));
     }
@@ -133,7 +133,7 @@ public sealed class TcpClientTests
             await stream.Input.CopyToAsync(Stream.Null, Stop);
         }
 
-        await log.WaitForAsync("Clients connect to net/db:3306 and leave without a byte", TimeSpan.FromSeconds(60));
-        Assert.Single(log.Messages, m => m.Message.Contains("without a byte", StringComparison.Ordinal));
+        await log.WaitForAsync("Clients are connecting to net/db:3306 and disconnecting without sending data", TimeSpan.FromSeconds(60));
+        Assert.Single(log.Messages, m => m.Message.Contains("without sending data", StringComparison.Ordinal));
     }
 }

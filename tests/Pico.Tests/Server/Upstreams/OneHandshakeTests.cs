@@ -180,7 +180,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
 
         Move(balancer, last);
 
-        await _log.WaitForAsync("No tunnel: ", Patience);
+        await _log.WaitForAsync("Tunnel connection failed; ", Patience);
         Assert.Empty((await last.StatusAsync()).Tunnels);
     }
 

@@ -142,7 +142,7 @@ public sealed class TunnelAcceptorTests
 
         await agent.Tunnel.CloseAsync(TunnelError.None, "it stops");
 
-        await log.WaitForAsync("ended: closed by the agent.", TimeSpan.FromSeconds(30));
+        await log.WaitForAsync("ended (closed by the agent): it stops", TimeSpan.FromSeconds(30));
         await Eventually.TrueAsync(async () =>
         {
             using var events = await server.AdminAsync("/events");

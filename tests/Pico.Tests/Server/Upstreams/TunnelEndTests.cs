@@ -46,7 +46,7 @@ public sealed class TunnelEndTests
 
         await agent.Tunnel.CloseAsync(reason, "on purpose");
 
-        await log.WaitForAsync($"ended: {reason}. on purpose", Patience);
+        await log.WaitForAsync($"ended ({reason}): on purpose", Patience);
         Assert.DoesNotContain(log.Messages, m => m.Message.Contains("is broken", StringComparison.Ordinal));
     }
 }

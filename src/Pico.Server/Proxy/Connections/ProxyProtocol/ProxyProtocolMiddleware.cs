@@ -64,6 +64,6 @@ internal sealed partial class ProxyProtocolMiddleware(
         };
     }
 
-    [LoggerMessage(2100, LogLevel.Debug, "Connection {ConnectionId} from {RemoteEndPoint} has no PROXY protocol header: {Reason}.")]
+    [LoggerMessage(2100, LogLevel.Debug, "Connection {ConnectionId} from {RemoteEndPoint} has no PROXY protocol header: {Reason}")]
     private partial void LogNoHeader(string connectionId, EndPoint? remoteEndPoint, string reason);
 }

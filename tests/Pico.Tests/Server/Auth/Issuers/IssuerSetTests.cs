@@ -62,7 +62,7 @@ public sealed class IssuerSetTests : IDisposable
 
         Assert.Equal(["eu-shop"], token.Endpoints.Items);
         Assert.False(token.Endpoints.Name("eu-shop"));
-        Assert.Equal(2, _log.Messages.Count(logged => logged.Message.Contains("no namespace can be called", StringComparison.Ordinal)));
+        Assert.Equal(2, _log.Messages.Count(logged => logged.Message.Contains("is not a valid namespace name", StringComparison.Ordinal)));
     }
 
     [Fact]

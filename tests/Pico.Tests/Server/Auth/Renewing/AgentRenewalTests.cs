@@ -64,7 +64,7 @@ public sealed class AgentRenewalTests : IAsyncDisposable
         await RenewAsync(_scene.Mint(hours: 2));
         await WriteAsync(_scene.Mint("'sub':'shop'"));
 
-        await LoggedAsync("waits for a server with room");
+        await LoggedAsync("until a server has capacity");
         Assert.Same(session, Assert.Single(Sessions));
         Assert.False(session.IsOutdated);
     }
@@ -109,7 +109,7 @@ public sealed class AgentRenewalTests : IAsyncDisposable
 
         await AssertReplacesAsync(_scene.Mint("'sub':'shop'", hours: 9));
 
-        await LoggedAsync("closes when that expires: the new token permits different endpoints");
+        await LoggedAsync("will close when that token expires: the new token permits different endpoints");
     }
 
     [Theory(Timeout = Patience)]

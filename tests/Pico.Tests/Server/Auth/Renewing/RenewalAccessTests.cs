@@ -148,7 +148,7 @@ public sealed class RenewalAccessTests
 
         scene.Revoke($"old\n{FingerprintOf(first)}");
         Assert.Contains("was revoked", await RenewAsync(agent, first), StringComparison.Ordinal);
-        Assert.Contains("was refused (Revoked)", $"{scene.Log}", StringComparison.Ordinal);
+        Assert.Contains("was refused (Revoked;", $"{scene.Log}", StringComparison.Ordinal);
         await client.EchoAsync();
         scene.Revoke(line ?? FingerprintOf(renewed));
 

@@ -93,7 +93,7 @@ public sealed class SentChainTests : IDisposable
 
         using var port = Start();
 
-        var said = _log.Messages.Where(line => line.Message.Contains("no certificate of the issuer CN=issuing", StringComparison.Ordinal));
+        var said = _log.Messages.Where(line => line.Message.Contains("the certificate of the issuer CN=issuing", StringComparison.Ordinal));
         Assert.Equal(level, said.Select(line => (LogLevel?)line.Level).SingleOrDefault());
     }
 
