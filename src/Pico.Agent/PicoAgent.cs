@@ -22,8 +22,8 @@ public sealed partial class PicoAgent : IAsyncDisposable
     internal const string TunnelPath = "/pico/v1/tunnel";
 
     private const string DrainingMessage =
-        "Draining: open streams have {Seconds} s to finish if another agent takes over. Otherwise, only HTTP requests get that long: "
-        + "TCP connections, WebSockets and event streams, including new ones, can be closed {AloneSeconds} s from now";
+        "Draining: open streams have {Seconds} s to finish if another agent takes over. Otherwise, that grace period applies only to HTTP requests, and "
+        + "TCP connections, WebSockets and event streams (including new ones) may be closed in {AloneSeconds} s";
 
     /// <summary>
     /// How long a drained agent waits for a stop signal before it exits, so that its supervisor can restart it.

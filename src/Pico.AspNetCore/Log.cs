@@ -28,7 +28,7 @@ internal static partial class Log
     public static partial void TunnelSkipsServerLogin(ILogger logger);
 
     [LoggerMessage(4006, LogLevel.Warning,
-        "The configuration key {Key} restricts nothing, because it is outside the Pico section. "
+        "The configuration key {Key} does not restrict access, because it is outside the Pico section. "
         + "Use the form Pico:PathPrefixes, or PICO__PATHPREFIXES (two underscores) for an environment variable")]
     public static partial void StrayKey(ILogger logger, string key);
 

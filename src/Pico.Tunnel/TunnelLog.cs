@@ -6,10 +6,10 @@ namespace Pico.Tunnel;
 /// <summary>What tunnels log. Event IDs 1000 to 1099.</summary>
 internal static partial class TunnelLog
 {
-    [LoggerMessage(1000, LogLevel.Debug, "Tunnel with {Peer} ({Address}) ended: {Error}: {Reason}")]
+    [LoggerMessage(1000, LogLevel.Debug, "Tunnel with {Peer} ({Address}) ended (code {Error}): {Reason}")]
     public static partial void TunnelEnded(ILogger logger, string peer, string address, TunnelError error, string reason);
 
-    [LoggerMessage(1001, LogLevel.Warning, "Tunnel with {Peer} ({Address}) is broken; closing it: {Error}: {Reason}")]
+    [LoggerMessage(1001, LogLevel.Warning, "Tunnel with {Peer} ({Address}) is broken (code {Error}); closing it: {Reason}")]
     public static partial void TunnelBroken(ILogger logger, string peer, string address, TunnelError error, string reason);
 
     [LoggerMessage(1002, LogLevel.Error, "Tunnel with {Peer} ({Address}): a handler failed; closing the tunnel")]

@@ -55,7 +55,7 @@ internal sealed partial class ExpiryWarning(Func<Task<Credential?>> read, Func<i
     }
 
     [LoggerMessage(3629, LogLevel.Warning,
-        "The token expires at {Expires:u}. After that, the open connections ({Count}) will close if their server stops. "
-        + "Write a new token to the file given by --token-file")]
+        "The token expires at {Expires:u}. After that, the open connections ({Count}) will be dropped if their server stops. "
+        + "Write a new token to the file specified by --token-file")]
     private partial void LogExpires(DateTimeOffset expires, int count);
 }

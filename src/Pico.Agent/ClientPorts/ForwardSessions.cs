@@ -134,7 +134,7 @@ internal sealed partial class ForwardSessions : IDisposable
 
     [LoggerMessage(3637, LogLevel.Warning,
         "The new token has a different subject or issuer ('{Subject}', previously '{Former}'). "
-        + "The open connections ({Count}) will close if their server stops, such as in a rolling update. "
+        + "The open connections ({Count}) will be dropped if their server stops, such as in a rolling update. "
         + "Reopen them, or renew tokens with the same sub and iss")]
     private partial void LogOtherSubject(string subject, string former, int count);
 

@@ -311,7 +311,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
     [LoggerMessage(3604, LogLevel.Debug, "A local connection failed: {Reason}")]
     private partial void LogBroken(string reason);
 
-    [LoggerMessage(3628, LogLevel.Warning, "Resetting the open connections ({Count}), which did not finish within the grace period of {Seconds} s")]
+    [LoggerMessage(3628, LogLevel.Warning, "Resetting the connections ({Count}) that are still open after the {Seconds} s grace period")]
     private partial void LogUnfinished(int count, double seconds);
 
     [LoggerMessage(3605, LogLevel.Information, "Connections to {Endpoint} are succeeding again")]

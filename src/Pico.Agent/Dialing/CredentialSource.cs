@@ -149,7 +149,8 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     [LoggerMessage(3111, LogLevel.Information, "{File} has a new token (expires {Expires:u}); replacing the tunnels that cannot switch to it")]
     private partial void LogReplaced(string file, DateTimeOffset? expires);
 
-    [LoggerMessage(3112, LogLevel.Warning, "The token in {File} expires at {Expires:u} and has not been renewed; the server closes the tunnels when it expires")]
+    [LoggerMessage(3112, LogLevel.Warning,
+        "The token in {File} expires at {Expires:u} and has not been renewed; the server will close the tunnels when it expires")]
     private partial void LogExpires(string file, DateTimeOffset expires);
 
     [LoggerMessage(3113, LogLevel.Error, "Cannot read the token. Existing tunnels stay open, but new ones cannot be opened: {Reason}")]

@@ -78,7 +78,7 @@ internal static class UpgradeRefusal
         var advice = answer.Status switch
         {
             "401" or "407" => "it requires its own login, so exempt Pico's paths from that login",
-            "403" => "ask its operator to allow WebSockets from this machine",
+            "403" => "ask its operator to allow WebSockets from this host",
             "400" when server.Scheme == "ws" => "if this port uses TLS, use wss://; otherwise configure that device to allow WebSockets",
             "502" or "503" or "504" => "it cannot reach any server",
             _ => "it must forward WebSockets to the server",

@@ -223,10 +223,10 @@ internal sealed partial class StreamForwarder(
         _connects.Dispose();
     }
 
-    [LoggerMessage(3201, LogLevel.Warning, "The service of {Endpoint} cannot be reached, so its requests are refused (logged at most once a minute): {Reason}")]
+    [LoggerMessage(3201, LogLevel.Warning, "Cannot reach the service for {Endpoint}, so requests to it are refused (logged at most once a minute): {Reason}")]
     private partial void LogRefused(EndpointSpec endpoint, string reason);
 
-    [LoggerMessage(3202, LogLevel.Debug, "A connection to the service of {Endpoint} failed: {Reason}")]
+    [LoggerMessage(3202, LogLevel.Debug, "A connection to the service for {Endpoint} failed: {Reason}")]
     private partial void LogBroken(EndpointSpec endpoint, string reason);
 
     [LoggerMessage(3203, LogLevel.Error, "Internal error while forwarding to {Endpoint}")]

@@ -96,9 +96,9 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
             LogNotReached(endpoint.Spec, failure);
     }
 
-    [LoggerMessage(3411, LogLevel.Warning, "Cannot connect to the service of {Endpoint}. Start the service, or correct its address. Cause: {Reason}")]
+    [LoggerMessage(3411, LogLevel.Warning, "Cannot connect to the service for {Endpoint}. Start the service, or correct its address. Cause: {Reason}")]
     private partial void LogNotReached(EndpointSpec endpoint, string reason);
 
-    [LoggerMessage(3412, LogLevel.Information, "The service of {Endpoint} is now accepting connections")]
+    [LoggerMessage(3412, LogLevel.Information, "The service for {Endpoint} is now accepting connections")]
     private partial void LogReached(EndpointSpec endpoint);
 }

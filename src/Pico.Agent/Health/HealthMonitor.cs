@@ -85,9 +85,9 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
             LogUnhealthy(endpoint.Spec, failure!);
     }
 
-    [LoggerMessage(3401, LogLevel.Information, "The service of {Endpoint} is healthy")]
+    [LoggerMessage(3401, LogLevel.Information, "The service for {Endpoint} is healthy")]
     private partial void LogHealthy(EndpointSpec endpoint);
 
-    [LoggerMessage(3402, LogLevel.Warning, "The service of {Endpoint} is unhealthy and gets no traffic until it recovers: {Reason}")]
+    [LoggerMessage(3402, LogLevel.Warning, "The service for {Endpoint} is unhealthy and will receive no traffic until it recovers: {Reason}")]
     private partial void LogUnhealthy(EndpointSpec endpoint, string reason);
 }

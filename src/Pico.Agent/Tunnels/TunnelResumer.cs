@@ -208,7 +208,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     {
         await ((Task)tunnel.Completion).WaitAsync(delay, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_isRelayed && !tunnel.Completion.IsCompleted)
-            _displaced.TrySetResult(new TunnelEnd(TunnelError.None, "it was resumed through another server"));
+            _displaced.TrySetResult(new TunnelEnd(TunnelError.None, "it has been relayed through another server since it resumed"));
     }
 
     /// <summary>Dials and returns a new connection, or null if the old connection has recovered meanwhile.</summary>

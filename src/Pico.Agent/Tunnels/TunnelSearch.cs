@@ -103,7 +103,7 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
         _hasMissedHome = true;
     }
 
-    [LoggerMessage(3317, LogLevel.Debug, "Still no other server is available: {Reason}")]
+    [LoggerMessage(3317, LogLevel.Debug, "No other server is available yet: {Reason}")]
     private partial void LogNotFound(string reason);
 
     [LoggerMessage(3319, LogLevel.Warning, "A tunnel is using a fallback server until its preferred server is available again: {Reason}")]

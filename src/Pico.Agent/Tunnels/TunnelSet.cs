@@ -252,6 +252,6 @@ internal sealed partial class TunnelSet(
     [LoggerMessage(3322, LogLevel.Information, "Tunnel to server {Node} closed (code {Error}): {Reason}")]
     private partial void LogEnded(string node, TunnelError error, string reason);
 
-    [LoggerMessage(3323, LogLevel.Warning, "Aborted the streams ({Count}) on the tunnel to server {Node} that did not finish in time")]
+    [LoggerMessage(3323, LogLevel.Warning, "Aborted the streams ({Count}) that did not finish in time on the tunnel to server {Node}")]
     private partial void LogCut(string node, int count);
 }

@@ -152,6 +152,6 @@ internal sealed partial class AgentChecker(ClusterView view, TimeProvider time, 
         }
     }
 
-    [LoggerMessage(6551, LogLevel.Debug, "The agent of pod {Pod} is not responding: {Reason}")]
+    [LoggerMessage(6551, LogLevel.Debug, "The agent in pod {Pod} is not responding: {Reason}")]
     private partial void LogSilent(ObjectKey pod, string reason);
 }

@@ -195,6 +195,6 @@ public sealed partial class EndpointClaims
         return endpoint;
     }
 
-    [LoggerMessage(6611, LogLevel.Warning, "The PicoEndpoint CustomResourceDefinition is not installed, so no namespace claims any endpoint")]
+    [LoggerMessage(6611, LogLevel.Warning, "The PicoEndpoint CustomResourceDefinition is not installed, so namespaces cannot claim endpoints")]
     private partial void LogNoResource();
 }

@@ -170,7 +170,8 @@ public sealed partial class ServerPods
     [LoggerMessage(6601, LogLevel.Warning, "Cannot read the servers' Service {Service} from the Kubernetes API; will retry: {Reason}")]
     private partial void LogNoService(string service, string reason);
 
-    [LoggerMessage(6602, LogLevel.Information, "Cannot read the zone of Kubernetes node {Node} (needs the verb get on nodes), so its pods have no zone: {Reason}")]
+    [LoggerMessage(6602, LogLevel.Information,
+        "Cannot read the zone of Kubernetes node {Node} (requires permission to get nodes), so its pods have no zone: {Reason}")]
     private partial void LogNoZone(string node, string reason);
 
     [LoggerMessage(6603, LogLevel.Information, "Cannot check whether pod {Pod} still exists; assuming that it does: {Reason}")]

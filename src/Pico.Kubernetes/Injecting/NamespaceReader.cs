@@ -42,6 +42,6 @@ internal sealed partial class NamespaceReader(KubeClient client, TimeProvider ti
         }
     }
 
-    [LoggerMessage(6314, LogLevel.Warning, "Cannot list the {Kind} of namespace {Namespace}, so the agent's resources are not adjusted to them: {Reason}")]
+    [LoggerMessage(6314, LogLevel.Warning, "Cannot list {Kind} in namespace {Namespace}, so sidecar injection does not take them into account: {Reason}")]
     private partial void LogUnread(string kind, string @namespace, string reason);
 }

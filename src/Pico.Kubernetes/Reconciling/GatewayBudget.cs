@@ -65,6 +65,7 @@ internal sealed partial class GatewayBudget(KubeClient client, ILogger logger)
         },
     };
 
-    [LoggerMessage(6523, LogLevel.Warning, "The agents of {Deployment} have no PodDisruptionBudget, so a drain can evict all of them at once: {Reason}")]
+    [LoggerMessage(6523, LogLevel.Warning,
+        "The agent Deployment {Deployment} has no PodDisruptionBudget, so a node drain can evict all its pods at once: {Reason}")]
     private partial void LogRefused(ObjectKey deployment, string reason);
 }

@@ -41,6 +41,7 @@ internal sealed partial class GossipKeyMaker(KubeClient client, ControllerOption
     [LoggerMessage(6561, LogLevel.Information, "Generated the gossip key in the Secret {Secret}")]
     private partial void LogMade(string secret);
 
-    [LoggerMessage(6562, LogLevel.Warning, "Cannot create the Secret {Secret} for the gossip key; servers cannot start without it: {Reason}")]
+    [LoggerMessage(6562, LogLevel.Warning,
+        "Cannot create the Secret {Secret} for the gossip key; will retry. If it does not already exist, the servers will wait for it. Cause: {Reason}")]
     private partial void LogFailed(string secret, string reason);
 }

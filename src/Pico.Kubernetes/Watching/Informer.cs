@@ -149,7 +149,7 @@ internal sealed partial class Informer<T, TItem>(
             if (_failures > 0)
                 LogFailedAgain(type.Plural, e.Message);
             else if (e is KubeApiException { IsForbidden: true })
-                LogForbidden(type.Plural, query.Namespace is { } one ? $"in the namespace {one}" : "in the whole cluster", e.Message);
+                LogForbidden(type.Plural, query.Namespace is { } one ? $"in the namespace {one}" : "cluster-wide", e.Message);
             else
                 LogFailed(type.Plural, e.Message);
             if (++_failures >= FailuresBeforeListing)
@@ -202,6 +202,7 @@ internal sealed partial class Informer<T, TItem>(
     [LoggerMessage(6104, LogLevel.Debug, "The resource version of {Resource} has expired; listing them again")]
     private partial void LogExpired(string resource);
 
-    [LoggerMessage(6105, LogLevel.Warning, "Watching {Resource} is not permitted: it needs the verbs list and watch {Where}. Keeping the cached state and retrying: {Reason}")]
+    [LoggerMessage(6105, LogLevel.Warning,
+        "Cannot watch {Resource}: list and watch permissions are required {Where}. Keeping the cached state and retrying: {Reason}")]
     private partial void LogForbidden(string resource, string where, string reason);
 }

@@ -16,8 +16,9 @@ internal static partial class AuthLog
     [LoggerMessage(2702, LogLevel.Warning, "{Source}: {Skipped}")]
     public static partial void KeySkipped(ILogger logger, string source, string skipped);
 
-    [LoggerMessage(2703, LogLevel.Warning, "The upstream port requires no token: anyone who can reach it can register any endpoint and take other agents' traffic. Set a key or an "
-        + "issuer in --upstream.auth.*; see docs/security.md.")]
+    [LoggerMessage(2703, LogLevel.Warning,
+        "The upstream port does not require a token: anyone who can reach it can register any endpoint and intercept other agents' traffic. "
+        + "Set a key or an issuer in --upstream.auth.*; see docs/security.md.")]
     public static partial void NoAgentKeys(ILogger logger);
 
     [LoggerMessage(2705, LogLevel.Warning, "A token for the audience '{Audience}' is accepted although --{Option} is '{Expected}'. They differ by a trailing slash; use the same value in the issuer and the option")]

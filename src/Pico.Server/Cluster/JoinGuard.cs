@@ -106,7 +106,7 @@ internal sealed partial class JoinGuard
     private partial void LogJoined(string node, IPEndPoint address);
 
     [LoggerMessage(2695, LogLevel.Warning,
-        "Rejected {Address} on the gossip port: without a gossip key, {Rule}. If that server is yours, create a key: "
+        "Rejected {Address} on the gossip port: without a gossip key, {Rule}. If the rejected server is yours, create a key: "
         + "openssl rand -base64 32 > gossip.key; then start every server with it: pico server --cluster.key-files gossip.key")]
     private partial void LogRefused(IPAddress address, string rule);
 }

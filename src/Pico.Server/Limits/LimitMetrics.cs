@@ -40,6 +40,6 @@ internal sealed partial class LimitMetrics
             yield return new Measurement<long>(Volatile.Read(ref _hits[i]), new KeyValuePair<string, object?>("limit", LimitNames.Of((Limit)i)));
     }
 
-    [LoggerMessage(2501, LogLevel.Warning, "The limit {Limit} was reached by {Who}; {Hits} refusals so far.")]
+    [LoggerMessage(2501, LogLevel.Warning, "The limit {Limit} was reached by {Who}. Refusals so far: {Hits}.")]
     private partial void LogHit(string limit, string who, long hits);
 }

@@ -183,7 +183,7 @@ internal sealed partial class PortTls : IDisposable
     [LoggerMessage(2021, LogLevel.Information, "{Port}: reloaded the TLS files: {Subject}, valid until {NotAfter:u}.")]
     private partial void LogTaken(string port, string subject, DateTimeOffset notAfter);
 
-    [LoggerMessage(2022, LogLevel.Warning, "{Port}: the files have changed but cannot be used; keeping the previous ones: {Reason}")]
+    [LoggerMessage(2022, LogLevel.Warning, "{Port}: the TLS files have changed but cannot be used; keeping the previous ones: {Reason}")]
     private partial void LogNotTaken(string port, string reason);
 
     [LoggerMessage(2023, LogLevel.Warning, "{Port}: the certificate {Subject} {State}; it is valid from {NotBefore:u} until {NotAfter:u}.")]
@@ -192,7 +192,7 @@ internal sealed partial class PortTls : IDisposable
     [LoggerMessage(2025, LogLevel.Error, "{Port}: '{File}' no longer contains a CA certificate; all client certificates are refused until it does.")]
     private partial void LogNoAuthority(string port, string file);
 
-    [LoggerMessage(EventId = 2024, Message = "{Port}: refused {Client} (refusals so far: {Count}): {Reason}")]
+    [LoggerMessage(EventId = 2024, Message = "{Port}: refused {Client} ({Count} refused so far): {Reason}")]
     private partial void LogRefused(LogLevel level, string port, EndPoint? client, string reason, long count);
 
     [LoggerMessage(2026, LogLevel.Warning, "{Port}: {Reason}")]

@@ -221,7 +221,8 @@ internal sealed partial class AgentTunnelHandler(
     [LoggerMessage(2301, LogLevel.Information, "Agent {Agent} ({AgentId}) registered {Endpoint} ({Protocol}).")]
     private partial void LogRegistered(string agent, string agentId, string endpoint, EndpointProtocol protocol);
 
-    [LoggerMessage(2302, LogLevel.Warning, "Agent {Agent} ({AgentId}) may not register {Endpoint} ({Untold} earlier refusals were not logged): {Reason}")]
+    [LoggerMessage(2302, LogLevel.Warning,
+        "Agent {Agent} ({AgentId}) was not allowed to register {Endpoint} ({Untold} earlier refusals were not logged): {Reason}")]
     private partial void LogRefused(string agent, string agentId, string endpoint, string reason, int untold);
 
     [LoggerMessage(2303, LogLevel.Information, "Agent {Agent} ({AgentId}) withdrew {Endpoint}.")]

@@ -165,15 +165,17 @@ internal sealed partial class RegistrationKeeper(
     private partial void LogEnded(string agent, string agentId, string endpoint, string reason);
 
     [LoggerMessage(2322, LogLevel.Warning,
-        "Cannot read PicoEndpoints yet, so agents can register only endpoints whose exact IDs their tokens list. "
-        + "The server needs the verbs list and watch on picoendpoints (pico.dev); will keep trying.")]
+        "Cannot read PicoEndpoints yet, so an agent can register an endpoint only if its token lists the exact ID. "
+        + "The server needs permission to list and watch picoendpoints.pico.dev; will keep trying.")]
     private partial void LogNotKnown();
 
-    [LoggerMessage(2766, LogLevel.Warning, "Cannot read PicoCustomers yet, so customers' agents get 503. The server needs the verbs list and watch on "
-        + "picocustomers (pico.dev); will keep trying.")]
+    [LoggerMessage(2766, LogLevel.Warning,
+        "Cannot read PicoCustomers yet, so customers' agents get HTTP 503. "
+        + "The server needs permission to list and watch picocustomers.pico.dev; will keep trying.")]
     private partial void LogCustomersNotKnown();
 
-    [LoggerMessage(2784, LogLevel.Warning, "Cannot read PicoWorkloadClusters yet, so agents with an unknown key get 503. Will keep trying.")]
+    [LoggerMessage(2784, LogLevel.Warning,
+        "Cannot read PicoWorkloadClusters yet, so agents whose tokens are signed with an unknown key get HTTP 503; will keep trying.")]
     private partial void LogClustersNotKnown();
 
     [LoggerMessage(2323, LogLevel.Error, "Watching PicoEndpoints failed and has stopped; endpoint ownership is no longer updated.")]

@@ -54,7 +54,7 @@ public sealed class OptionsTests(SharedServer shared)
 
         await app.StartAsync(_ => { });
 
-        Assert.Equal(warns, app.Warnings.Any(warning => warning.Contains($"{key.Split(':')[0]} restricts nothing", StringComparison.Ordinal)));
+        Assert.Equal(warns, app.Warnings.Any(warning => warning.Contains($"{key.Split(':')[0]} does not restrict access", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -10,7 +10,7 @@ public sealed class DemoTests
 {
     private const int Terminate = 15;
     private const string SecondAnswer = "acme got line 2 of this connection";
-    private const string Warning = "The upstream port requires no token";
+    private const string Warning = "The upstream port does not require a token";
 
     [Fact]
     public async Task Demo_FromStartToEnd_ShowsARequestServesAndStopsCleanly()

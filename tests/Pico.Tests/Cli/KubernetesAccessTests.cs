@@ -44,7 +44,7 @@ public sealed class KubernetesAccessTests : IDisposable
             await using var first = await ConnectAsync(server, _secret);
             _refusal = HttpStatusCode.Forbidden;
             _api.CutWatches();
-            await _log.WaitForAsync("Watching picocustomers is not permitted", Patience);
+            await _log.WaitForAsync("Cannot watch picocustomers", Patience);
             await using var second = await ConnectAsync(server, _secret);
             Assert.Null(await second.RegisterAsync("acme-db"));
             _refusal = null;

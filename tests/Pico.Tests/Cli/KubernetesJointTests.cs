@@ -49,7 +49,7 @@ public sealed class KubernetesJointTests : IDisposable
         _isForbidden = true;
         _api.CutWatches();
         _api.Put(Claims + "shop/picoendpoints/b", Manifests.ForPods("free", "orders"));
-        await _log.WaitForAsync("it needs the verbs list and watch in the whole cluster", TimeSpan.FromSeconds(20));
+        await _log.WaitForAsync("list and watch permissions are required cluster-wide", TimeSpan.FromSeconds(20));
         Assert.Contains("belongs to namespace shop", await other.RegisterAsync("orders"), StringComparison.Ordinal);
         Assert.False(other.Handler.RegistrationEnded.Task.IsCompleted);
         _isForbidden = false;
@@ -67,7 +67,7 @@ public sealed class KubernetesJointTests : IDisposable
         await using var shop = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: _accounts.Token(Now, "shop"));
 
         Assert.Contains("has not been able to read PicoEndpoints yet", await shop.RegisterAsync("orders"), StringComparison.Ordinal);
-        Assert.Contains(_log.Messages, m => m.Message.Contains("list and watch on picoendpoints", StringComparison.Ordinal));
+        Assert.Contains(_log.Messages, m => m.Message.Contains("list and watch picoendpoints", StringComparison.Ordinal));
     }
 
     [Fact]

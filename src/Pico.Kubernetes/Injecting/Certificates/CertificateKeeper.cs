@@ -146,7 +146,7 @@ internal sealed partial class CertificateKeeper(KubeClient client, string @names
     [LoggerMessage(6422, LogLevel.Information, "Updated the CA bundle of the MutatingWebhookConfiguration {Configuration}")]
     private partial void LogTrusted(string configuration);
 
-    [LoggerMessage(6423, LogLevel.Warning, "There is no MutatingWebhookConfiguration {Configuration}: no pod gets an agent until it is created")]
+    [LoggerMessage(6423, LogLevel.Warning, "MutatingWebhookConfiguration {Configuration} not found; no sidecars will be injected until it is created")]
     private partial void LogNoConfiguration(string configuration);
 
     [LoggerMessage(6424, LogLevel.Warning, "Cannot check the webhook's certificate yet: {Reason}")]

@@ -42,9 +42,10 @@ internal sealed class EventSources(EventLog log)
 
         services.GetRequiredService<TunnelAdmission>().Refused += OnRefused;
         services.GetRequiredService<LimitMetrics>().Reached += (limit, who, hits) => log.Add(
-            EventKind.LimitReached, EventLevel.Warning, LimitNames.Of(limit), $"{LimitNames.Of(limit)} was reached by {who}; {hits} refusals so far.");
+            EventKind.LimitReached, EventLevel.Warning, LimitNames.Of(limit), $"The limit {LimitNames.Of(limit)} was reached by {who}. Refusals so far: {hits}.");
         var node = services.GetRequiredService<NodeIdentity>();
-        services.GetRequiredService<NodeLifecycle>().DrainBegan += () => log.Add(EventKind.NodeDraining, EventLevel.Warning, node.Id, "Server is draining.");
+        services.GetRequiredService<NodeLifecycle>().DrainBegan += () => log.Add(
+            EventKind.NodeDraining, EventLevel.Warning, node.Id, $"Server {node.Id} is draining.");
     }
 
     /// <summary>A refusal's reason without the address. Behind a balancer, one agent's tries come from many addresses, and would all look new.</summary>
@@ -58,7 +59,7 @@ internal sealed class EventSources(EventLog log)
         var reason = refusal.Customer.Length > 0 ? WithoutAddress(refusal) : refusal.Why;
         if (log.CountIfRepeated(refusal.Who, reason, refusal.Endpoints, refusal.Customer))
             return;
-        var why = untold == 0 ? reason : $"{reason} ({untold} earlier refusals were not reported.)";
+        var why = untold == 0 ? reason : $"{reason.TrimEnd('.')} (earlier refusals not reported: {untold}).";
         log.Add(EventKind.AgentRefused, EventLevel.Warning, refusal.Who, why, refusal.Endpoints, refusal.Customer);
     }
 
@@ -89,7 +90,7 @@ internal sealed class EventSources(EventLog log)
     private static string Describe(TunnelEnd? end) =>
         end is { Message.Length: > 0 } ? $"{end.Message.TrimEnd('.')} ({TunnelRecord.NameReason(end)})" : TunnelRecord.NameReason(end);
 
-    private static string OwnerOf(TunnelRecord tunnel) => tunnel.Token.Customer.Length > 0 ? $" of {tunnel.Token.Customer}" : "";
+    private static string OwnerOf(TunnelRecord tunnel) => tunnel.Token.Customer.Length > 0 ? $" of customer {tunnel.Token.Customer}" : "";
 
     private void Listen(RouteTable routes)
     {
@@ -113,11 +114,11 @@ internal sealed class EventSources(EventLog log)
         connector.Ejected += (upstream, error) =>
         {
             var detail = upstream.FailureDetail is { Length: > 0 } said ? $" ({said.TrimEnd('.')})" : "";
-            var message = $"The upstream of {upstream.EndpointId} at {upstream.Description} is temporarily excluded: {Words(error)}{detail}.";
+            var message = $"The upstream for {upstream.EndpointId} via {upstream.Description} is temporarily excluded: {Words(error)}{detail}.";
             log.Add(EventKind.UpstreamEjected, EventLevel.Error, upstream.EndpointId, message);
         };
         connector.Recovered += upstream => log.Add(
-            EventKind.UpstreamRecovered, EventLevel.Info, upstream.EndpointId, $"The upstream of {upstream.EndpointId} at {upstream.Description} recovered.");
+            EventKind.UpstreamRecovered, EventLevel.Info, upstream.EndpointId, $"The upstream for {upstream.EndpointId} via {upstream.Description} recovered.");
     }
 
     // ServiceUnreachable → service unreachable

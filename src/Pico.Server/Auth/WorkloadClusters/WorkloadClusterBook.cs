@@ -264,7 +264,7 @@ internal sealed partial class WorkloadClusterBook : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(2780, LogLevel.Information, "Loaded {Count} PicoWorkloadClusters.")]
+    [LoggerMessage(2780, LogLevel.Information, "Loaded PicoWorkloadClusters: {Count}")]
     private static partial void LogLoaded(ILogger logger, int count);
 
     [LoggerMessage(2781, LogLevel.Debug, "Parsed {Count} keys for PicoWorkloadCluster {WorkloadCluster}.")]

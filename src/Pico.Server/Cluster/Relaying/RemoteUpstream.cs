@@ -43,7 +43,7 @@ internal sealed class RemoteUpstream(PeerNode peer, string endpointId, ulong age
     public override string NodeId => Peer.Life.NodeId;
 
     /// <inheritdoc/>
-    public override string Description => $"node {Peer.Life.NodeId} at {Peer.Member.Address}";
+    public override string Description => $"server {Peer.Life.NodeId} at {Peer.Member.Address}";
 
     /// <inheritdoc/>
     public override bool IsEjected => !IsPreferred || base.IsEjected;

@@ -135,7 +135,8 @@ internal sealed partial class RuleNotices
         }
     }
 
-    [LoggerMessage(2633, LogLevel.Warning, "Server {Node} did not confirm the changed access rules, so its clients' streams may remain open: {Reason}")]
+    [LoggerMessage(2633, LogLevel.Warning,
+        "Server {Node} did not apply the changed access rules, or did not respond, so its clients' streams may remain open: {Reason}")]
     private static partial void LogNotSent(ILogger logger, string node, string reason);
 
     private sealed class Receiver(OpenStreams streams, string nodeId) : IPeerAnswers

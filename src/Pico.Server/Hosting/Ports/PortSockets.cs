@@ -52,7 +52,7 @@ internal sealed class PortSockets(PortAdmission admission, TimeProvider time, IL
         // The caller may be an agent's tunnel, whose context must not live as long as the port.
         var logger = loggers.CreateLogger<PortSockets>();
         ThreadPool.UnsafeQueueUserWorkItem(
-            state => _ = AcceptAsync(listener, state).LogFaultAsync(logger, "accepting clients at an endpoint's port"), port, preferLocal: false);
+            state => _ = AcceptAsync(listener, state).LogFaultAsync(logger, "accepting clients on an endpoint's port"), port, preferLocal: false);
         return listener;
     }
 

@@ -106,7 +106,7 @@ internal sealed partial class TraceExport : IDisposable
     // A name and password in a URL are sent to nobody, and would stand in the log when the receiver is away.
     private static string WithoutUser(string url) => new UriBuilder(url) { UserName = "", Password = "" }.Uri.AbsoluteUri;
 
-    [LoggerMessage(2860, LogLevel.Warning, "{Variable} is '{Value}', which is not valid: {Instead}. Expected {Allowed}.")]
+    [LoggerMessage(2860, LogLevel.Warning, "{Variable} has the invalid value '{Value}', so {Instead}. Expected {Allowed}.")]
     private partial void LogMisunderstood(string variable, string value, string instead, string allowed);
 
     [LoggerMessage(2863, LogLevel.Warning, "Tracing is off because the exporter cannot start. Check these variables: {Variables}. Cause: {Reason}")]

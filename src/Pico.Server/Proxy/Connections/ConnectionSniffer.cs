@@ -151,6 +151,6 @@ internal sealed partial class ConnectionSniffer(
     [LoggerMessage(2197, LogLevel.Debug, "Connection {ConnectionId} from {RemoteEndPoint} begins with bytes that are not HTTP.")]
     private partial void LogNotHttp(string connectionId, EndPoint? remoteEndPoint);
 
-    [LoggerMessage(2102, LogLevel.Debug, "Connection {ConnectionId} from {RemoteEndPoint} sent no request in time.")]
+    [LoggerMessage(2102, LogLevel.Debug, "Connection {ConnectionId} from {RemoteEndPoint} timed out before sending a request.")]
     private partial void LogTimeout(string connectionId, EndPoint? remoteEndPoint);
 }

@@ -87,19 +87,21 @@ internal sealed partial class DroppedHeaders(TimeProvider time, ILogger<DroppedH
     private bool IsDue() => Volatile.Read(ref _saidAt) is var last && (last == long.MinValue || time.GetElapsedTime(last) >= Interval);
 
     [LoggerMessage(2110, LogLevel.Warning,
-        "{Sender} sent {Header}, which is dropped because the sender is not in proxy.trusted-proxies. If it is your load balancer, add it there. Otherwise services see it as the client and can redirect to https in a loop.")]
+        "Dropping {Header} from {Sender}, which is not in proxy.trusted-proxies. "
+        + "If the sender is your load balancer, add it there, or services will see it as the client and may cause an HTTPS redirect loop.")]
     private partial void LogHeader(IPAddress sender, string header);
 
     [LoggerMessage(2111, LogLevel.Warning,
-        "{Sender} sent {Header} behind a PROXY protocol header. It is dropped because the client could have set it. If the sender is an HTTP proxy, add it to proxy.trusted-proxies and enable proxy.proxy-protocol-from-http-proxy.")]
+        "Dropping {Header} from {Sender}, because it arrived on a PROXY protocol connection and the client could have set it. "
+        + "If the sender is an HTTP proxy, add it to proxy.trusted-proxies and enable proxy.proxy-protocol-from-http-proxy.")]
     private partial void LogBehindProxyProtocol(IPAddress sender, string header);
 
     [LoggerMessage(2112, LogLevel.Warning,
-        "{Sender} begins connections with a PROXY protocol header. They are refused because proxy.proxy-protocol is off. "
-        + "Enable it if the sender is your load balancer. Each entry of proxy.ports has its own proxy-protocol setting.")]
+        "Refusing PROXY protocol connections from {Sender}, because proxy.proxy-protocol is off. Enable it if the sender is your load balancer. "
+        + "Each entry of proxy.ports has its own proxy-protocol setting.")]
     private partial void LogProxyProtocolOff(IPAddress sender);
 
     [LoggerMessage(2113, LogLevel.Warning,
-        "{Sender} begins connections with a PROXY protocol header. They are refused because the sender is not in proxy.trusted-proxies. If it is your load balancer, add it there.")]
+        "Refusing PROXY protocol connections from {Sender}, which is not in proxy.trusted-proxies. If the sender is your load balancer, add it there.")]
     private partial void LogProxyProtocolOfAStranger(IPAddress sender);
 }

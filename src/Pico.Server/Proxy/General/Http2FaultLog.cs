@@ -43,7 +43,8 @@ internal sealed partial class Http2FaultLog(TimeProvider time, ILogger<Http2Faul
         }
     }
 
-    [LoggerMessage(2121, LogLevel.Information, "Client {RemoteEndPoint} violated HTTP/2 ({Reason}); closed connection {ConnectionId} and all its requests.")]
+    [LoggerMessage(2121, LogLevel.Information,
+        "HTTP/2 protocol error from client {RemoteEndPoint} ({Reason}); closed connection {ConnectionId} and aborted all its requests.")]
     private partial void LogBroken(EndPoint? remoteEndPoint, string reason, string connectionId);
 
     private sealed class ConnectionTags : IConnectionMetricsTagsFeature

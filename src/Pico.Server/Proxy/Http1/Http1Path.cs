@@ -57,7 +57,7 @@ internal sealed partial class Http1Path(
         catch (Exception exception)
         {
             LogFault(connection.ConnectionId, exception);
-            connection.Abort(new ConnectionAbortedException("The server failed.", exception));
+            connection.Abort(new ConnectionAbortedException("Internal server error.", exception));
             return true;
         }
     }

@@ -86,7 +86,7 @@ internal sealed partial class DoorAcceptor(
         if (relayed.Error != ProxyError.None)
         {
             var subject = caller.Token is { Subject.Length: > 0 } token ? token.Subject : "it";
-            ReportRefusal(caller, PrintableText.Of($"{subject} asked '{login.Endpoint}' for {caller.Destination}. {relayed.Detail}"));
+            ReportRefusal(caller, PrintableText.Of($"{subject} requested {caller.Destination} through '{login.Endpoint}'. {relayed.Detail}"));
             await client.RefuseAsync(relayed.Reply, TextOf(relayed), relayed.Code);
             return;
         }
@@ -147,7 +147,7 @@ internal sealed partial class DoorAcceptor(
     [LoggerMessage(2451, LogLevel.Information, "The SOCKS5 and HTTP proxy refused a client at {Address}: {Reason}")]
     private partial void LogRefused(EndPoint? address, string reason);
 
-    [LoggerMessage(2453, LogLevel.Debug, "The SOCKS5 and HTTP proxy refused another client at {Address}: {Reason}")]
+    [LoggerMessage(2453, LogLevel.Debug, "The SOCKS5 and HTTP proxy refused a client at {Address}: {Reason}")]
     private partial void LogRefusedToo(EndPoint? address, string reason);
 
     [LoggerMessage(2452, LogLevel.Debug, "The SOCKS5 and HTTP proxy received no valid connect request from {Address}: {Reason}")]

@@ -124,15 +124,15 @@ internal sealed partial class ForwardAcceptor(
         return lifecycle.IsDraining ? new TunnelEnd(TunnelError.Draining, Draining) : null;
     }
 
-    [LoggerMessage(2431, LogLevel.Debug, "A forward client ({Software}) connected from {Address}.")]
+    [LoggerMessage(2431, LogLevel.Debug, "A forwarder ({Software}) connected from {Address}.")]
     private partial void LogConnected(string address, string software);
 
-    [LoggerMessage(2432, LogLevel.Debug, "The forward client at {Address} disconnected ({Reason}): {Message}")]
+    [LoggerMessage(2432, LogLevel.Debug, "The forwarder at {Address} disconnected ({Reason}): {Message}")]
     private partial void LogEnded(string address, string reason, string message);
 
-    [LoggerMessage(2434, LogLevel.Debug, "A forward client at {Address} was refused ({Failure}): {Reason}")]
+    [LoggerMessage(2434, LogLevel.Debug, "A forwarder at {Address} was refused ({Failure}): {Reason}")]
     private partial void LogUnauthorized(IPAddress? address, TokenFailure failure, string reason);
 
-    [LoggerMessage(2433, LogLevel.Debug, "A forward client at {Address} was not admitted: {Reason}")]
+    [LoggerMessage(2433, LogLevel.Debug, "A forwarder at {Address} was not admitted: {Reason}")]
     private partial void LogNotAdmitted(string address, string reason);
 }

@@ -98,7 +98,7 @@ public sealed class CredentialPolicyTests : IAsyncDisposable
         Assert.Equal(TimeSpan.FromHours(1) - CredentialSource.WarnBefore, await _time.ElapseAsync(typeof(ExpiryWarning)));
 
         await Eventually.TrueAsync(() => hasRead && _log.Messages.Length == (warns ? 1 : 0));
-        Assert.All(_log.Messages, line => Assert.Contains("the open connections (2) will close if their server stops", line.Message, StringComparison.Ordinal));
+        Assert.All(_log.Messages, line => Assert.Contains("the open connections (2) will be dropped if their server stops", line.Message, StringComparison.Ordinal));
 
         Task<Credential?> ReadAsync()
         {

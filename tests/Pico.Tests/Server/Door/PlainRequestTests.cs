@@ -171,7 +171,7 @@ public sealed class PlainRequestTests
         await client.SendAsync(Head(endpoint, scene.Token(endpoint == "initech-net" ? "acme-net" : endpoint), target));
 
         Assert.Equal(outcome, await WaysIn.ReadOutcomeAsync(client));
-        await scene.Log.WaitForAsync(outcome[..3] == "407" ? "does not list the exact ID" : $"ann asked '{endpoint}' for {target}", DoorScene.Patience);
+        await scene.Log.WaitForAsync(outcome[..3] == "407" ? "does not list the exact ID" : $"ann requested {target} through", DoorScene.Patience);
     }
 
     /// <summary>Gives the status, and then the body of a 200 or Pico's code.</summary>

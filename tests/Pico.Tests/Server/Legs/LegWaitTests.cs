@@ -177,7 +177,7 @@ public sealed class LegWaitTests
         await using var scene = await LegScene.StartAsync(clientsNode: 1, "{name: db, public: true}", configure: o => o.GracePeriod = TimeSpan.FromSeconds(4));
         // The nodes' date stands still, and they tolerate half a minute.
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Jwt(hours: 0)));
-        await scene.Log.WaitForAsync("will close if their server stops", Patience);
+        await scene.Log.WaitForAsync("will be dropped if their server stops", Patience);
 
         scene.Date.Advance(TimeSpan.FromSeconds(31));
         await scene.DrainAsync(1);

@@ -145,7 +145,7 @@ public sealed class BothPathsTests : IAsyncLifetime
         await AskAsync(before, $"GET / HTTP/1.1\r\nHost: orders.test\r\n{header}");
 
         Assert.DoesNotContain(header, string.Concat(_seen), StringComparison.Ordinal);
-        Assert.Single(_log.Messages, m => m.Message.StartsWith($"127.0.0.1 sent {header.Split(':')[0]}, which is dropped", StringComparison.Ordinal));
+        Assert.Single(_log.Messages, m => m.Message.StartsWith($"Dropping {header.Split(':')[0]} from 127.0.0.1", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -95,7 +95,7 @@ public sealed class LogFloodTests : IDisposable
             Assert.StartsWith("goaway", await client.OutcomeAsync(1), StringComparison.Ordinal);
         }
 
-        await _log.WaitForAsync("violated HTTP/2", TimeSpan.FromMinutes(1));
+        await _log.WaitForAsync("HTTP/2 protocol error", TimeSpan.FromMinutes(1));
         Assert.Single(Lines);
     }
 
@@ -162,7 +162,7 @@ public sealed class LogFloodTests : IDisposable
 
         await client.SendAsync(Http2Type.Headers, Http2Frames.EndStream | Http2Frames.EndHeaders, 1, [0x80]);
 
-        await _log.WaitForAsync("violated HTTP/2", TimeSpan.FromSeconds(60));
+        await _log.WaitForAsync("HTTP/2 protocol error", TimeSpan.FromSeconds(60));
         Assert.Single(Lines);
     }
 

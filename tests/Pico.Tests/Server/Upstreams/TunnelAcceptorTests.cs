@@ -55,7 +55,7 @@ public sealed class TunnelAcceptorTests
         for (var i = 0; i < Times; i++)
             Assert.NotNull(await agent.RegisterAsync("no endpoint ID"));
 
-        Assert.InRange(log.Messages.Count(m => m.Message.Contains("may not register", StringComparison.Ordinal)), 1, TunnelAdmission.RefusalsToldPerSecond);
+        Assert.InRange(log.Messages.Count(m => m.Message.Contains("not allowed to register", StringComparison.Ordinal)), 1, TunnelAdmission.RefusalsToldPerSecond);
     }
 
     [Fact]

@@ -129,7 +129,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         _answer = HttpStatusCode.Forbidden;
         var time = new TestClock();
         await using var server = await StartAsync(hasAccounts: false, time: time);
-        await _log.WaitForAsync("is not permitted", TimeSpan.FromMinutes(1));
+        await _log.WaitForAsync("permissions are required", TimeSpan.FromMinutes(1));
         await using (var early = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Token("*")))
             Assert.Contains("has not been able to read PicoEndpoints yet", await early.RegisterAsync("db"), StringComparison.Ordinal);
         Assert.NotEqual("ready", (await server.StatusAsync()).Nodes[0].State);
