@@ -23,6 +23,9 @@ internal sealed class WorkloadClusterReconciler(KubeClient client, ClusterView v
     private static readonly TimeSpan UntilCached = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Patience = WorkloadClusterFacts.OfflineAfter;
 
+    // The previous leader would have recorded an outage older than this, so such a departure was probably not the last agent's.
+    private static readonly TimeSpan LongestHandover = TimeSpan.FromMinutes(10);
+
     // Since when each resource has lacked a usable report. Restarts and edits cause short gaps, which must change no condition.
     private readonly ConcurrentDictionary<ObjectKey, long> _unknownSince = new();
 
@@ -65,7 +68,9 @@ internal sealed class WorkloadClusterReconciler(KubeClient client, ClusterView v
     {
         // The tunnels may have vanished with their server before this controller began to lead. Then nobody knows when, so the outage counts from there.
         var stored = cluster.Stored;
-        var hasVanished = stored is { IsConnected: true } && !(observation.Report.LastSeen?.At >= stored.Since);
+        var departedAt = observation.Report.LastSeen?.At;
+        var isExplained = departedAt >= stored?.Since && departedAt >= observation.ObservedSince - LongestHandover;
+        var hasVanished = stored is { IsConnected: true } && !isExplained;
         return new(observation.Report) { Stored = stored, LastConnectedAt = observation.LastConnectedAt ?? (hasVanished ? observation.ObservedSince : null) };
     }
 

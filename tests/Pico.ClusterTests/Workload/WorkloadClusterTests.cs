@@ -138,13 +138,14 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         await other.DeployAsync(Manifests.Service("other", "pico.dev/endpoints: catalog/8080"), "other");
         await UntilServedAsync(other);
         var before = await ReadinessAsync("pods");
+        DateTimeOffset? offlineSince = null;
 
         await WhileCutOffAsync(async () =>
         {
             var start = TimeProvider.System.GetTimestamp();
             await UntilEndpointsAsync(areReady: false);
             TestNamespace.Report("no PicoEndpoint is Ready", start);
-            await UntilOfflineAsync();
+            offlineSince = await UntilOfflineAsync();
             TestNamespace.Report("resource, status and metric say offline", start);
             Assert.InRange(TimeProvider.System.GetElapsedTime(start), TimeSpan.Zero, TimeSpan.FromSeconds(90));
 
@@ -158,7 +159,8 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         });
 
         await UntilEndpointsAsync(areReady: true);
-        await UntilClusterAsync("it is back", cluster => Conditions.IsTrue(cluster, "Ready"));
+        var back = await UntilClusterAsync("it is back", cluster => Conditions.IsTrue(cluster, "Ready"));
+        Assert.True(SinceOf(back) > offlineSince, $"It was offline since {offlineSince}, and is connected since {SinceOf(back)}.");
         await UntilServedAsync(other);
         Assert.Equal(before, await ReadinessAsync("pods"));
         var log = await scene.RunAsync($"kubectl --context $WORKLOAD -n {Shop} logs deployment/web -c pico-agent");
@@ -273,6 +275,8 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
 
     private static Task<TimeSpan[]> UntilServedAsync(TestNamespace clients) => Task.WhenAll(Endpoints.Select(id => clients.UntilAllServeAsync(id, Patience)));
 
+    private static DateTimeOffset SinceOf(JsonNode cluster) => (DateTimeOffset)Conditions.Find(cluster, "Connected")!["lastTransitionTime"]!;
+
     private async Task<string[]> NamesAsync(string @namespace, string what) =>
         [.. (await scene.Workload.ListAsync(@namespace, what)).Select(item => $"{item["metadata"]!["name"]}")];
 
@@ -297,7 +301,7 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
     private async Task<DateTimeOffset> UntilOfflineAsync()
     {
         var resource = await UntilClusterAsync("it is offline", cluster => Conditions.IsFalse(cluster, "Ready", "NotConnected"));
-        var since = (DateTimeOffset)Conditions.Find(resource, "Connected")!["lastTransitionTime"]!;
+        var since = SinceOf(resource);
         await using var admin = await PodPort.ForwardAsync(scene.Pico.Kubectl, PicoRelease.Namespace, "deployment/pico-server", 8003);
         await Eventually.TrueAsync($"the status says offline since {since}", Patience, async token =>
         {

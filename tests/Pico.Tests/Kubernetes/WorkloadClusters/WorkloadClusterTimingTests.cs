@@ -110,17 +110,20 @@ public sealed class WorkloadClusterTimingTests : IDisposable
         Assert.Equal(writes, Writes - before);
     }
 
-    [Fact]
-    public async Task Cluster_ThatLeftWhileNoControllerRan_IsOfflineSinceThen()
+    [Theory]
+    [InlineData(5, true)]
+    [InlineData(3 * 24 * 60, false)]
+    public async Task NewLeader_DatesAnOutageByTheLastReportedDeparture_OnlyIfThatIsRecent(int minutes, bool isRecent)
     {
         await ConnectAsync();
         var departed = Departed();
-        _time.Advance(TimeSpan.FromHours(1));
+        _time.Advance(TimeSpan.FromMinutes(minutes));
+        var expected = isRecent ? departed.LastSeen!.At : Now;
 
         RestartController();
         await ForAsync(31, Server("a", departed));
 
-        Assert.Equal((false, departed.LastSeen!.At), (Resource.Stored!.IsConnected, Resource.Stored.Since));
+        Assert.Equal((false, expected), (Resource.Stored!.IsConnected, Resource.Stored.Since));
     }
 
     [Fact]
