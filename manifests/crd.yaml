@@ -1159,7 +1159,8 @@ spec:
                 description: 'The endpoint IDs that the pods of each namespace may
                   register, such as {shop: [catalog, "store-17-*"]}. The key "*" applies
                   to namespaces without their own rule. Without a rule, no ID is permitted.
-                  Removing an ID closes its connections.'
+                  Removing an ID closes its connections. To exclude a namespace from
+                  "*", give it [], because Kubernetes drops a key that has no value.'
                 maxProperties: 1000
                 type: object
                 x-kubernetes-validations:
