@@ -196,7 +196,7 @@ public sealed partial class TcpOutcomesTests
         var clients = await OpenAsync([port]);
         scene.WriteToken(port, scene.Jwt("robert"));
         await using var kept = await LegScene.OpenAsync(port);
-        await scene.Log.WaitForAsync("another subject or issuer ('robert', before 'ann'). The open connections (1)", TimeSpan.FromMinutes(1));
+        await scene.Log.WaitForAsync("a different subject or issuer ('robert', previously 'ann'). The open connections (1)", TimeSpan.FromMinutes(1));
 
         await scene.LoseAsync(1);
         await AssertCutAsync(clients);
