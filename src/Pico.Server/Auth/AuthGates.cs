@@ -19,7 +19,10 @@ internal sealed class AuthGates : IAsyncDisposable
         _settings = settings;
         var takesAccounts = settings.ClientAudience.Length > 0;
         Proxy = new(settings.Proxy, "proxy.auth", time, logger) { LendsRevokedList = takesAccounts };
-        Upstream = new(settings.Upstream, "upstream.auth", time, logger, settings.Issuers, settings.PlatformKeys, settings.ClientAudience) { CachesTokens = false };
+        Upstream = new(settings.Upstream, "upstream.auth", time, logger, settings.Issuers, settings.PlatformKeys, settings.ClientAudience)
+        {
+            CachesTokens = false,
+        };
         Admin = new(settings.Admin, "admin.auth", time, logger) { CachesTokens = false };
         Controller = new(
             new(), "admin.controller-account", time, logger,

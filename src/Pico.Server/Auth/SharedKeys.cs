@@ -43,8 +43,8 @@ internal sealed partial class SharedKeys(IssuerSet[] ports, ILogger logger)
         }
     }
 
-    // A port that requires no audience or issuer also accepts the other port's tokens.
-    private static bool Differ(string one, string other) => one.Length > 0 && other.Length > 0 && one.TrimEnd('/') != other.TrimEnd('/');
+    /// <summary>True if two required audiences or issuers exclude each other. A port that requires none also accepts the other port's tokens.</summary>
+    public static bool Differ(string one, string other) => one.Length > 0 && other.Length > 0 && one.TrimEnd('/') != other.TrimEnd('/');
 
     [LoggerMessage(2711, LogLevel.Warning,
         "--{One} and --{Other} trust the same key, so a token for one of these ports is also valid for the other. "

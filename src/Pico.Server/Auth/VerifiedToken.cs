@@ -21,7 +21,7 @@ internal sealed record VerifiedToken
     /// <summary>Who holds it: issuer, subject, and a ServiceAccount's pod. A renewed token has the same. Nodes of all versions must agree on it.</summary>
     public string Principal { get; init; } = "";
 
-    /// <summary>The entry of <c>auth.issuers</c> or the PicoWorkloadCluster whose key has verified it; empty for the port's own keys, and for secrets.</summary>
+    /// <summary>The named issuer or PicoWorkloadCluster whose key has verified it; empty for the port's own keys, and for secrets.</summary>
     public string Issuer { get; init; } = "";
 
     /// <summary>Its PicoWorkloadCluster; null for every other token.</summary>

@@ -125,7 +125,6 @@ internal sealed partial class AgentTunnelHandler(
         var upstream = new LocalUpstream(tunnel, registration, time, admission.Streams, _tunnel.Share)
         {
             Record = _tunnel,
-            WasNamed = _tunnel.Token.Endpoints.Name(registration.EndpointId),
             Policy = policy,
             Traits = LocalUpstream.TraitsOf(registration, tunnel.Remote) | (_tunnel.Token.Customer.Length > 0 ? UpstreamTraits.OfCustomer : 0),
         };

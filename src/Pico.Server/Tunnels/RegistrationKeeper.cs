@@ -11,7 +11,7 @@ using Pico.Tunnel;
 namespace Pico.Server.Tunnels;
 
 /// <summary>
-/// Keeps running registrations true to who has which endpoint ID (<see cref="IEndpointClaims"/>, <see cref="CustomerBook"/>, <see cref="WorkloadClusterBook"/>):
+/// Keeps registrations true to who has which endpoint ID (<see cref="IEndpointClaims"/>, <see cref="CustomerBook"/>, <see cref="WorkloadClusterBook"/>):
 /// when that changes, those that would be refused now are ended, with the reason; the agent asks again from time to time.
 /// <see cref="OpenStreams"/> then judges what is open.
 /// </summary>
@@ -151,6 +151,7 @@ internal sealed partial class RegistrationKeeper(
     {
         foreach (var (id, upstream) in tunnel.Upstreams)
         {
+            upstream.ReadRule();
             var reason = endpointIds.Contains(upstream.EndpointId) ? admission.JudgeOwner(tunnel, upstream.EndpointId, upstream.Protocol) : null;
             if (reason is null || !tunnel.Upstreams.TryRemove(id, out _))
                 continue;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Pico.Model;
+using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Tunnel;
@@ -15,15 +16,21 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
     private readonly StreamOpen _anonymous = new() { RegistrationId = registration.Id, Protocol = registration.Protocol };
     private readonly TimeProvider _time = time;
     private long _failedAt; // UTC ticks; 0 if the service has never failed
+    private volatile bool _wasNamed; // in full, by a rule of its PicoWorkloadCluster
 
     /// <summary>The tunnel behind which the service is.</summary>
     public TunnelConnection Tunnel { get; } = tunnel;
 
     /// <summary>The tunnel's token and age, for the status.</summary>
-    public TunnelRecord? Record { get; init; }
-
-    /// <summary>True if the agent's token named the endpoint in full when this upstream was made.</summary>
-    public bool WasNamed { get; init; }
+    public TunnelRecord? Record
+    {
+        get;
+        init
+        {
+            field = value;
+            ReadRule();
+        }
+    }
 
     /// <summary>The agent's number for this upstream.</summary>
     public uint RegistrationId { get; } = registration.Id;
@@ -68,9 +75,27 @@ internal sealed class LocalUpstream(TunnelConnection tunnel, Registration regist
         new(tunnel.Connection, new Registration { Id = 0, EndpointId = endpointId, Protocol = EndpointProtocol.Tcp }, time, share: tunnel.Share)
         {
             Record = tunnel,
-            WasNamed = tunnel.Token.Endpoints.Name(endpointId),
             Traits = tunnel.Token.Customer.Length > 0 ? UpstreamTraits.OfCustomer : UpstreamTraits.None,
         };
+
+    /// <summary>Returns what the agent's PicoWorkloadCluster permits now, if it has one, and remembers if that names this endpoint in full.</summary>
+    public EndpointPatterns? ReadRule()
+    {
+        var permitted = Record?.Token.Grant?.Endpoints;
+        if (!_wasNamed && permitted?.Name(EndpointId) == true)
+            _wasNamed = true;
+        return permitted;
+    }
+
+    /// <summary>True if the rules of the agent's PicoWorkloadCluster have narrowed so that they exclude this endpoint.</summary>
+    /// <param name="isReserved">The ID belongs to somebody else, so a rule that only has a prefix in place of its name has narrowed too.</param>
+    public bool HasLostRule(bool isReserved)
+    {
+        var needsName = isReserved && _wasNamed; // read first, so that it is never newer than the rule
+        if (ReadRule() is not { } permitted)
+            return false;
+        return needsName ? !permitted.Name(EndpointId) : !permitted.Permit(EndpointId);
+    }
 
     /// <inheritdoc/>
     public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, ActivityContext trace, CancellationToken cancellationToken)

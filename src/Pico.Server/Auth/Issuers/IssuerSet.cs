@@ -146,10 +146,13 @@ internal sealed class IssuerSet : IAsyncDisposable
 
     private IEnumerable<TokenKeys> FindKeysToRefresh(JsonWebToken token, TokenResult refusal)
     {
-        var configured = _issuers.Where(issuer => refusal.IsKeyMissing && issuer.Rules.AcceptsIssuer(token.Issuer)).Select(static issuer => issuer.Keys);
-        // Any cluster's URL can publish another's new key. That must not keep the key's owner from fetching it.
-        var mayBeAnothers = refusal.IsKeyMissing || refusal.Failure is TokenFailure.Issuer or TokenFailure.Audience;
-        return mayBeAnothers && ClusterIndex.CouldAccept(token) ? configured.Concat(Clusters.Snapshot.Index.UrlsOf(token.Issuer)) : configured;
+        var concernsResources = Clusters.MayHaveResources && ClusterIndex.CouldAccept(token);
+        // Any resource's URL can publish another issuer's new key. That must not keep the key's owner from fetching it.
+        var mayBeAnothers = concernsResources && refusal.Failure is TokenFailure.Issuer or TokenFailure.Audience;
+        if (!refusal.IsKeyMissing && !mayBeAnothers)
+            return [];
+        var configured = _issuers.Where(issuer => issuer.Rules.AcceptsIssuer(token.Issuer)).Select(static issuer => issuer.Keys);
+        return concernsResources ? configured.Concat(Clusters.Snapshot.Index.UrlsOf(token.Issuer)) : configured;
     }
 
     // Whose key verified it knows more of the token than whose key did not, and he more than who has no such key.

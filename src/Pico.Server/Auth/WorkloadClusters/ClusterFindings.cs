@@ -11,7 +11,7 @@ internal static class ClusterFindings
     /// <summary>The reason for a cluster whose key goes to another issuer.</summary>
     public const string KeyInUse = "KeyInUse";
 
-    /// <summary>The reason for a cluster that takes precedence over another issuer with its key.</summary>
+    /// <summary>The reason for a cluster that keeps its agents although another issuer has its key.</summary>
     public const string KeyShared = "KeyShared";
 
     /// <summary>A key server or a spec can cause any number of problems, and each status report carries the message.</summary>

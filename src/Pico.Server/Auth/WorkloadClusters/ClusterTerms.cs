@@ -24,7 +24,7 @@ internal sealed class ClusterTerms
         {
             Name = resource.Name,
             IsResource = true,
-            Namespaces = spec.Namespaces.ToDictionary(static rule => rule.Key, rule => ReadRule(rule.Key, rule.Value, problems)),
+            Namespaces = ReadRules(spec, problems),
             Tokens = { Issuer = spec.Issuer, Audience = spec.Audience },
         };
         Resource = resource;
@@ -75,6 +75,15 @@ internal sealed class ClusterTerms
         var audience = resource.Spec.Audience.TrimEnd('/');
         if (audience == AuthSettings.ControllerAudience || audience == port.ClientAudience.TrimEnd('/'))
             yield return $"spec.audience is '{Show(audience)}', which belongs to clients or the controller: expected the audience of the agents' tokens";
+    }
+
+    private static Dictionary<string, IReadOnlyList<string>> ReadRules(WorkloadClusterSpec spec, List<string> problems)
+    {
+        var rules = spec.Namespaces.ToDictionary(static rule => rule.Key, rule => ReadRule(rule.Key, rule.Value, problems));
+        // A rule with an invalid name may have been meant to exempt some namespace from "*".
+        if (!rules.Keys.All(IssuerRules.IsNamespace))
+            rules.Remove("*");
+        return rules;
     }
 
     private static IReadOnlyList<string> ReadRule(string @namespace, IReadOnlyList<string> endpoints, List<string> problems)

@@ -12,7 +12,7 @@ public interface IWorkloadClusterSource
     /// <summary>What the status of the resource <paramref name="name"/> says of its connection; null if it says nothing.</summary>
     WorkloadClusterConnection? StoredOf(string name);
 
-    /// <summary>Watches the resources until <paramref name="stop"/> is cancelled. After an error, watching continues and the last list stays in force.</summary>
+    /// <summary>Watches the resources until <paramref name="stop"/>. After an error, watching continues and the last list stays in force.</summary>
     /// <param name="apply">Receives all resources after the first complete read and after each change of a spec, on one thread at a time.</param>
     /// <param name="stop">Cancelled when the server stops.</param>
     Task RunAsync(Action<IReadOnlyCollection<WorkloadClusterResource>> apply, CancellationToken stop);

@@ -34,12 +34,17 @@ internal sealed class KeyRivals
         isShutOut = winners.Length > 0 && !winners.Contains(holder);
         if (Array.Find(winners, winner => winner != holder) is { } first)
             return new(ClusterFindings.KeyInUse, Explain(first, holder));
-        var second = holder.Keys.SelectMany(key => _byKey[key]).FirstOrDefault(other => other != holder && holder.Overlaps(other));
-        return second is null ? null : new(ClusterFindings.KeyShared, Explain(holder, second));
+        var others = holder.Keys.SelectMany(key => _byKey[key]).Where(other => other != holder).ToArray();
+        if (Array.Find(others, holder.Overlaps) is { } second)
+            return new(ClusterFindings.KeyShared, Explain(holder, second));
+        return Array.Find(others, holder.SharesPodsWith) is { } twin ? new(ClusterFindings.KeyShared, ExplainAudiences(holder, twin)) : null;
     }
 
     private static string Explain(Holder first, Holder second) =>
         $"The same key is in {first} and {second}. Agents with that key belong to the first, and deleting the first hands them to the second. {Remedy}";
+
+    private static string ExplainAudiences(Holder one, Holder other) =>
+        $"The same key is in {one} and {other}. Their audiences differ, but a pod can request a token for either. {Remedy}";
 
     private sealed class Holder(IssuerOptions? issuer, TokenAuthOptions rules, string[] keys)
     {
@@ -50,6 +55,8 @@ internal sealed class KeyRivals
         public string[] Keys => keys;
 
         public bool Overlaps(Holder other) => SharedKeys.Overlap(_rules, other._rules);
+
+        public bool SharesPodsWith(Holder other) => other.Issuer is { IsOfServiceAccounts: true } && !SharedKeys.Differ(_rules.Issuer, other._rules.Issuer);
 
         public override string ToString() => issuer switch
         {

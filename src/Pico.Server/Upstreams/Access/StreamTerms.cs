@@ -24,7 +24,7 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
     {
         if (IsClosed)
             return Closure;
-        if (upstream is LocalUpstream local && HasLostRule(local))
+        if (upstream is LocalUpstream local && local.HasLostRule(isReserved: IsClaimed || Entry is not null))
             return Withdrawal.NoRule;
         // An agent that registered here with a customer's secret needed a matching entry. If none matches now, its permission was withdrawn.
         var isPermitted = Entry is not null && (Entry.Protocol is null || Entry.IsTcp == (upstream.Protocol == EndpointProtocol.Tcp));
@@ -36,13 +36,4 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
 
     /// <summary>True if only the endpoint's own ports, and tokens that name it without a wildcard, may lead to <paramref name="upstream"/>.</summary>
     public bool IsPrivate(Upstream upstream) => upstream.IsOfCustomer && Entry is not { IsPublic: true };
-
-    // An ID that belongs to somebody else must be named in full. So there, a rule that turns its name into a prefix has narrowed.
-    private bool HasLostRule(LocalUpstream upstream)
-    {
-        if (upstream.Record?.Token.Grant?.Endpoints is not { } permitted)
-            return false;
-        var needsName = upstream.WasNamed && (IsClaimed || Entry is not null);
-        return needsName ? !permitted.Name(upstream.EndpointId) : !permitted.Permit(upstream.EndpointId);
-    }
 }

@@ -133,7 +133,8 @@ public sealed class ClusterAdmissionTests : IAsyncDisposable
     [InlineData("""{"shop": null, "*": ["*"]}""", "no endpoint", false)]
     [InlineData("""{"shop": "orders", "*": ["*"]}""", "no endpoint", true)]
     [InlineData("""{"shop": ["orders", "*-x"], "*": ["*"]}""", "orders", true)]
-    [InlineData("""{"Shop": ["orders"], "*": ["*"]}""", "orders", true)]
+    [InlineData("""{"sh*": [], "*": ["*"]}""", "no endpoint", true)]
+    [InlineData("""{"shop": ["orders"], "Bank": []}""", "orders", true)]
     public async Task Rules_DecideAlone_WhateverTheTokenClaims(string namespaces, string permitted, bool isInvalid)
     {
         await _scene.StartAsync();
@@ -187,15 +188,18 @@ public sealed class ClusterAdmissionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Resources_WithAnotherAudienceOrOnlyTheSameKeyId_AreNoRivals()
+    public async Task Resources_WithAnotherIssuerOrOnlyTheSameKeyId_AreNoRivals_ButAnotherAudienceWarns()
     {
         await _scene.StartAsync();
         Clusters.Apply("namesake", new { jwks = new ClusterSigner { KeyId = _other.KeyId }.Jwks, suspended = true });
-        Clusters.Apply("staging", new { jwks = _other.Jwks, audience = "staging", suspended = true });
-        Clusters.Apply("other", new { jwks = _other.Jwks });
+        Clusters.Apply("staging", new { jwks = _other.Jwks, issuer = "staging", suspended = true });
+        Clusters.Apply("other", new { jwks = _other.Jwks, issuer = _other.Issuer });
 
         Assert.Equal("other", await _scene.AdmitAsync(_other));
         Assert.All(_scene.Gate.Clusters.All, setup => Assert.Null(setup.Fault ?? setup.Warning));
+        Clusters.Apply("staging", new { jwks = _other.Jwks, audience = "staging", suspended = true });
+        Assert.Equal("other", await _scene.AdmitAsync(_other));
+        Assert.Equal(("KeyShared", "KeyShared"), (_scene["staging"].Warning?.Reason, _scene["other"].Warning?.Reason));
     }
 
     [Fact]
@@ -226,6 +230,21 @@ public sealed class ClusterAdmissionTests : IAsyncDisposable
         Assert.Matches("the issuer's audience, 'pico'.*Cannot read the keys", _scene["store"].Waiting!.Message);
         Clusters.Delete("store");
         Assert.Equal("store", await _scene.AdmitAsync(_store));
+    }
+
+    [Fact]
+    public async Task Issuer_WorksBeforeTheFirstList_AndLosesItsTunnelsIfThatSuspendsIt()
+    {
+        Clusters.IsPaused = true;
+        await _scene.StartAsync(_scene.Issuer("store", _store.Jwks));
+        TokenFailure? ended = null;
+        using var watch = _scene.Gate.Watch(withdrawal => ended = withdrawal.Failure)!;
+        watch.Follow((await _scene.VerifyAsync(_store)).Token);
+
+        Clusters.IsPaused = false;
+        Clusters.Apply("store", new { jwks = _store.Jwks, suspended = true });
+
+        Assert.Equal(TokenFailure.Suspended, ended);
     }
 
     [Fact]

@@ -78,15 +78,21 @@ public sealed class ClusterChangeTests
         await kept.EchoAsync();
     }
 
-    [Fact(Timeout = Patience)]
-    public async Task Rule_ThatNoLongerNamesAClaimedId_ClosesOnlyThatEndpoint()
+    [Theory(Timeout = Patience)]
+    [InlineData("db")]
+    [InlineData("d*")]
+    public async Task Rule_ThatNoLongerNamesAClaimedId_ClosesOnlyThatEndpoint(string atRegistration)
     {
         var claims = new TestClaims();
-        claims.Claim("db", "bank");
         await using var scene = await StoreScene.StartAsync(claims: claims);
+        scene.Permit(atRegistration, "cache");
         await using var agent = await scene.ServeAsync();
         await using var lost = await scene.OpenAsync("db");
         await using var kept = await scene.OpenAsync("cache");
+        scene.Permit("db", "*");
+        await scene.Log.WaitForAsync("Rechecked access for", TimeSpan.FromSeconds(30));
+        claims.Claim("db", "bank");
+        await lost.EchoAsync();
 
         scene.Permit("*");
 
@@ -109,7 +115,7 @@ public sealed class ClusterChangeTests
         scene.Clusters.Apply("clone", new { jwks = scene.Signer.Jwks, suspended = true });
         scene.Permit("d*", "cache", "web");
 
-        await scene.Log.WaitForAsync("open streams again", TimeSpan.FromSeconds(30));
+        await scene.Log.WaitForAsync("Rechecked access for", TimeSpan.FromSeconds(30));
         Assert.Null(await agent.RegisterAsync("web"));
         Assert.Null(await RenewAsync(agent, scene.Token()));
         await client.EchoAsync();

@@ -86,6 +86,18 @@ public sealed class ClusterIsolationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Issuer_FetchesItsNewKey_AlthoughAResourceHasItFirst()
+    {
+        await _scene.StartAsync(_scene.Issuer("store", _other.Jwks));
+        _scene.Clusters.Apply("copy", new { jwks = _store.Jwks, issuer = "another" });
+        _scene.Clock.Advance(TokenKeys.RefreshInterval / 2);
+
+        _scene.Folder.Write("store", _store.Jwks);
+
+        Assert.Equal("store", await _scene.AdmitAsync(_store));
+    }
+
+    [Fact]
     public async Task Issuers_WithOneKey_BothReportIt()
     {
         await _scene.StartAsync(_scene.Issuer("store", _store.Jwks), _scene.Issuer("clone", _store.Jwks));

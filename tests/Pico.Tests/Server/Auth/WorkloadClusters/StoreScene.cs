@@ -7,6 +7,7 @@ using Pico.Tests.Agent;
 using Pico.Tests.Server.Auth.Issuers;
 using Pico.Tests.Server.Cluster;
 using Pico.Tests.Tunnel;
+using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Auth.WorkloadClusters;
@@ -59,7 +60,7 @@ internal sealed class StoreScene : IAsyncDisposable
     /// <summary>Opens a tunnel that serves both endpoints with an echo.</summary>
     public async Task<TestAgent> ServeAsync(string? token = null)
     {
-        var hello = new Pico.Tunnel.Protocol.TunnelHello { Id = $"{Guid.NewGuid():N}" };
+        var hello = new TunnelHello { Id = $"{Guid.NewGuid():N}" };
         var agent = await TestAgent.ConnectAsync(Server.Server.UpstreamAddress, hello, token: token ?? Token(), serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         Assert.Null(await agent.RegisterAsync("cache"));
