@@ -204,6 +204,6 @@ internal sealed partial class GeneralPath(
     [LoggerMessage(2124, LogLevel.Information, "The SOCKS5 and HTTP proxy refused a plain HTTP request from {Address}: {Reason}")]
     private partial void LogLoginRefused(IPAddress? address, string reason);
 
-    [LoggerMessage(2122, LogLevel.Information, "A request to endpoint {EndpointId} failed: {Error}. {Detail}")]
+    [LoggerMessage(2122, LogLevel.Information, "Endpoint {EndpointId}: a request failed with {Error}. {Detail}")]
     private partial void LogServiceFault(string endpointId, ProxyError error, string detail);
 }

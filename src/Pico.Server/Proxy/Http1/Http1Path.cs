@@ -71,6 +71,6 @@ internal sealed partial class Http1Path(
     [LoggerMessage(2203, LogLevel.Information, "Endpoint {EndpointId}: cannot open a stream to the service ({Error}): {Detail}")]
     public partial void LogNotConnected(string endpointId, ProxyError error, string detail);
 
-    [LoggerMessage(2204, LogLevel.Information, "A request to endpoint {EndpointId} via {Upstream} failed: {Error} {When}.")]
+    [LoggerMessage(2204, LogLevel.Information, "Endpoint {EndpointId}: a request via {Upstream} failed with {Error} {When}.")]
     public partial void LogServiceFault(string endpointId, string upstream, ProxyError error, string when);
 }
