@@ -16,6 +16,9 @@ public sealed record WorkloadClusterFacts(WorkloadClusterReport Report)
     // How much later than a server the controller or another server may learn of a loss.
     private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(5);
 
+    // A server that never answers must not hide outages for good.
+    private static readonly TimeSpan LongestDoubt = TimeSpan.FromMinutes(2);
+
     // Kubernetes stores times in whole seconds.
     private static readonly TimeSpan StoredPrecision = TimeSpan.FromSeconds(1);
 
@@ -25,8 +28,14 @@ public sealed record WorkloadClusterFacts(WorkloadClusterReport Report)
     /// <summary>Until when the caller has seen reports with a responsive tunnel; null if it never has. A server that dies reports no departure.</summary>
     public DateTimeOffset? LastConnectedAt { get; init; }
 
-    /// <summary>True if its agents may be at a server that has not reported. The cluster then does not become offline.</summary>
-    public bool MayHaveAgents { get; init; }
+    /// <summary>When a server that may have held its tunnels was lost. A caller that looks only now and then needs this to date their end.</summary>
+    public DateTimeOffset? ServerLostAt { get; init; }
+
+    /// <summary>True if its agents may be at a server that has not answered. The cluster then takes longer to become offline.</summary>
+    public bool HasSilentServer { get; init; }
+
+    /// <summary>True if a server before 0.10.0 runs. It admits the agents of issuers in the options, but does not report them.</summary>
+    public bool HasOldServer { get; init; }
 
     /// <summary>Judges the cluster.</summary>
     public WorkloadClusterHealth Assess(DateTimeOffset now)
@@ -64,10 +73,10 @@ public sealed record WorkloadClusterFacts(WorkloadClusterReport Report)
         var setupSince = Report.SetupSince ?? now;
         if (FindNewLoss(setupSince) is { } loss)
         {
-            if (MayHaveAgents && !Report.Setup.IsSuspended)
-                return Connected(until: null);
+            if (HasOldServer && Report.Setup is { IsResource: false, IsSuspended: false })
+                return Connected(until: null) with { Reason = "Not confirmed: its agents may be on a server that is too old to report them." };
             // After a restart of all servers, the agents need time to come back, however long ago they were cut off.
-            var offlineAt = (Stored is { IsConnected: true } ? Later(loss.At, setupSince) : loss.At) + OfflineAfter;
+            var offlineAt = (Stored is { IsConnected: true } ? Later(loss.At, setupSince) : loss.At) + (HasSilentServer ? LongestDoubt : OfflineAfter);
             var mayReturn = now < offlineAt && !Report.Setup.IsSuspended;
             return mayReturn ? Connected(until: offlineAt) : Offline(loss.At, $"{loss.Reason} {NewKeys}");
         }
@@ -95,12 +104,12 @@ public sealed record WorkloadClusterFacts(WorkloadClusterReport Report)
         if (isExplained && Report.LastSeen is { } departure)
             loss = (departure.At, departure.Reason);
         else if (LastConnectedAt is { } lastConnected)
-            loss = (lastConnected, Outage.Vanished);
+            loss = (Stored is { IsConnected: false } ? lastConnected : Later(lastConnected, ServerLostAt), Outage.Vanished);
 
         if (Stored is not { Since: { } since })
             return loss;
         if (Stored.IsConnected)
-            return loss?.At >= since ? loss : (Later(since, setupSince), Outage.Vanished);
+            return loss?.At >= since ? loss : (Later(Later(since, setupSince), ServerLostAt), Outage.Vanished);
         // A silent agent still counts for a while, so a sighting from that time is part of the stored outage.
         var knownUntil = since + (isExplained ? StoredPrecision : OfflineAfter + ReportDelay);
         return loss?.At >= knownUntil ? loss : null;

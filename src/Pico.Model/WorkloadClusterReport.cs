@@ -7,7 +7,7 @@ public sealed record WorkloadClusterReport(WorkloadClusterSetup Setup)
     /// <summary>Since when running servers have had it as valid, invalid or suspended, whichever it is now. Null while they are starting.</summary>
     public DateTimeOffset? SetupSince { get; init; }
 
-    /// <summary>When its oldest responsive tunnel began; null if it has none.</summary>
+    /// <summary>Since when its oldest responsive tunnel has been responsive; null if it has none.</summary>
     public DateTimeOffset? ConnectedSince { get; init; }
 
     /// <summary>The last agent that left or fell silent; null if none has. A server omits it while it has a responsive tunnel.</summary>

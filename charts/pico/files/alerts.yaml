@@ -375,12 +375,11 @@ groups:
       - alert: PicoAgentTokenExpires
         expr: >-
           pico_agent_token_remaining_seconds < 300
-          and pico_agent_token_remaining_seconds < 0.1 * max_over_time(pico_agent_token_remaining_seconds[1h])
-        for: 1m
+          and pico_agent_token_remaining_seconds < max_over_time(pico_agent_token_remaining_seconds[2h]) / 20
         labels: {severity: warning}
         annotations:
           summary: 'An agent''s token expires within five minutes'
-          description: 'The servers will then close the agent''s tunnels. A short-lived token counts only in the last tenth of its lifetime.'
+          description: 'The servers will then close the agent''s tunnels. A short-lived token counts only in the last 5% of its lifetime.'
           cause: 'The agent''s `token-file` was not renewed. In Kubernetes, the kubelet should renew it at 80% of the token''s lifetime.'
           remedy: '[Replace the token](security.md#rotate-a-token), or read the kubelet''s log.'
           runbook_url: 'runbook.md#picoagenttokenexpires'

@@ -7,6 +7,7 @@ internal sealed class LongSilence
 {
     private TaskCompletionSource? _silence; // completes when the present silence ends, and has its start as state; null while the agent answers
     private volatile TaskCompletionSource? _lastLong;
+    private long _recoveredTicks;
 
     /// <summary>Raised when <see cref="IsReached"/> may have changed.</summary>
     public event Action? Changed;
@@ -17,12 +18,17 @@ internal sealed class LongSilence
     /// <summary>When the present silence was noticed, however short it is; null while the agent answers.</summary>
     public DateTimeOffset? Since => (DateTimeOffset?)Volatile.Read(ref _silence)?.Task.AsyncState;
 
+    /// <summary>When the agent last answered after a long silence; null if there was none.</summary>
+    public DateTimeOffset? RecoveredAt => Volatile.Read(ref _recoveredTicks) is not 0 and var ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
+
     /// <summary>Records the tunnel's state. A silent tunnel that then loses its connection is still in the same silence.</summary>
     public void Record(bool isSilent, TimeProvider time)
     {
         var silence = isSilent ? new TaskCompletionSource(state: time.GetUtcNow()) : null;
         if (silence is null)
         {
+            if (IsReached)
+                Volatile.Write(ref _recoveredTicks, time.GetUtcNow().UtcTicks);
             Interlocked.Exchange(ref _silence, null)?.SetResult();
             Changed?.Invoke();
         }

@@ -25,7 +25,7 @@ public sealed class AlertTimingTests
                 - {labels: '{alertname="PicoWorkloadClusterInvalid", workload_cluster="broken"}', value: 1}
         """);
 
-    // Each series crosses its alert's threshold at the start. The agent's token has three minutes left at the end.
+    // At the end, the agents' tokens of an hour and of ten minutes have two minutes and 20 s left.
     [Fact]
     public Task AlertsOfAnExpiry_FireBeforeIt() => PassAsync("""
         - input_series:
@@ -34,14 +34,15 @@ public sealed class AlertTimingTests
             - {series: pico_controller_certificate_remaining_seconds, values: 259200-30x120}
             - {series: 'pico_expiring_credential_remaining_seconds{holder="acme", credential="secret"}', values: 259200-30x120}
             - {series: pico_agent_token_remaining_seconds, values: 3600-30x120}
+            - {series: 'pico_agent_token_remaining_seconds{pod="ten-minutes"}', values: _x97 590-30x20}
           promql_expr_test:
             - expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="PicoNoServer"})
-              eval_time: 57m
+              eval_time: 58m
               exp_samples:
                 - {labels: '{alertname="PicoCertificateEnding"}', value: 2}
                 - {labels: '{alertname="PicoWebhookCertificateExpires"}', value: 1}
                 - {labels: '{alertname="PicoCredentialExpiring"}', value: 1}
-                - {labels: '{alertname="PicoAgentTokenExpires"}', value: 1}
+                - {labels: '{alertname="PicoAgentTokenExpires"}', value: 2}
         """);
 
     // The kubelet renews a token at 80% of its lifetime, or up to 90 s later.

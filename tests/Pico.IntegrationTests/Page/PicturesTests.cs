@@ -9,6 +9,7 @@ public sealed class PicturesTests(Browser browser)
 {
     private const int Customers = 5;
     private const int Width = 1200;
+    private const int WidthForPodNames = 1320;
     private const int Height = 660;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -47,7 +48,7 @@ public sealed class PicturesTests(Browser browser)
     [Fact]
     public async Task Pictures_OfPodsInThreeClusters_ShowWhereEachRuns_AndTheClusterThatIsOffline()
     {
-        await using var fleet = new WorkloadFleet();
+        await using var fleet = new WorkloadFleet { HasPublicAddresses = true };
         Array.ForEach(["berlin", "lisbon", "oslo"], name => fleet.Apply(name));
         await fleet.StartAsync(servers: 3);
         await fleet.ConnectAsync("berlin", "catalog-dbfcb5578-chh24", "catalog");
@@ -57,7 +58,7 @@ public sealed class PicturesTests(Browser browser)
         await fleet.ConnectAsync("oslo", "orders-58d4c7f6b-r2vjd", "oslo-orders");
         using var http = new HttpClient { DefaultRequestHeaders = { { "x-pico-endpoint", "catalog" } } };
         await using var load = SteadyLoad.Start(perSecond: 40, number => http.GetStringAsync(fleet.Servers[number % 3].Proxy), maxOpen: 8);
-        await using var page = await browser.OpenAsync(fleet.Servers[0].Admin, ColorScheme.Light, Width, Height);
+        await using var page = await browser.OpenAsync(fleet.Servers[0].Admin, ColorScheme.Light, WidthForPodNames, Height);
 
         await page.Page.ClickAsync("#clusters a:text-is('catalog') >> nth=0");
         await page.ShowsAsync("#details dd:text-is('berlin with 2 agents, lisbon with 1 agent')", Patience);
@@ -82,6 +83,7 @@ public sealed class PicturesTests(Browser browser)
         await TakeAsync(page, "status-clusters.png");
         await page.Page.SetViewportSizeAsync(390, Height);
         Assert.True(await page.Page.EvaluateAsync<bool>("() => document.documentElement.scrollWidth <= innerWidth"));
+        await page.Page.ScreenshotAsync(new() { Path = Path.Combine(AppContext.BaseDirectory, "clusters-narrow.png"), FullPage = true });
         await page.AssertIsAccessibleAsync("clusters on a phone");
         page.AssertIsClean();
     }

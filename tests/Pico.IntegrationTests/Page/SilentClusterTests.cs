@@ -56,6 +56,6 @@ public sealed class SilentClusterTests
         Task UntilAsync(string name, string condition, string state, TimeSpan patience) => Eventually.TrueAsync($"{name} is {state}", patience, async _ =>
             (string?)Connected(name)?["status"] == condition
             && (string?)(await StatusAsync(name))?["state"] == state
-            && (await Readiness.GetAsync(new(fleet.Servers[0].Admin, "/metrics"))).Contains($"\"{name}\",state=\"{state}\"", StringComparison.Ordinal));
+            && (await Readiness.GetAsync(new(fleet.Servers[0].Admin, "/metrics"))).Contains($"{state}\",workload_cluster=\"{name}", StringComparison.Ordinal));
     }
 }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -25,6 +26,9 @@ internal sealed class WorkloadFleet : IAsyncDisposable
 
     public List<ServerProcess> Servers { get; } = [];
 
+    /// <summary>Agents connect through relays, whose PROXY protocol headers give each of up to ten clusters a documentation address.</summary>
+    public bool HasPublicAddresses { get; init; }
+
     /// <summary>Creates or changes a cluster that has its own key, and may register <c>catalog</c> and <c>NAME-*</c>.</summary>
     public void Apply(string name, bool isSuspended = false, string? jwks = null)
     {
@@ -41,12 +45,13 @@ internal sealed class WorkloadFleet : IAsyncDisposable
         _servicePort = Keep(await WebService.StartAsync(app => app.MapGet("/", () => "fine"))).Port;
         var kubeConfig = _folder.Write("kubeconfig", Keep(await FakeApiPort.StartAsync(Api)).KubeConfig);
         var (first, key) = (Ports.Free(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
+        string[] trust = HasPublicAddresses ? ["--upstream.proxy-protocol", "--upstream.trusted-proxies", "127.0.0.1"] : [];
         for (var i = 0; i < servers; i++)
         {
             string[] options =
             [
                 .. StatusPageTests.Options($"pico-{i}", i == 0 ? first : Ports.Free(), first), "--cluster.key", key, "--kube-config", kubeConfig,
-                "--proxy.service-ports", "20000-20009", "--upstream.auth.secret", key,
+                "--proxy.service-ports", "20000-20009", "--upstream.auth.secret", key, .. trust,
             ];
             Servers.Add(Keep(await ServerProcess.StartAsync(options)));
             Api.Put($"/api/v1/namespaces/pico/pods/pico-{i}", Manifests.Parse($$"""
@@ -68,7 +73,7 @@ internal sealed class WorkloadFleet : IAsyncDisposable
         {
             Name = pod,
             Token = TokenOf(cluster, @namespace),
-            Servers = [Servers[_agents.Count % Servers.Count].Upstream, Servers[(_agents.Count + 1) % Servers.Count].Upstream],
+            Servers = [Route(cluster, _agents.Count), Route(cluster, _agents.Count + 1)],
             Endpoints = [new EndpointSpec { Id = endpoint, Host = "127.0.0.1", Port = _servicePort }],
             GracePeriod = TimeSpan.FromSeconds(1),
         };
@@ -103,6 +108,15 @@ internal sealed class WorkloadFleet : IAsyncDisposable
         _agents.ForEach(agent => agent.Stop.Dispose());
         _folder.Dispose();
         Api.Dispose();
+    }
+
+    private Uri Route(string cluster, int turn)
+    {
+        var upstream = Servers[turn % Servers.Count].Upstream;
+        if (!HasPublicAddresses)
+            return upstream;
+        var header = $"PROXY TCP4 203.0.113.{17 + (23 * _keys.Keys.ToList().IndexOf(cluster))} 127.0.0.1 {49152 + _parts.Count} {upstream.Port}\r\n";
+        return new UriBuilder(upstream) { Port = Keep(new CuttingRelay(upstream.Port) { Preamble = Encoding.ASCII.GetBytes(header) }).Port }.Uri;
     }
 
     private string TokenOf(string cluster, string @namespace) => _keys[cluster].Token(TimeProvider.System.GetUtcNow(), @namespace);

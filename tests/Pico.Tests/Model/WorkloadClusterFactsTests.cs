@@ -17,7 +17,13 @@ public sealed class WorkloadClusterFactsTests
     [InlineData("left=30 noticed=0 seen=0", Offline, HealthCause.Departed, 30, true)] // silence does not get its 30 s twice
     [InlineData("left=500 seen=29", Connected, HealthCause.None, null, false)] // a server died with the only tunnel
     [InlineData("left=500 seen=30", Offline, HealthCause.Departed, 30, true)]
-    [InlineData("left=500 unanswered", Connected, HealthCause.None, null, false)]
+    [InlineData("seen=9000 server-lost=29", Connected, HealthCause.None, null, false)]
+    [InlineData("seen=9000 server-lost=30", Offline, HealthCause.Departed, 30, true)]
+    [InlineData("seen=9000 left=500 server-lost=5", Offline, HealthCause.Departed, 500, true)]
+    [InlineData("left=119 silent-server", Connected, HealthCause.None, null, false)]
+    [InlineData("left=120 silent-server", Offline, HealthCause.Departed, 120, true)]
+    [InlineData("left=30 old-server", Offline, HealthCause.Departed, 30, true)]
+    [InlineData("issuer left=500 old-server", Connected, HealthCause.None, null, false)]
     [InlineData("left=60 refused=10", Offline, HealthCause.Refused, 60, true)]
     [InlineData("left=60 refused=70", Offline, HealthCause.Departed, 60, true)]
     [InlineData("started=29 seen=300 stored-connected=900", Connected, HealthCause.None, 900, false)]
@@ -82,7 +88,9 @@ public sealed class WorkloadClusterFactsTests
         {
             Stored = (Time("stored-connected") ?? Time("stored-offline")) is { } since ? new(words.ContainsKey("stored-connected"), since) : null,
             LastConnectedAt = Time("seen"),
-            MayHaveAgents = words.ContainsKey("unanswered"),
+            ServerLostAt = Time("server-lost"),
+            HasSilentServer = words.ContainsKey("silent-server"),
+            HasOldServer = words.ContainsKey("old-server"),
         };
 
         DateTimeOffset? Time(string name) => int.TryParse(words.GetValueOrDefault(name), out var seconds) ? Now.AddSeconds(-seconds) : null;

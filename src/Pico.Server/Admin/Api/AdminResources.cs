@@ -31,6 +31,8 @@ internal sealed class AdminResources(
                 "The server is not part of a cluster: cluster.join is not set, and no other server has joined it.")),
         new(OwnReport.Path, "This server's local state. Other servers query it to build the cluster view.", typeof(NodeReport), [],
             (_, _) => AdminAnswer.Of(own.Report())),
+        new(OwnReport.ClustersPath, "This server's view of workload clusters. Other servers query it.", typeof(StatusPage<WorkloadClusterReport>), [],
+            (_, _) => AdminAnswer.Of(own.ReportClusters())),
         new("/status/codes", "Descriptions of the x-pico-error codes.", typeof(StatusPage<ErrorCode>), [],
             (_, _) => AdminAnswer.Of(new StatusPage<ErrorCode>(ErrorCode.All, ErrorCode.All.Count, Continue: null))),
         new(EventsPath, "Recent events, oldest first. The server keeps the last 1,000.", typeof(EventPage), [AdminParameter.After, AdminParameter.Limit],

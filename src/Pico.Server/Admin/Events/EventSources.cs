@@ -27,7 +27,9 @@ internal sealed class EventSources(EventLog log)
         services.GetRequiredService<AgentHistory>().Listen();
         services.GetRequiredService<ResumeTable>().OutageBegan += services.GetRequiredService<AgentHistory>().RecordOutage;
         services.GetRequiredService<OwnCustomers>().Listen();
-        services.GetRequiredService<OwnWorkloadClusters>().Listen();
+        var clusters = services.GetRequiredService<OwnWorkloadClusters>();
+        clusters.Listen();
+        services.GetService<PeerDirectory>()?.Went += (_, _) => clusters.RecordServerLoss();
         services.GetRequiredService<OwnLists>().Listen();
         var outcomes = services.GetRequiredService<TcpOutcomes>();
         services.GetRequiredService<CustomerBook>().Recreating += outcomes.Forget;

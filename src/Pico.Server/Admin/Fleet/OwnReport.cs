@@ -15,6 +15,16 @@ internal sealed class OwnReport(
     /// <summary>The path of the report.</summary>
     public const string Path = "/status/report";
 
+    /// <summary>The path of the report's workload clusters alone, which is all that a scrape needs from other servers.</summary>
+    public const string ClustersPath = "/status/report/clusters";
+
+    /// <summary>Builds the answer for <see cref="ClustersPath"/>.</summary>
+    public StatusPage<WorkloadClusterReport> ReportClusters()
+    {
+        var clusters = setup.Clusters.Report();
+        return new(clusters, clusters.Count, Continue: null);
+    }
+
     /// <summary>Builds the report for other nodes. It adds endpoint statistics, and omits facts that those nodes already know or do not need.</summary>
     public NodeReport Report()
     {

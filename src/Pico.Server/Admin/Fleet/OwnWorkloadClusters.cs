@@ -35,6 +35,17 @@ internal sealed class OwnWorkloadClusters(
         Refresh();
     }
 
+    /// <summary>Records that another server is gone, with any tunnels that it held.</summary>
+    public void RecordServerLoss()
+    {
+        var now = time.GetUtcNow();
+        lock (_lock)
+        {
+            foreach (var history in _histories.Values)
+                history.RecordServerLoss(now);
+        }
+    }
+
     /// <summary>What this server knows of each cluster.</summary>
     public IReadOnlyList<WorkloadClusterReport> Report()
     {
@@ -53,7 +64,7 @@ internal sealed class OwnWorkloadClusters(
     public IReadOnlyList<WorkloadClusterVerdict> Assess(Survey<NodeReport> others)
     {
         var reports = others.Answers.SelectMany(static report => report.WorkloadClusters ?? []).ToLookup(static report => report.Setup.Name);
-        var isIncomplete = others.Unanswered.Count > 0 || others.Answers.Any(static report => report.WorkloadClusters is null);
+        var hasOldServer = others.Answers.Any(static report => report.WorkloadClusters is null);
         var now = time.GetUtcNow();
         var verdicts = new List<WorkloadClusterVerdict>();
         foreach (var setup in _setups)
@@ -62,7 +73,7 @@ internal sealed class OwnWorkloadClusters(
             lock (_lock)
             {
                 if (_histories.TryGetValue(setup.Name, out var history))
-                    verdicts.Add(history.Assess(reports[setup.Name], stored, isIncomplete, now));
+                    verdicts.Add(history.Assess(reports[setup.Name], stored, hasSilentServer: others.Unanswered.Count > 0, hasOldServer, now));
             }
         }
 

@@ -19,6 +19,10 @@ internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
     /// <summary>Each node's report.</summary>
     public Task<Survey<NodeReport>> ReportsAsync(CancellationToken cancellationToken) => survey.AskAllAsync(OwnReport.Path, ReportAsync, cancellationToken);
 
+    /// <summary>Each node's report, with nothing but <see cref="NodeReport.WorkloadClusters"/>.</summary>
+    public Task<Survey<NodeReport>> WorkloadClustersAsync(CancellationToken cancellationToken) =>
+        survey.AskAllAsync(OwnReport.ClustersPath, WorkloadClustersAsync, cancellationToken);
+
     /// <summary>Each node's tunnels, or those that serve <paramref name="endpointId"/>.</summary>
     public Task<Survey<List<TunnelStatus>>> TunnelsAsync(string? endpointId, CancellationToken cancellationToken)
     {
@@ -50,6 +54,19 @@ internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)
             var unhealthy = await AskAsync(node, $"/status/endpoints?state=unhealthy&limit={AdminQuery.MaxLimit}", StatusJson.Default.StatusPageEndpointStatus);
             var endpoints = unhealthy.Items.UnionBy(busiest.Endpoints, static endpoint => endpoint.Id).Select(endpoint => endpoint.At(node));
             return new NodeReport(node, busiest.Totals.ClientConnections, busiest.Totals.RequestsInFlight, [.. endpoints], [], []);
+        }
+    }
+
+    private async Task<NodeReport> WorkloadClustersAsync(string node)
+    {
+        var empty = new NodeReport(node, 0, 0, [], [], []);
+        try
+        {
+            return empty with { WorkloadClusters = (await AskAsync(node, OwnReport.ClustersPath, StatusJson.Default.StatusPageWorkloadClusterReport)).Items };
+        }
+        catch (QuestionException exception) when (exception.Status == StatusCodes.Status404NotFound)
+        {
+            return empty; // a node before 0.10.0
         }
     }
 

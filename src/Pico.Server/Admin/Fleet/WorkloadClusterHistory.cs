@@ -11,6 +11,7 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup)
     private WorkloadClusterReport _known = new(setup);
     private DateTimeOffset _refusalRepeatedAt;
     private DateTimeOffset? _lastConnectedAt;
+    private DateTimeOffset? _serverLostAt;
     private bool _wasOffline;
 
     public bool HasTunnels => _tunnels.Count > 0;
@@ -60,7 +61,14 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup)
         return !isCurrent;
     }
 
-    public WorkloadClusterReport Report() => Responsive.Min(static tunnel => (DateTimeOffset?)tunnel.ConnectedAt) is { } since
+    /// <summary>Records that another server is gone. That does not change the date of an outage that is already known.</summary>
+    public void RecordServerLoss(DateTimeOffset now)
+    {
+        if (!_wasOffline)
+            _serverLostAt = now;
+    }
+
+    public WorkloadClusterReport Report() => Responsive.Min(ResponsiveSince) is { } since
         ? new(_known.Setup) { SetupSince = _known.SetupSince, ConnectedSince = since }
         : _known;
 
@@ -72,7 +80,8 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup)
         EndpointsOf(_tunnels.Keys.Where(static tunnel => tunnel.LongSilence.IsReached)));
 
     /// <summary>Judges the cluster, and remembers what the other servers know, so that it outlasts them.</summary>
-    public WorkloadClusterVerdict Assess(IEnumerable<WorkloadClusterReport> others, WorkloadClusterConnection? stored, bool isIncomplete, DateTimeOffset now)
+    public WorkloadClusterVerdict Assess(
+        IEnumerable<WorkloadClusterReport> others, WorkloadClusterConnection? stored, bool hasSilentServer, bool hasOldServer, DateTimeOffset now)
     {
         var merged = WorkloadClusterReport.Merge([Report(), .. others.Where(other => !IsRecreated(other.Setup, _known.Setup))]);
         if (merged.Setup == _known.Setup)
@@ -80,13 +89,25 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup)
         if (merged.ConnectedSince is null)
             _known = _known with { LastSeen = merged.LastSeen, LossNoticedAt = merged.LossNoticedAt };
         else
-            _lastConnectedAt = now;
+            (_lastConnectedAt, _serverLostAt) = (now, null);
+        // A server that has crashed is silent for some seconds before it counts as gone.
+        if (hasSilentServer && _serverLostAt is null)
+            RecordServerLoss(now);
 
-        var facts = new WorkloadClusterFacts(merged) { Stored = stored, LastConnectedAt = _lastConnectedAt, MayHaveAgents = isIncomplete && !_wasOffline };
+        var facts = new WorkloadClusterFacts(merged)
+        {
+            Stored = stored,
+            LastConnectedAt = _lastConnectedAt,
+            ServerLostAt = _serverLostAt,
+            HasSilentServer = hasSilentServer && !_wasOffline,
+            HasOldServer = hasOldServer && !_wasOffline,
+        };
         var health = facts.Assess(now);
         _wasOffline = !health.Connection.IsConnected;
         return new(merged, health);
     }
+
+    private static DateTimeOffset? ResponsiveSince(TunnelRecord tunnel) => tunnel.LongSilence.RecoveredAt ?? tunnel.ConnectedAt;
 
     private static bool IsRecreated(WorkloadClusterSetup first, WorkloadClusterSetup second) =>
         first.IsResource && second.IsResource && first.Uid != second.Uid;

@@ -26,7 +26,7 @@ internal sealed class WorkloadClusterMetrics
     public async Task RefreshAsync(CancellationToken cancellationToken)
     {
         // A server that has not joined the others would report their clusters as offline.
-        var verdicts = _clusters.Exist && _lifecycle.IsReady ? _clusters.Assess(await _peers.ReportsAsync(cancellationToken)) : [];
+        var verdicts = _clusters.Exist && _lifecycle.IsReady ? _clusters.Assess(await _peers.WorkloadClustersAsync(cancellationToken)) : [];
         _states = [.. verdicts.Select(static verdict => (verdict.Name, StateOf(verdict.Health)))];
     }
 

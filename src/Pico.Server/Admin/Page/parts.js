@@ -67,7 +67,7 @@ export function lineOf(tunnels) {
   const resent = known.reduce((sum, line) => sum + line.retransmissions, 0);
   const resumes = tunnels.reduce((sum, tunnel) => sum + tunnel.resumes, 0);
   const notes = [...new Set(known.map((line) => line.congestionControl)), resent && `${number(resent)} resent`, resumes && `${number(resumes)} resumed`];
-  const rates = known.length ? `↑ ${lineRate(tunnels, "fromAgent")} ↓ ${lineRate(tunnels, "toAgent")}` : "–";
+  const rates = known.some((line) => line.bytesPerSecond) ? `↑ ${lineRate(tunnels, "fromAgent")} ↓ ${lineRate(tunnels, "toAgent")}` : "–";
   return [
     make("div", { class: "rates", title: "↑ from the agent, ↓ to the agent", text: rates }),
     make("div", { class: "sub", text: notes.filter(Boolean).join(" · ") }),

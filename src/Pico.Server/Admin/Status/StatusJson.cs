@@ -18,6 +18,7 @@ namespace Pico.Server.Admin.Status;
 [JsonSerializable(typeof(StatusPage<ConnectionStatus>))]
 [JsonSerializable(typeof(StatusPage<ServerEvent>))]
 [JsonSerializable(typeof(StatusPage<ErrorCode>))]
+[JsonSerializable(typeof(StatusPage<WorkloadClusterReport>))]
 [JsonSerializable(typeof(NodeReport))]
 [JsonSerializable(typeof(PortPage))]
 [JsonSerializable(typeof(EventPage))]

@@ -28,7 +28,7 @@ public sealed class ExpiringCredentialTests
         await asked.ShowsAsync("all", @"\ncustomer acme +warning .*acme-host uses a secret that expires at 2.*pico invite --new-secret");
         scene.Change("acme", record => record with { Credentials = [.. record.Credentials, new(CustomerSecret.Hash(next))] });
         await asked.ShowsAsync("customers --cause credential_expiring", @"\ACUSTOMER.*\nacme +connected .*Ask the customer to install the new secret\.\n\z");
-        Assert.Matches(@"^acme secret 25\d{4}$", Assert.Single(await holder.SeriesAsync(Metric)));
+        Assert.Matches(@"^secret acme 25\d{4}$", Assert.Single(await holder.SeriesAsync(Metric)));
 
         await using var renewed = await TestAgent.ConnectAsync(holder.Server.UpstreamAddress, token: next);
         await agent.Tunnel.CloseAsync(TunnelError.None, "it restarts");
@@ -45,7 +45,8 @@ public sealed class ExpiringCredentialTests
     public async Task Token_IsAWarning_OnlyInTheLastDayOfAWeekOrMore(int lifetimeHours, int hoursLeft, string endpoint, string? problem)
     {
         await using var scene = await FleetScene.StartAsync(options => options.Upstream.Auth.Secret = TokenMint.Secret);
-        var token = TokenMint.Create("HS256", Now.AddHours(hoursLeft - lifetimeHours), lifetime: TimeSpan.FromHours(lifetimeHours));
+        var token = TokenMint.Create(
+            "HS256", Now.AddHours(hoursLeft - lifetimeHours), new { endpoints = new[] { endpoint } }, TimeSpan.FromHours(lifetimeHours));
         await using var agent = await TestAgent.ConnectAsync(scene.Cluster[1].Server.UpstreamAddress, token: token);
         Assert.Null(await agent.RegisterAsync(endpoint));
 

@@ -15,7 +15,7 @@ internal static class StatusOutputs
         Assert.True(Regex.IsMatch(output, pattern), $"{pattern} does not match:\n{output}");
     }
 
-    /// <summary>A metric's series in order, each as its labels' values and its own, such as <c>east offline 1</c>.</summary>
+    /// <summary>A metric's series in order, each as its labels' values and its own, such as <c>offline east 1</c>.</summary>
     public static async Task<List<string>> SeriesAsync(this TestServer server, string metric)
     {
         using var response = await server.AdminAsync("/metrics");

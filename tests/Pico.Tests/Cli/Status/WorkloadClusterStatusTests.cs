@@ -33,7 +33,7 @@ public sealed class WorkloadClusterStatusTests : IDisposable
             "clusters", @"\neast +connected +\w+ +2 +3 +pico/0\.9\.0,pico/0\.10\.0 .*\nfar-east +connected .*\nunused +offline .*\n.*--search cluster=east\n");
         await servers[0].ShowsAsync("agents --search cluster=east", @"\AAGENT.*\npod-a .*\npod-b .*\n\z");
         await servers[0].ShowsAsync("all", @"\Anode:(?s:.*)clusters: +3, of which 0 offline, 0 invalid");
-        Assert.Equal(["east connected 1", "far-east connected 1", "unused pending 1"], await servers[0].SeriesAsync(Metric));
+        Assert.Equal(["connected east 1", "connected far-east 1", "pending unused 1"], await servers[0].SeriesAsync(Metric));
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class WorkloadClusterStatusTests : IDisposable
 
         await servers[0].ShowsAsync("all", @"\APROBLEM.*\ncluster east +offline .*closed its connection\. If the cluster was rebuilt.*\n\n(?s:.*), 2 offline");
         await servers[0].ShowsAsync("clusters --state unhealthy", @"\ACLUSTER.*\neast +offline .*\n\z");
-        Assert.Equal(["east offline 1", "far-east connected 1", "unused pending 1"], await servers[0].SeriesAsync(Metric));
+        Assert.Equal(["connected far-east 1", "offline east 1", "pending unused 1"], await servers[0].SeriesAsync(Metric));
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class WorkloadClusterStatusTests : IDisposable
         await using var server = await TestServer.StartAsync(options => options.Upstream.Issuers = [Issuer("east", _folder.File("missing"))]);
 
         await server.ShowsAsync("all", @"\APROBLEM.*\ncluster east +invalid .*missing");
-        Assert.Equal(["east invalid 1"], await server.SeriesAsync(Metric));
+        Assert.Equal(["invalid east 1"], await server.SeriesAsync(Metric));
     }
 
     [Fact]

@@ -18,6 +18,8 @@ public sealed class LongSilenceTests
         silence.Record(isSilent: true, clock);
         clock.Advance(most);
         Assert.False(silence.IsReached);
+        Assert.Equal(clock.GetUtcNow() - most, silence.Since);
+        Assert.Null(silence.RecoveredAt);
 
         silence.Record(isSilent: true, clock); // its connection is lost too
         clock.Advance(PresentAgent.UnresponsiveAfter - most);
@@ -25,5 +27,6 @@ public sealed class LongSilenceTests
 
         silence.Record(isSilent: false, clock);
         Assert.False(told);
+        Assert.Equal(clock.GetUtcNow(), silence.RecoveredAt);
     }
 }
