@@ -51,7 +51,7 @@ internal static partial class GossipLog
     public static partial void LoopFailed(ILogger logger, Exception exception);
 
     [LoggerMessage(1113, LogLevel.Warning,
-        "The cluster remembers an instance of this server that started {Seconds} s later than this one. "
-        + "This host's clock is behind, or was ahead at that time. Joining as {Life}")]
+        "The cluster remembers a previous instance of this server whose start time is {Seconds} s later than this one's. "
+        + "This host's clock is behind now, or was ahead when that instance started. Joining as {Life}")]
     public static partial void StartMoved(ILogger logger, long seconds, NodeLife life);
 }

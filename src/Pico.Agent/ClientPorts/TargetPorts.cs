@@ -272,7 +272,8 @@ internal sealed partial class TargetPorts : IDisposable
     [LoggerMessage(3654, LogLevel.Warning, "Cannot assign an address to a target: {Reason}")]
     private partial void LogRefused(string reason);
 
-    [LoggerMessage(3655, LogLevel.Warning, "Cannot listen on {Count} addresses from the ports file; will retry each at its next POST: {Reason}")]
+    [LoggerMessage(3655, LogLevel.Warning,
+        "Cannot listen on {Count} addresses from the ports file; will retry each when a worker next POSTs its target: {Reason}")]
     private partial void LogNotRestored(int count, string reason);
 
     private sealed record Listener(IPAddress Address, ListeningPort Port, StreamRoom.Place Place);

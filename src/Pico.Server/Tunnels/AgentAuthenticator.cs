@@ -71,7 +71,7 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
         var holder = result.Holder;
         var subject = holder is { Subject.Length: > 0 } ? holder.Subject : null;
         var reason = holder is { Customer.Length: 0 } ? $"{result.Reason}; it has {Describe(holder)}" : result.Reason;
-        var why = $"An agent's token was refused{(subject is null ? "" : $" at {address}")}: {reason}";
+        var why = $"Refused the token of an agent{(subject is null ? "" : $" at {address}")}: {reason}";
         if (admission.TellRefused(subject ?? $"{address}", why, holder?.Endpoints.Items, holder, $"{address}") is { } untold)
             LogUnauthorized(address, result.Failure, reason, untold);
     }

@@ -206,7 +206,7 @@ internal sealed partial class TunnelAccess(
         await TunnelExpiry.CloseAsync(tunnel, grace, time, cancellationToken).LogFaultAsync(logger, "closing an expired tunnel");
     }
 
-    [LoggerMessage(2315, LogLevel.Information, "Agent {Agent} ({AgentId}) renewed its tunnel's credential from {Former} to {Fingerprint}.")]
+    [LoggerMessage(2315, LogLevel.Information, "Agent {Agent} ({AgentId}) renewed its tunnel's credential (old: {Former}, new: {Fingerprint}).")]
     private static partial void LogRenewed(ILogger logger, string agent, string agentId, string former, string fingerprint);
 
     [LoggerMessage(2316, LogLevel.Debug, "The tunnel of agent {Agent} ({AgentId}) keeps its previous credential: {Reason}")]

@@ -91,7 +91,7 @@ internal static class ClusterFindings
     // A mistake in the resource would otherwise show only after the issuer is gone.
     private static WorkloadClusterFinding ExplainWait(ClusterTerms waiting, ConfiguredIssuer issuer)
     {
-        var message = "An issuer in auth.issuers has this name. Until that is removed, only the resource's 'suspended' applies.";
+        var message = "An issuer in auth.issuers has this name. Until that issuer is removed, only this resource's 'suspended' field applies.";
         if (!waiting.AcceptsAudience([issuer.Rules.Audience]))
             message += $" First set spec.audience to the issuer's audience, '{issuer.Rules.Audience}'.";
         if ((FindInSpec(waiting) ?? waiting.Keys?.Source.Sources.Select(FindInKeys).Single()) is { } fault)

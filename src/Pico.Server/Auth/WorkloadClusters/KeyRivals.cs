@@ -41,7 +41,7 @@ internal sealed class KeyRivals
     }
 
     private static string Explain(Holder first, Holder second) =>
-        $"The same key is in {first} and {second}. Agents with that key belong to the first, and deleting the first hands them to the second. {Remedy}";
+        $"The same key is in {first} and {second}. Agents with that key belong to the first, and deleting the first reassigns them to the second. {Remedy}";
 
     private static string ExplainAudiences(Holder one, Holder other) =>
         $"The same key is in {one} and {other}. Their audiences differ, but a pod can request a token for either. {Remedy}";

@@ -138,7 +138,7 @@ internal sealed partial class NodeEvictor(
         Task.WhenAll(addresses.Select(address => MachineProbe.AskAsync(address, time, stop)));
 
     [LoggerMessage(2618, LogLevel.Warning,
-        "Server {Node} ({Instance}) was evicted: other servers cannot reach it, and its node is not responding at {Address}.")]
+        "The pod of server {Node} ({Instance}) was evicted: other servers cannot reach it, and its Kubernetes node is not responding at {Address}.")]
     private partial void LogEvicted(string node, string instance, IPEndPoint address);
 
     [LoggerMessage(2619, LogLevel.Information,

@@ -63,7 +63,7 @@ public sealed class WorkloadClusterStatusTests : IDisposable
         await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(servers[1].Server.UpstreamAddress, token: withOtherKey));
         await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(servers[1].Server.UpstreamAddress, token: withFastClock));
 
-        await servers[0].ShowsAsync("clusters", @"\neast +offline .*token was refused: .*\nfar-east +offline .*No agent has connected");
+        await servers[0].ShowsAsync("clusters", @"\neast +offline .*Refused the token of an agent: .*\nfar-east +offline .*No agent has connected");
     }
 
     [Fact]

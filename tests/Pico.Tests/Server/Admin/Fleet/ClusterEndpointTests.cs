@@ -135,7 +135,7 @@ public sealed class ClusterEndpointTests
             await Assert.ThrowsAnyAsync<Exception>(() => scene.ConnectAsync(i % 2, "acme"));
 
         var events = await scene.GetAsync("/status/events?customer=acme", StatusJson.Default.StatusPageServerEvent);
-        Assert.StartsWith("An agent's token was refused: the customer acme is suspended", Assert.Single(events.Items).Message, StringComparison.Ordinal);
+        Assert.StartsWith("Refused the token of an agent: the customer acme is suspended", Assert.Single(events.Items).Message, StringComparison.Ordinal);
         var ofOneNode = await scene.GetAsync("/events", StatusJson.Default.EventPage);
         Assert.Single(ofOneNode.Items, each => each.Kind == EventKind.AgentRefused);
     }
