@@ -1,10 +1,11 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
+using Pico.ClusterTests.Remote;
 
 namespace Pico.ClusterTests.Scenarios;
 
-/// <summary>A wrong Helm value does not replace the working agents of a <c>serviceRef</c>.</summary>
+/// <summary>A valid change replaces the agents of a <c>serviceRef</c>, and a wrong Helm value does not.</summary>
 public sealed class ServiceRefRolloutTests(PicoRelease pico)
 {
     private const string Agents = "pods -l pico.dev/agent=gateway";
@@ -40,6 +41,56 @@ public sealed class ServiceRefRolloutTests(PicoRelease pico)
 
         await scene.Kubectl.UntilAsync("only new agents are left", scene.Name, Agents, Patience, pods =>
             pods.Count == 2 && pods.All(pod => PicoRelease.IsReady(pod) && Has(pod, corrected)));
+    }
+
+    [Fact]
+    public async Task Protocol_ChangesFromHttpToH2C_AndToTcp()
+    {
+        const string Application =
+            """
+            exec node -e '
+            const answer = (request, response) => response.end(`HTTP/${request.httpVersion}`);
+            require("http").createServer(answer).listen(8080);
+            require("http2").createServer(answer).listen(8081);'
+            """;
+        await using var scene = await pico.CreateNamespaceAsync();
+        var id = scene.Endpoint("web");
+        await scene.ApplyAsync(ClientPod.Manifest("web, labels: {app: web}", Application));
+        await scene.Kubectl.RunAsync("create", "service", "clusterip", "web", "--tcp=8080,8081", "--namespace", scene.Name);
+
+        await RollAsync("HTTP", port: 8080, replicas: 2, answer: "HTTP/1.1");
+        await RollAsync("H2C", port: 8081, replicas: 2, answer: "HTTP/2.0");
+        await RollAsync("TCP", port: 8080, replicas: 1, answer: "protocol_mismatch");
+
+        async Task RollAsync(string protocol, int port, int replicas, string answer)
+        {
+            await scene.ApplyAsync($"{Manifests.ServiceEndpoint("web", id, "web", $"{port}")}\n  protocol: {protocol}\n  replicas: {replicas}");
+            await scene.UntilAllAnswerAsync(id, Patience, (_, body) => body.Contains(answer, StringComparison.Ordinal));
+            await scene.Kubectl.UntilAsync("only new agents are left", scene.Name, Agents, Patience, pods =>
+                pods.Count == replicas && pods.All(pod => PicoRelease.IsReady(pod) && Has(pod["spec"], $":{port}")));
+            await scene.Kubectl.UntilAsync("it is ready", scene.Name, "pep/web", Patience, pep => Conditions.IsTrue(pep, "Ready"));
+        }
+    }
+
+    [Fact]
+    public async Task WrongAudience_LeavesTheOldAgentServing_EvenIfTheProtocolChangesToo()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        var endpoint = $"{Manifests.ServiceEndpoint("web", scene.Endpoint("web"), "web", "8080")}\n  replicas: 1";
+        await scene.DeployAsync(Manifests.Service("web", ""), "web");
+        await scene.Kubectl.RunAsync("expose", "deployment/web", "--port=8080", "--namespace", scene.Name);
+        await scene.ApplyAsync(endpoint);
+        await scene.Kubectl.UntilAsync("its agent is ready", scene.Name, Agents, Patience, pods => pods.Any(PicoRelease.IsReady));
+        var token = await scene.Kubectl.TryAsync("create", "token", "pico-agent-web", "--audience=other", "--namespace", scene.Name);
+        await scene.ApplyAsync(Manifests.Token("wrong-audience", token.Succeeded().Text.Trim()));
+
+        await scene.ApplyAsync($"{endpoint}\n  protocol: TCP\n  tokenSecretRef: {{name: wrong-audience}}");
+
+        await scene.Kubectl.UntilAsync("a new agent exists", scene.Name, Agents, Patience, pods => pods.Any(pod => Has(pod, "wrong-audience")));
+        var broken = (await scene.Kubectl.ListAsync(scene.Name, Agents)).First(pod => Has(pod, "wrong-audience"));
+        await Eventually.TrueAsync("the new agent has given up waiting", Patience, _ => PassesAsync(scene, broken, "/ready"));
+        Assert.False(await PassesAsync(scene, broken, "/ready?for=rollout"));
+        await scene.UntilAllServeAsync(scene.Endpoint("web"), Patience);
     }
 
     private static bool Has(JsonNode? node, string text) => $"{node}".Contains(text, StringComparison.Ordinal);
