@@ -56,6 +56,9 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
     private long? _legBegan = sessions.Time.GetTimestamp(); // null once PaceAsync has counted this leg
     private int _briefLegs;
 
+    private bool AreLastBytesUnderWay =>
+        session.HasDataInFlight && _legs.Current is { Error: StreamError.ServiceReset, Tunnel: { IsSilent: false, End: null } };
+
     /// <summary>Opens a new leg in the background, if the session needs one.</summary>
     public void Request()
     {
@@ -84,7 +87,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
         if (!_legs.NeedsLeg)
             return;
         if (_legs.Error != StreamError.None)
-            await Task.Delay(session.HasDataInFlight ? LastBytesHeadStart : ResetHeadStart, sessions.Time, over);
+            await Task.Delay(AreLastBytesUnderWay ? LastBytesHeadStart : ResetHeadStart, sessions.Time, over);
         else if (!_legs.IsWaiting)
             await Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(Math.Min(sessions.Keeper.Count, LongestSpread) + 1)), sessions.Time, over);
         while (_legs.NeedsLeg)

@@ -87,8 +87,8 @@ internal sealed class StreamLease : IDisposable
             _hasEnded = true;
         }
 
-        if (_stream.Error == StreamError.ServiceReset)
-            _service?.Abort();
         _stream.Abort(StreamError.ServiceReset);
+        if (_stream is { Error: StreamError.ServiceReset, PeerReason: not null })
+            _service?.Abort(); // the client's reset came first
     }
 }

@@ -24,7 +24,7 @@ namespace Pico.Tunnel.Splicing;
 public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
 {
     /// <summary>
-    /// How long a reset waits at each hop for the client's earlier bytes. Time that they have already waited counts,
+    /// How long a reset waits at each hop for the client's earlier bytes. Unless they move, the time that they have already waited counts,
     /// so the hops' waits do not add up in front of a service that does not read.
     /// </summary>
     public static readonly TimeSpan LastBytesTimeout = TimeSpan.FromSeconds(2);
@@ -235,15 +235,25 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
         try
         {
             RecordError(StreamError.ServiceReset, client);
-            var waited = Volatile.Read(ref _blockedAt) is not NotBlocked and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
-            if (waited < LastBytesTimeout)
-                await WhenDeliveredAsync().WaitAsync(LastBytesTimeout - waited, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await WaitForLastBytesAsync();
             AbortBoth(StreamError.ServiceReset);
         }
         finally
         {
             reset.SetResult();
         }
+    }
+
+    private async Task WaitForLastBytesAsync()
+    {
+        var written = Bytes.There;
+        var blocked = Volatile.Read(ref _blockedAt) is not NotBlocked and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
+        if (blocked >= LastBytesTimeout)
+            return;
+        var delivered = WhenDeliveredAsync();
+        await delivered.WaitAsync(LastBytesTimeout - blocked, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (Bytes.There != written) // the service reads again, so it gets the full time
+            await delivered.WaitAsync(blocked, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     // A socket's reset also discards what the kernel has not sent yet.

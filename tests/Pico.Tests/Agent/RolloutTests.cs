@@ -49,6 +49,23 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Fact]
+    public async Task Agent_ThatDoesNotTrustTheServer_StaysUnready()
+    {
+        using var folder = new TempFolder();
+        using var certificate = TestCertificate.Create("localhost");
+        await using var server = await TestServer.StartAsync(options =>
+            (options.Upstream.Tls.CertificateFile, options.Upstream.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path));
+        await using var agent = Start(new($"wss://{server.Server.UpstreamAddress}"));
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+
+        await Eventually.TrueAsync(() => agent.Agent.Tunnels.Outage is not null);
+        await _clock.ElapseAsync(typeof(Readiness));
+
+        using var response = await http.GetAsync($"http://{agent.Agent.LocalAddress}/ready?for=rollout", TestContext.Current.CancellationToken);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
+    }
+
+    [Fact]
     public async Task ProtocolConflict_IsRetriedWithinThreeSeconds_AndBacksOffIfItLasts()
     {
         await using var node = new TestNode { Judge = _ => "protocol_conflict: any text" };

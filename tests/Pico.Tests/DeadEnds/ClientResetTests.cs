@@ -1,3 +1,6 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Threading.Channels;
 using Pico.Server.Tcp;
 using Pico.Server.Tunnels.Http;
 using Pico.Tests.Tunnel;
@@ -81,6 +84,28 @@ public sealed class ClientResetTests : IAsyncLifetime
         await Eventually.TrueAsync(() => splice.IsCompleted && _service.Error == StreamError.ServiceReset);
     }
 
+    [Fact]
+    public async Task Service_ThatReadsAgainAfterAPause_GetsTheFullTwoSeconds()
+    {
+        var (client, fromClient) = await _tunnel.OpenAsync(Stop);
+        await client.WriteAsync(new byte[Message], Stop);
+        fromClient.Input.AdvanceTo((await fromClient.Input.ReadAtLeastAsync(Message, Stop)).Buffer.Start);
+        var service = new PausedService();
+        var pair = new EndPair(fromClient, service, _clock);
+        var splice = StreamSplice.RunAsync(pair, Stop);
+        _clock.Advance(TimeSpan.FromSeconds(1.5));
+        await client.WriteAsync(new byte[Message], Stop);
+        client.Abort(StreamError.ServiceReset);
+        await _clock.WhenTimerAsync(typeof(EndPair));
+
+        service.TakeOneWrite();
+
+        await Eventually.TrueAsync(() => pair.Bytes.There == Message);
+        Assert.Equal(TimeSpan.FromSeconds(0.5), await _clock.ElapseAsync(typeof(EndPair)));
+        Assert.Equal(TimeSpan.FromSeconds(1.5), await _clock.ElapseAsync(typeof(EndPair)));
+        Assert.Equal(StreamError.ServiceReset, await splice);
+    }
+
     [Theory]
     [InlineData(StreamError.Cancelled)]
     [InlineData(StreamError.AccessWithdrawn)]
@@ -131,5 +156,20 @@ public sealed class ClientResetTests : IAsyncLifetime
     {
         await _service.AsStream().ReadExactlyAsync(new byte[Window + Message], Stop);
         await Assert.ThrowsAsync<StreamException>(async () => await _service.Input.ReadAsync(Stop));
+    }
+
+    private sealed class PausedService : PipeEnd
+    {
+        private readonly Channel<bool> _turns = Channel.CreateUnbounded<bool>();
+
+        public override PipeReader Input { get; } = PipeReader.Create(ReadOnlySequence<byte>.Empty);
+
+        public void TakeOneWrite() => _turns.Writer.TryWrite(true);
+
+        public override async ValueTask WriteAsync(ReadOnlySequence<byte> data) => await _turns.Reader.ReadAsync();
+
+        public override void CompleteOutput() => throw new InvalidOperationException("The client has not closed in order.");
+
+        public override void Abort(StreamError error) => _turns.Writer.TryComplete();
     }
 }
