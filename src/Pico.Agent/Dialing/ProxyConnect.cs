@@ -26,14 +26,15 @@ internal static class ProxyConnect
         }
     }
 
-    private static DialCause CauseOf(AnswerHead answer) => answer.Status switch
+    private static DialCause? CauseOf(AnswerHead answer) => answer.Status switch
     {
         "407" when Schemes(answer) is [_, ..] schemes && !schemes.Contains("Basic", StringComparer.OrdinalIgnoreCase) => DialCause.ProxyLoginScheme,
         "407" or "401" => DialCause.ProxyLogin,
+        ['5', ..] => null, // the proxy works, but cannot reach the server
         _ => DialCause.Proxy,
     };
 
-    private static string Reason(AnswerHead answer, DialCause cause, HttpProxy proxy, DialAdvice advice) => answer.Status switch
+    private static string Reason(AnswerHead answer, DialCause? cause, HttpProxy proxy, DialAdvice advice) => answer.Status switch
     {
         _ when cause == DialCause.ProxyLoginScheme =>
             $"it offers only {string.Join(" and ", Schemes(answer))} authentication (HTTP 407), and Pico supports only Basic. "

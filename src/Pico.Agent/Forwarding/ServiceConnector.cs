@@ -25,9 +25,10 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
     {
         if (_name.HasAddress)
             return;
+        var began = time.GetTimestamp();
         deadline.CancelAfter(ResolvedName.LookUpTimeout(timeout));
         await _name.GetAsync(timeout, cancellationToken);
-        deadline.CancelAfter(timeout);
+        deadline.CancelAfter(ResolvedName.TimeoutAfterLookUp(timeout, time.GetElapsedTime(began)));
     }
 
     /// <summary>

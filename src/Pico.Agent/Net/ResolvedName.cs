@@ -32,6 +32,13 @@ internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider 
     /// <summary>How long to wait for a name without a known address. <paramref name="connectTimeout"/> starts only afterwards.</summary>
     public static TimeSpan LookUpTimeout(TimeSpan connectTimeout) => connectTimeout > MinLookUpTimeout ? connectTimeout : MinLookUpTimeout;
 
+    /// <summary>The time for connecting after a look-up. Both together exceed <see cref="LookUpTimeout"/> by a second at most.</summary>
+    public static TimeSpan TimeoutAfterLookUp(TimeSpan connectTimeout, TimeSpan lookUpTime)
+    {
+        var left = LookUpTimeout(connectTimeout) + TimeSpan.FromSeconds(1) - lookUpTime;
+        return TimeSpan.FromTicks(Math.Clamp(left.Ticks, 0, connectTimeout.Ticks));
+    }
+
     /// <summary>
     /// Returns at least one address; the caller must not change the array. Throws <see cref="SocketException"/> with a message that names the host,
     /// also when <paramref name="cancellationToken"/> ends the wait.

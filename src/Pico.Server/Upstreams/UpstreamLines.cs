@@ -6,6 +6,8 @@ namespace Pico.Server.Upstreams;
 /// <summary>The known state of an upstream's line, the network connection between its node and its agent.</summary>
 internal static class UpstreamLines
 {
+    private static readonly TimeSpan UsualProbeInterval = TimeSpan.FromSeconds(5);
+
     /// <summary>True while the upstream's tunnel, which ends at this node, has no connection.</summary>
     public static bool IsResuming(this Upstream upstream) => upstream is LocalUpstream { Tunnel.IsResuming: true };
 
@@ -15,9 +17,13 @@ internal static class UpstreamLines
     /// <summary>True while the line is known to be silent, judging by the upstream's replacement if it has one.</summary>
     public static bool IsLineSilent(this Upstream upstream, EndpointUpstreams endpoint) => LatestOf(upstream, endpoint).IsSilent;
 
-    /// <summary>True if the agent has stopped probing its idle tunnel. The line is probably dead, but counts as silent only once it is used.</summary>
-    public static bool IsProbeOverdue(this Upstream upstream) =>
-        upstream is LocalUpstream { Tunnel: { Remote.ProbeInterval: { Ticks: > 0 } interval } tunnel } && tunnel.Silence > interval + Upstream.SilentAfter;
+    /// <summary>
+    /// True if the line may have died while it was <paramref name="idle"/>: it counts as silent only once it is used.
+    /// The tunnel's own node sees that the agent's probes have stopped. Other nodes must assume so after the same time.
+    /// </summary>
+    public static bool MayHaveDiedIdle(this Upstream upstream, TimeSpan idle) => upstream is LocalUpstream { Tunnel: var tunnel }
+        ? tunnel.Remote.ProbeInterval > TimeSpan.Zero && tunnel.Silence > tunnel.Remote.ProbeInterval + Upstream.SilentAfter
+        : idle > UsualProbeInterval + Upstream.SilentAfter;
 
     /// <summary>True if the endpoint has upstreams, and all of them are silent.</summary>
     public static bool AreAllSilent(this EndpointUpstreams endpoint)

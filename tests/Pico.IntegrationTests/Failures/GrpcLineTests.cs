@@ -27,10 +27,11 @@ public sealed class GrpcLineTests
     public async Task Outage_OfAMinute_FailsNewCallsUnsent_AndKeepsOpenStreams(bool isRelayed)
     {
         await using var service = await StartServiceAsync();
-        await using var cluster = await ClusterProcesses.StartAsync();
-        using var line = new TestBalancer(IPEndPoint.Parse(cluster.Nodes[0].Upstream.Authority));
+        await using var cluster = isRelayed ? await ClusterProcesses.StartAsync() : null;
+        await using var alone = isRelayed ? null : await ServerProcess.StartAsync();
+        using var line = new TestBalancer(IPEndPoint.Parse((alone ?? cluster!.Nodes[0]).Upstream.Authority));
         await using var agent = await AgentProcess.StartAsync(line.Url, $"rpc/h2c://127.0.0.1:{service.Port}", "--connections", "1");
-        var server = cluster.Nodes[isRelayed ? 1 : 0];
+        var server = alone ?? cluster!.Nodes[1];
         using var channel = Connect(server);
         var client = new Interop.InteropClient(channel);
         await Eventually.TrueAsync(async () => await EchoAsync(client) == StatusCode.OK);
@@ -50,18 +51,21 @@ public sealed class GrpcLineTests
     }
 
     [Theory(Timeout = 300_000)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Outage_OfAnIdleTunnel_FailsNewCallsUnsent(bool hasPooledConnection)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task Outage_OfAnIdleTunnel_FailsNewCallsUnsent(bool hasPooledConnection, bool isRelayed)
     {
         await using var service = await StartServiceAsync();
-        await using var server = await ServerProcess.StartAsync();
-        using var line = new TestBalancer(IPEndPoint.Parse(server.Upstream.Authority));
+        await using var cluster = isRelayed ? await ClusterProcesses.StartAsync() : null;
+        await using var alone = isRelayed ? null : await ServerProcess.StartAsync();
+        var server = alone ?? cluster!.Nodes[1];
+        using var line = new TestBalancer(IPEndPoint.Parse((alone ?? cluster!.Nodes[0]).Upstream.Authority));
         await using var agent = await AgentProcess.StartAsync(line.Url, $"rpc/h2c://127.0.0.1:{service.Port}");
         using var channel = Connect(server);
         var client = new Interop.InteropClient(channel);
         if (hasPooledConnection)
-            Assert.Equal(StatusCode.OK, await EchoAsync(client));
+            await Eventually.TrueAsync(async () => await EchoAsync(client) == StatusCode.OK);
         var received = _received;
 
         var outage = InterruptAsync(line, TimeSpan.FromSeconds(30));
@@ -87,6 +91,23 @@ public sealed class GrpcLineTests
         Assert.Equal(StatusCode.OK, await EchoAsync(client));
 
         await AssertCallsSucceedDuringAsync(InterruptAsync(line, TimeSpan.FromSeconds(5)), client);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Refusal_BesideASilentAgent_IsReportedWithoutWaitingForThatAgent()
+    {
+        await using var server = await ServerProcess.StartAsync("--proxy.connect-timeout", "0s");
+        using var line = new TestBalancer(IPEndPoint.Parse(server.Upstream.Authority));
+        var endpoint = $"rpc/h2c://127.0.0.1:{Ports.Free()}";
+        await using var silent = await AgentProcess.StartAsync(line.Url, endpoint);
+        await using var refusing = await AgentProcess.StartAsync(server.Upstream, endpoint);
+        using var channel = Connect(server);
+        line.Target = null;
+        line.Hold();
+
+        var code = await EchoAsync(new(channel)).WaitAsync(TimeSpan.FromSeconds(25), TimeProvider.System, Cancel);
+
+        Assert.Equal(StatusCode.Unavailable, code);
     }
 
     [Fact(Timeout = 300_000)]

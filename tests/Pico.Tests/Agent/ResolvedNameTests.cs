@@ -22,6 +22,14 @@ public sealed class ResolvedNameTests
         return _lookUps[^1].Task;
     });
 
+    [Theory]
+    [InlineData(5, 0, 5)]
+    [InlineData(5, 5, 4)]
+    [InlineData(2, 5, 2)]
+    [InlineData(5, 20, 0)]
+    public void Connect_AfterASlowLookUp_EndsWithinTheServersTimeout(int timeout, int lookUp, int left) =>
+        Assert.Equal(TimeSpan.FromSeconds(left), ResolvedName.TimeoutAfterLookUp(TimeSpan.FromSeconds(timeout), TimeSpan.FromSeconds(lookUp)));
+
     [Fact]
     public async Task Name_ThatMoves_IsFollowedAfterItsLifetime()
     {

@@ -146,6 +146,7 @@ public sealed class SidecarAuditTests : IDisposable
     [InlineData("path", "HTTP 404.* path in the chart value injector.agent.server")]
     [InlineData("port", "refused.* URL in the chart value injector.agent.server")]
     [InlineData("proxy", "refused.* proxy's URL in the annotation pico.dev/http-proxy")]
+    [InlineData("host behind proxy", "HTTP 502.* URL in the chart value injector.agent.server")]
     [InlineData("proxy login", "HTTP 407.* proxy's URL in the annotation pico.dev/http-proxy")]
     public async Task Agent_WithAWrongSetting_GetsAnEventThatNamesIt(string wrong, string expected)
     {
@@ -153,7 +154,7 @@ public sealed class SidecarAuditTests : IDisposable
         using var authority = new TestAuthority("private");
         using var certificate = authority.Issue("agents.test");
         await using var node = new TestNode { Tls = new() { ServerCertificateContext = TestTls.Context(certificate) }, Answer = "404 Not Found" };
-        using var proxy = new TestProxy { Target = node.Port, Answer = "407 Proxy Authentication Required" };
+        using var proxy = new TestProxy { Target = node.Port, Answer = wrong == "proxy login" ? "407 Proxy Authentication Required" : "502 Bad Gateway" };
         using var closed = PortClients.Reserve(out var closedPort);
         using var service = new TestService();
         var server = wrong == "port" ? new Uri($"wss://127.0.0.1:{closedPort}") : node.Url;
@@ -163,7 +164,7 @@ public sealed class SidecarAuditTests : IDisposable
         {
             Servers = [server],
             ServerTls = new() { CaFile = wrong == "CA" ? "" : ca, ServerName = wrong == "name" ? "other.test" : "agents.test" },
-            HttpProxy = new() { Url = wrong is "proxy" or "proxy login" ? proxyUrl : "none" },
+            HttpProxy = new() { Url = wrong.Contains("proxy", StringComparison.Ordinal) ? proxyUrl : "none" },
             Endpoints = [service.Spec("web")],
             BindAddress = "127.0.0.1:0",
         });

@@ -31,7 +31,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
     /// <summary>
     /// The client of <paramref name="upstream"/>. Where another agent could serve, a client that has been idle is replaced: its agent may have frozen
     /// since, and only a request that waits for a new connection can still go elsewhere.
-    /// It is also replaced if its agent's probes have stopped, so that no request is sent on a line that died while it was idle.
+    /// It is also replaced if its line may have died unnoticed, because only a request that has not been sent can time out safely.
     /// </summary>
     public H2cClient Get(EndpointUpstreams endpoint, Upstream upstream)
     {
@@ -48,7 +48,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
             return client;
         }
 
-        bool WillDo(H2cClient found) => found.Idle < Upstream.SilentAfter || !(endpoint.HasOtherAgent(upstream) || upstream.IsProbeOverdue());
+        bool WillDo(H2cClient found) => found.Idle < Upstream.SilentAfter || !(endpoint.HasOtherAgent(upstream) || upstream.MayHaveDiedIdle(found.Idle));
     }
 
     private H2cClient Create(Upstream upstream)

@@ -42,7 +42,7 @@ internal sealed class H2cForwarder(
     /// <summary>The exchange's clock looks after the time, in both directions.</summary>
     private static readonly ForwarderRequestConfig Plain = Config(Timeout.InfiniteTimeSpan);
 
-    /// <summary>The request was not sent, because the only upstreams that might take it are silent.</summary>
+    /// <summary>The request was not sent, because its upstream is silent.</summary>
     private static readonly ForwardResult Silent = new(ProxyError.UpstreamTimeout, "The link to the agent is unresponsive.") { Case = ProblemCase.LateLine };
 
     private readonly ProxyOptions _untilUpgraded = new() { IdleTimeout = TimeSpan.Zero, ResponseHeadTimeout = options.ResponseHeadTimeout };
@@ -112,24 +112,33 @@ internal sealed class H2cForwarder(
         if (isOver)
             return result;
 
-        using var wait = connector.WaitFor(endpoint, client);
+        RestartWait? restart = null; // starts late, so that a wait for the line does not use it up
         var changed = Task.CompletedTask; // a line may have returned during the first try
-        while (!isOver && await WaitForNextTryAsync(exchange, result, wait, changed) && client.MayReach(endpoint.EndpointId, endpoint.Policy))
+        try
         {
-            changed = endpoint.Changed;
-            (result, isOver) = endpoint.AreAllSilent() ? (Silent, false) : await TryEachAsync(exchange, endpoint, client);
+            while (!isOver && (result == Silent || RestartWait.Helps(result.Error)))
+            {
+                var mayRetry = result == Silent
+                    ? await WaitForLineAsync(exchange, changed) && client.MayReach(endpoint.EndpointId, endpoint.Policy)
+                    : await (restart ??= connector.WaitFor(endpoint, client)).NextTryAsync(exchange.Clock.Token);
+                if (!mayRetry)
+                    break;
+                changed = endpoint.Changed;
+                (result, isOver) = endpoint.AreAllSilent() ? (Silent, false) : await TryEachAsync(exchange, endpoint, client);
+            }
+        }
+        finally
+        {
+            restart?.Dispose();
         }
 
         return !isOver && exchange.Context.RequestAborted.IsCancellationRequested ? new(ProxyError.ClientGone) : result;
     }
 
-    /// <summary>Waits for a restart, or for a silent line to return. False if the request must fail with <paramref name="result"/>.</summary>
-    private async ValueTask<bool> WaitForNextTryAsync(Exchange exchange, ForwardResult result, RestartWait restart, Task upstreamsChanged)
+    /// <summary>Waits until a silent line may have returned. False if the connect time-out has passed, or the request has ended.</summary>
+    private async ValueTask<bool> WaitForLineAsync(Exchange exchange, Task upstreamsChanged)
     {
         var cancellationToken = exchange.Clock.Token;
-        if (result != Silent)
-            return RestartWait.Helps(result.Error) && await restart.NextTryAsync(cancellationToken);
-
         var hasLimit = options.ConnectTimeout > TimeSpan.Zero;
         var left = options.ConnectTimeout - time.GetElapsedTime(exchange.BeganAt);
         if (hasLimit && left <= TimeSpan.Zero)
@@ -147,7 +156,7 @@ internal sealed class H2cForwarder(
         var tried = TriedUpstreams.For(client, session?.Wanted ?? 0);
         var result = default(ForwardResult);
         var error = ProxyError.NoAvailableUpstreams;
-        var hasSilent = false;
+        ForwardResult? refusal = null; // of a responsive upstream, which says more than a silent one
         while (endpoint.TryBegin(ref tried, out var upstream, ref error)) // 1
         {
             if (result.Error != ProxyError.None)
@@ -164,7 +173,8 @@ internal sealed class H2cForwarder(
             if (isOver)
                 return (result, true);
 
-            hasSilent |= result == Silent;
+            if (result != Silent)
+                refusal = result;
             if (result is { Error: ProxyError.Overloaded, IsRefused: false })
                 tried.RecordFull(upstream);
             // Each further tunnel of a frozen agent would take as long again to fall silent.
@@ -173,9 +183,7 @@ internal sealed class H2cForwarder(
             exchange.Context.Response.Clear(); // 3
         }
 
-        if (hasSilent)
-            return (Silent, false);
-        return (result.Error == ProxyError.None ? new ForwardResult(error) : result, false);
+        return (result.Error == ProxyError.None ? new ForwardResult(error) : refusal ?? result, false);
     }
 
     /// <summary>Sends the request to <paramref name="upstream"/>; it is not over if another may be tried.</summary>
