@@ -153,6 +153,7 @@ internal sealed partial class StreamForwarder(
 
         var left = stream.CancelWhenBroken();
         var connectTimeout = options.ServiceConnectTimeout;
+        var began = time.GetTimestamp();
         using var timer = new CancellationTokenSource(connectTimeout, time);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, left);
         try
@@ -184,7 +185,7 @@ internal sealed partial class StreamForwarder(
 
         ValueTask<ConnectSlots.Slot> OnResolvedAsync(object key)
         {
-            timer.CancelAfter(connectTimeout);
+            timer.CancelAfter(ResolvedName.TimeoutAfterLookUp(connectTimeout, time.GetElapsedTime(began)));
             return _connects.TakeAsync(endpoint, key, timeout.Token);
         }
     }
