@@ -34,7 +34,8 @@ public sealed class SilentClusterTests
 
         TestContext.Current.TestOutputHelper?.WriteLine($"Offline after {TimeProvider.System.GetElapsedTime(start).TotalSeconds:F0} s: {Connected("lost")}");
         Assert.Equal(before, $"{Connected("brief")}");
-        Assert.Equal("lost", (string?)Assert.Single((await fleet.GetAsync("/status?scope=cluster"))["cluster"]!["problems"]!.AsArray())!["name"]);
+        var problems = (await fleet.GetAsync("/status?scope=cluster"))["cluster"]!["problems"]!.AsArray();
+        Assert.Equal("lost offline", string.Join(", ", problems.Select(problem => $"{problem!["name"]} {problem["state"]}")));
 
         var since = Connected("lost")!["lastTransitionTime"]!.GetValue<DateTimeOffset>();
         fleet.Servers.ForEach(server => server.Process.Signal(Sigkill));

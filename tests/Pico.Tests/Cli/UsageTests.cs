@@ -46,7 +46,7 @@ public sealed class UsageTests
     [InlineData(
         "status somewhere",
         "<what>: 'somewhere' is not valid; expected one of "
-        + "customers, customer, agents, events, nodes, endpoints, endpoint, upstreams, tunnels, ports, gossip, connections, all")]
+        + "customers, customer, agents, events, nodes, endpoints, endpoint, upstreams, tunnels, ports, gossip, connections, clusters, servers, all")]
     [InlineData("status check", "<id>: value is required")]
     [InlineData("status check DB-", "<id>: 'DB-' is not valid")]
     [InlineData("status endpoint", "<id>: value is required")]

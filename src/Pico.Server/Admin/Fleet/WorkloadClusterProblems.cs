@@ -13,6 +13,7 @@ internal sealed class WorkloadClusterProblems
     private readonly IReadOnlyList<WorkloadClusterVerdict> _verdicts;
     private readonly HashSet<string> _disconnected;
     private readonly HashSet<string> _unresponsiveEndpoints;
+    private readonly HashSet<string> _servedEndpoints;
 
     public WorkloadClusterProblems(IReadOnlyList<WorkloadClusterVerdict> verdicts, FleetSnapshot fleet)
     {
@@ -20,7 +21,7 @@ internal sealed class WorkloadClusterProblems
         _disconnected = [.. verdicts.Where(static each => each.Health.Connection is { IsConnected: false, Since: not null }).Select(static each => each.Name)];
         var agents = fleet.Reports.SelectMany(static report => report.WorkloadAgents ?? []).ToList();
         _unresponsiveEndpoints = [.. agents.Where(part => _disconnected.Contains(part.Name)).SelectMany(static part => part.UnresponsiveEndpoints)];
-        _unresponsiveEndpoints.ExceptWith(agents.SelectMany(static part => part.Endpoints));
+        _servedEndpoints = [.. agents.SelectMany(static part => part.Endpoints)];
     }
 
     public int Total => _verdicts.Count;
@@ -28,9 +29,15 @@ internal sealed class WorkloadClusterProblems
     /// <summary>How many clusters in <paramref name="state"/> are a problem.</summary>
     public int Count(WorkloadClusterState state) => _verdicts.Count(verdict => verdict.Health.IsProblem && verdict.Health.State == state);
 
-    /// <summary>True if the endpoint is down because its cluster is, and so is no problem of its own.</summary>
-    public bool Explains(EndpointView endpoint) =>
-        endpoint.Outage?.LastSeen?.Cluster is { } cluster ? _disconnected.Contains(cluster) : _unresponsiveEndpoints.Contains(endpoint.Id);
+    /// <summary>True if the endpoint is unhealthy only because a cluster is down, and so is no problem of its own.</summary>
+    public bool Explains(EndpointView endpoint)
+    {
+        if (endpoint.Outage?.LastSeen?.Cluster is { } cluster)
+            return _disconnected.Contains(cluster);
+        // An endpoint that another cluster still serves is degraded for as long as the servers keep the silent tunnels.
+        var hasFailedOver = endpoint is { State: EndpointState.Degraded, ErrorsPerSecond: 0 };
+        return _unresponsiveEndpoints.Contains(endpoint.Id) && (hasFailedOver || !_servedEndpoints.Contains(endpoint.Id));
+    }
 
     /// <summary>The problems, the latest first.</summary>
     public IEnumerable<ClusterProblem> List() => _verdicts.Select(Describe).OfType<ClusterProblem>()
