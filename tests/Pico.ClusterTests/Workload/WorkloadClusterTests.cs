@@ -255,7 +255,7 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
     {
         const string Kinds = "deployments,jobs,services,secrets,configmaps,serviceaccounts,leases,pdb,roles,rolebindings,"
             + "clusterroles,clusterrolebindings,mutatingwebhookconfigurations";
-        await scene.StartWithEndpointsAsync();
+        await scene.StartWithEndpointsAsync(condition: "Programmed");
         var commands = CommandsOf("## Clean up");
         Assert.True(await HasObjectsAsync());
 

@@ -61,7 +61,8 @@ public sealed class WorkloadScene : IAsyncDisposable
     internal Task StartAsync() => _started.Value;
 
     /// <summary>Like <see cref="StartAsync"/>, and also exposes the sample's pods by label and through a Service.</summary>
-    internal async Task StartWithEndpointsAsync()
+    /// <param name="condition">The condition of those PicoEndpoints to wait for. They cannot become ready once the cluster is revoked.</param>
+    internal async Task StartWithEndpointsAsync(string condition = "Ready")
     {
         await StartAsync();
         await Workload.ApplyAsync(Shop, string.Join(
@@ -69,7 +70,7 @@ public sealed class WorkloadScene : IAsyncDisposable
             "kind: Service\napiVersion: v1\nmetadata: {name: web}\nspec: {selector: {app: web}, ports: [{port: 8080}]}",
             Manifests.Endpoint("catalog", "catalog", "web"),
             Manifests.ServiceEndpoint("service", "edge-service", "web", "8080") + "\n  replicas: 1"));
-        await Workload.RunAsync("wait", "picoendpoints", "--all", "--for=condition=Ready", "--timeout=3m", "--namespace", Shop);
+        await Workload.RunAsync("wait", "picoendpoints", "--all", $"--for=condition={condition}", "--timeout=3m", "--namespace", Shop);
     }
 
     /// <summary>Runs the commands under these headings of the guide, and returns the last one's output.</summary>
