@@ -22,17 +22,19 @@ internal sealed partial class RegistrationKeeper(
     /// <summary>How long the start waits for the claims: agents that come before those are known are refused, and ask again later.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(5);
 
-    private readonly CustomerBook _customers = gates.Upstream.Customers;
-    private readonly WorkloadClusterBook _clusters = gates.Upstream.Clusters;
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<string> _changed = Channel.CreateUnbounded<string>(new UnboundedChannelOptions { SingleReader = true });
+
+    private CustomerBook Customers => gates.Upstream.Customers;
+
+    private WorkloadClusterBook Clusters => gates.Upstream.Clusters;
 
     /// <summary>Begins to follow the claims and the customers' records, where there are any, and waits a while for them to be known.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        _customers.EndpointChanged += Note;
-        _customers.UnknownIdsChanged += NoteAllOf;
-        _clusters.RulesChanged += NoteMatching;
+        Customers.EndpointChanged += Note;
+        Customers.UnknownIdsChanged += NoteAllOf;
+        Clusters.RulesChanged += NoteMatching;
         _ = KeepAsync().LogFaultAsync(logger, "enforcing endpoint ownership");
         if (options.Claims is { } claims)
         {
@@ -40,10 +42,10 @@ internal sealed partial class RegistrationKeeper(
             _ = RunAsync(claims);
         }
 
-        var (claimsKnown, customersKnown) = (options.Claims?.Known ?? Task.CompletedTask, _customers.IsEnabled ? _customers.Known : Task.CompletedTask);
+        var (claimsKnown, customersKnown) = (options.Claims?.Known ?? Task.CompletedTask, Customers.IsEnabled ? Customers.Known : Task.CompletedTask);
         try
         {
-            await Task.WhenAll(claimsKnown, customersKnown, _clusters.Known).WaitAsync(StartPatience, time, cancellationToken);
+            await Task.WhenAll(claimsKnown, customersKnown, Clusters.Known).WaitAsync(StartPatience, time, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -51,7 +53,7 @@ internal sealed partial class RegistrationKeeper(
                 LogNotKnown();
             if (!customersKnown.IsCompleted)
                 LogCustomersNotKnown();
-            if (!_clusters.IsKnown)
+            if (!Clusters.IsKnown)
                 LogClustersNotKnown();
         }
     }
@@ -61,9 +63,9 @@ internal sealed partial class RegistrationKeeper(
     {
         if (options.Claims is { } claims)
             claims.Changed -= Note;
-        _customers.EndpointChanged -= Note;
-        _customers.UnknownIdsChanged -= NoteAllOf;
-        _clusters.RulesChanged -= NoteMatching;
+        Customers.EndpointChanged -= Note;
+        Customers.UnknownIdsChanged -= NoteAllOf;
+        Clusters.RulesChanged -= NoteMatching;
         _changed.Writer.TryComplete();
         _stop.Cancel();
         _stop.Dispose();
