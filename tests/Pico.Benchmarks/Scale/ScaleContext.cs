@@ -40,6 +40,7 @@ internal sealed record ScaleSizes
         Tunnels = 500,
         Streams = 500,
         Endpoints = 5_000,
+        WorkloadClusters = 100,
         Peers = 10,
         KeysPerPeer = 1_000,
         Idle = TimeSpan.FromSeconds(12),
@@ -73,6 +74,9 @@ internal sealed record ScaleSizes
 
     /// <summary>Endpoints at one node.</summary>
     public int Endpoints { get; init; } = 100_000;
+
+    /// <summary>PicoWorkloadClusters at one server.</summary>
+    public int WorkloadClusters { get; init; } = 1_000;
 
     /// <summary>Nodes of a cluster beside the one that is measured.</summary>
     public int Peers { get; init; } = 99;

@@ -1,3 +1,4 @@
+using Pico.Benchmarks.Scale.Clusters;
 using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Parts;
 using Pico.Benchmarks.Scale.Quiet;
@@ -23,6 +24,7 @@ internal sealed record ScalePart(string Name, Func<ScaleContext, CancellationTok
         new("endpoints", EndpointPart.RunAsync),
         new("growth", GrowthPart.RunAsync),
         new("routes", GrowthPart.RunWithEndpointsAsync),
+        new("clusters", ClusterPart.RunAsync),
         new("gossip", GossipPart.RunAsync),
         new(ReturnPart.Name, ReturnPart.RunAsync) { Cases = [.. ReturnPart.CaseNames] },
         new(FleetPart.Name, FleetPart.RunAsync) { Cases = [.. FleetPart.CaseNames] },
