@@ -36,7 +36,7 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         if (token.Customer.Length > 0)
             return JudgeCustomer(token, endpointId, protocol); // 6
         if (!token.Endpoints.Permit(endpointId))
-            return $"{Code}: the token does not permit '{endpointId}'; it permits {token.Endpoints}";
+            return $"{Code}: the token does not permit '{endpointId}'; it permits {token.Endpoints}{NameRule(token)}";
         if ((FindEntry(endpointId) is not null || IsClosed(endpointId)) && JudgeAtCustomersId(token, endpointId) is { } refusal) // 5
             return refusal;
         if (knownClaims is not { } claims || token == VerifiedToken.Anonymous || token.Endpoints.Name(endpointId))
@@ -86,6 +86,9 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
     }
 
     private bool IsOfWorkload(string endpointId) => knownClaims?.OwnerOf(endpointId) is not null && knownClaims.Remotes?.Find(endpointId) is null;
+
+    private static string NameRule(VerifiedToken token) =>
+        token.IsOfWorkloadCluster ? $". Check the rule for namespace {token.Account.Split('/')[0]} in workload cluster {token.Issuer}" : "";
 
     private static string Hint(VerifiedToken token) => token.Namespace.Length > 0 ? "" : "; a token from another issuer must list the endpoint's exact ID";
 

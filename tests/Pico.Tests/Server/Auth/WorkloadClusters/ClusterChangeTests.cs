@@ -73,7 +73,7 @@ public sealed class ClusterChangeTests
         await AssertCutAsync(lost);
         if (!hasDeregistered)
             Assert.Equal(1u, (await agent.Handler.RegistrationEnded.Task.WaitAsync(Stop)).Id);
-        Assert.Contains("it permits cache", await agent.RegisterAsync("db"), StringComparison.Ordinal);
+        Assert.Matches("it permits cache. Check the rule for namespace shop in workload cluster store", await agent.RegisterAsync("db"));
         Assert.Null(await RenewAsync(agent, scene.Token()));
         await kept.EchoAsync();
     }
