@@ -29,8 +29,8 @@ internal static partial class GossipLog
         + "'Replaced' means that another server with this ID started later, or that this host's clock has gone back since the previous run")]
     public static partial void Expelled(ILogger logger, NodeLife life, MemberDownReason reason);
 
-    [LoggerMessage(1106, LogLevel.Warning, "Cannot resolve the join address {Target}; will keep trying: {Reason}")]
-    public static partial void CannotResolve(ILogger logger, string target, string reason);
+    [LoggerMessage(EventId = 1106, Message = "Cannot resolve the join address {Target}; will keep trying: {Reason}")]
+    public static partial void CannotResolve(ILogger logger, LogLevel level, string target, string reason);
 
     [LoggerMessage(1107, LogLevel.Debug, "State sync with {Peer} failed: {Reason}")]
     public static partial void SyncFailed(ILogger logger, EndPoint peer, string reason);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
@@ -37,7 +38,7 @@ internal static class LogLine
             json.WriteString("level", Word(message.Level));
             json.WriteString("category", message.Category);
             json.WriteNumber("event", message.Id);
-            json.WriteString("message", message.Message);
+            WriteMessage(json, message.Message);
             if (message.Exception is not null)
                 json.WriteString("exception", message.Exception.ToString());
             WriteFields(json, message.Fields ?? []);
@@ -45,6 +46,15 @@ internal static class LogLine
         }
 
         output.Write("\n"u8);
+    }
+
+    // People read this field, and the default encoder would turn each apostrophe into \u0027. Text beyond printable ASCII stays fully escaped.
+    private static void WriteMessage(Utf8JsonWriter json, string text)
+    {
+        if (text.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+            json.WriteString("message", text);
+        else
+            json.WriteString("message", JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping));
     }
 
     private static void WriteFields(Utf8JsonWriter json, IReadOnlyList<KeyValuePair<string, object?>> fields)

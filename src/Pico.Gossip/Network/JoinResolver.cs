@@ -11,7 +11,11 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan EagerInterval = TimeSpan.FromSeconds(1);
 
-    private readonly HashSet<string> _failing = [];
+    /// <summary>A new headless Service has no records until its first pod has an address, and cluster DNS caches that answer for up to 30 s.</summary>
+    private static readonly TimeSpan StartupGrace = TimeSpan.FromSeconds(45);
+
+    private readonly long _startedAt = time.GetTimestamp();
+    private readonly Dictionary<string, LogLevel> _failing = []; // the level at which each was last logged
     private readonly ChangeSignal _changed = new();
     private volatile IReadOnlyList<string> _targets = options.Join;
     private volatile int _defaultPort = options.Bind.Port;
@@ -72,13 +76,23 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
         }
         catch (Exception exception) when (exception is SocketException or FormatException or ArgumentException || (exception is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            lock (_failing)
-            {
-                if (_failing.Add(text))
-                    GossipLog.CannotResolve(logger, text, exception is OperationCanceledException ? "timed out" : exception.Message);
-            }
-
+            Report(text, exception);
             return [];
         }
+    }
+
+    private void Report(string target, Exception failure)
+    {
+        var hasNoRecords = failure is SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.NoData };
+        var level = hasNoRecords && time.GetElapsedTime(_startedAt) < StartupGrace ? LogLevel.Information : LogLevel.Warning;
+        lock (_failing)
+        {
+            if (_failing.TryGetValue(target, out var logged) && logged >= level)
+                return;
+            _failing[target] = level;
+        }
+
+        var reason = failure is OperationCanceledException ? "timed out" : failure.Message;
+        GossipLog.CannotResolve(logger, level, target, reason);
     }
 }

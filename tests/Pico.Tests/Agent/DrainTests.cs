@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.Extensions.Logging;
 using Pico.Agent;
 using Pico.Tests.Cli;
 using Pico.Tunnel.Protocol;
@@ -150,6 +151,25 @@ public sealed class DrainTests
 
         await stream.WriteAsync(new byte[1], soon.Token);
         Assert.Equal(1, (await stream.Input.ReadAsync(soon.Token)).Buffer.Length);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Refusal_ByADrainingServer_IsAWarning_OnlyOnceItsTunnelHasClosed()
+    {
+        await using var node = new TestNode();
+        using var service = new TestService();
+        using var log = new RecordingLogger();
+        await using var agent = new RunningAgent(new() { Endpoints = [service.Spec()], Servers = [node.Url], Connections = 1 }, log);
+        var (tunnel, _) = await node.NextTunnelAsync(TestContext.Current.CancellationToken);
+        await log.WaitForAsync("Registered", Patience);
+        node.Answer = "503 Service Unavailable\r\nX-Pico-Error: not_ready";
+
+        tunnel.GoAway(TunnelError.Draining, "Server node-1 is draining.");
+
+        await log.WaitForAsync("Looking for another server", Patience);
+        Assert.DoesNotContain(log.Messages, line => line.Level >= LogLevel.Warning);
+        await tunnel.CloseAsync(TunnelError.Draining, "Server node-1 is draining.");
+        await log.WaitForAsync("Tunnel connection failed; ", Patience);
     }
 
     private static RunningAgent Start(TestNode node, TestService service, bool isStrict = false, EndpointProtocol protocol = EndpointProtocol.Tcp) => new(new AgentOptions

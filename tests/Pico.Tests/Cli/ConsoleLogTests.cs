@@ -37,6 +37,12 @@ public sealed partial class ConsoleLogTests
         Assert.Equal(("\"a\"\n", 7), (line.GetProperty("fields").GetProperty("Who").GetString(), line.GetProperty("fields").GetProperty("Times").GetInt32()));
     }
 
+    [Theory]
+    [InlineData("the pod's agent", "Met the pod's agent")]
+    [InlineData("a\u202eb", @"Met a\u202Eb")]
+    public async Task Json_OfAMessage_IsReadable_ButEscapesWhatATerminalObeys(string who, string expected) =>
+        Assert.Contains(expected, await WriteAsync(LogFormat.Json, logger => Met(logger, who, 7)), StringComparison.Ordinal);
+
     [Fact]
     public async Task Message_BelowTheLevel_IsNotWritten() => Assert.Equal("", await WriteAsync(LogFormat.Text, logger => Whispered(logger), lines: 0));
 
