@@ -69,7 +69,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     {
         LogSilent(tunnel.Remote.Id);
         if (_resumed is { } resumed && time.GetElapsedTime(resumed.At) < FruitlessWithin && dialer.Segments.RecordStall(resumed.At))
-            LogLargePackets(tunnel.Remote.Id, SegmentSize.IsSupported ? $"New connections will use TCP segments of {SegmentSize.Small} bytes" : "Lower the MTU");
+            LogLargePackets(tunnel.Remote.Id, SegmentSize.IsSupported ? $"New connections will use segments of {SegmentSize.Small} bytes" : "Lower the MTU");
         Request();
     }
 

@@ -44,7 +44,8 @@ internal sealed class EventSources(EventLog log)
 
         services.GetRequiredService<TunnelAdmission>().Refused += OnRefused;
         services.GetRequiredService<LimitMetrics>().Reached += (limit, who, hits) => log.Add(
-            EventKind.LimitReached, EventLevel.Warning, LimitNames.Of(limit), $"The limit {LimitNames.Of(limit)} was reached by {who}. Refusals so far: {hits}.");
+            EventKind.LimitReached, EventLevel.Warning, LimitNames.Of(limit),
+            $"The limit {LimitNames.Of(limit)} was reached by {who}. Refusals so far: {hits}.");
         var node = services.GetRequiredService<NodeIdentity>();
         services.GetRequiredService<NodeLifecycle>().DrainBegan += () => log.Add(
             EventKind.NodeDraining, EventLevel.Warning, node.Id, $"Server {node.Id} is draining.");
