@@ -138,7 +138,7 @@ public sealed partial class TunnelConnection
         {
             if (_resumable is not { IsFruitless: true })
                 return FindPeerReason() ?? lost;
-            var fruitless = $"{ResumableTransport.MaxFruitless} connections in a row delivered no data. The network may be dropping large packets (MTU)";
+            var fruitless = $"{ResumableTransport.MaxFruitless} connections in a row delivered no data. The path may drop large packets (MTU)";
             return lost with { Message = $"{lost.Message}, and {fruitless}" };
         }
 

@@ -293,7 +293,7 @@ public sealed partial class TunnelConnection : IAsyncDisposable
         // A peer that is heard but acknowledges nothing would keep memory that all of a node's tunnels share.
         var stall = _isClient || hasUnread ? null : _resumable?.PollStall();
         var patience = _options.PingInterval + _options.PingTimeout;
-        var dead = timedOut ? $"the peer did not respond for more than {patience.TotalSeconds:0.#} s"
+        var dead = timedOut ? $"the peer was silent for more than {patience.TotalSeconds:0.#} s"
             : stall >= patience ? $"the peer has acknowledged nothing for {stall.Value.TotalSeconds:0} s"
             : null;
         // A node whose agent probes needs its keep-alive only to find a dead connection.

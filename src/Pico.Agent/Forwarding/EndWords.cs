@@ -8,6 +8,9 @@ namespace Pico.Agent.Forwarding;
 /// <summary>Formats a verdict of <see cref="EndTable"/> for the agent's connection log and for <c>forward</c>.</summary>
 internal static class EndWords
 {
+    /// <summary>Why an agent closes its tunnels. The connection log keeps its released words for this, because customers' scripts match them.</summary>
+    public const string ShuttingDown = "the agent is shutting down";
+
     private const string OutOfMemory = "it stalled while the process was near its memory limit";
 
     /// <summary>Returns the result and reason for the agent's connection log.</summary>
@@ -16,7 +19,8 @@ internal static class EndWords
     public static Outcome ForAgent(EndVerdict verdict, in SpliceOutcome end) =>
         verdict.Kind == EndKind.InOrder ? new(ConnectionResult.Closed) : new(ConnectionResult.Reset, verdict.Reason switch
         {
-            _ when end is { Facts: { IsSession: true, Code: StreamError.TunnelLost }, PeerReason: { } history } => history,
+            _ when end is { Facts: { IsSession: true, Code: StreamError.TunnelLost }, PeerReason: { } history } =>
+                history.Replace(ShuttingDown, "the agent stops", StringComparison.Ordinal),
             EndReason.ServiceReset when end.Failure is { } failure => Cause.Of(failure),
             EndReason.Aborted => "the agent broke it off",
             EndReason.NodeLost => "the tunnel has ended",

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
+using Pico.Agent.Forwarding;
 using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -133,7 +134,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             var isGone = verdict == ResumeVerdict.GiveUp && tunnel.IsResuming; // 3
             if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
             {
-                var reason = isGone ? "it cannot be resumed" : "it cannot be resumed while the agent is shutting down";
+                var reason = isGone ? "it cannot be resumed" : $"{EndWords.ShuttingDown}, and it cannot be resumed";
                 // After TransportLost, sessions wait for another tunnel. A rejected credential must end them, so close with the rejection's own error code.
                 var end = isGone && error.IsRejection() ? error : tunnel.IsResuming ? TunnelError.TransportLost : TunnelError.None;
                 await tunnel.CloseAsync(end, $"{reason}: {failure.Message}");

@@ -104,11 +104,11 @@ internal sealed partial class TunnelSet(
         foreach (var session in Sessions)
             session.Resumer?.Stop();
         foreach (var session in Sessions.Where(s => !s.CanServeOn))
-            Finish(session, "the agent is shutting down");
+            Finish(session, EndWords.ShuttingDown);
         if (await new Departure(Sessions, options.GracePeriod, time, logger) { KeepsStreams = Pod is not null }.RunAsync(over.Token))
             await over.CancelAsync();
         foreach (var session in Sessions)
-            Finish(session, "the agent is shutting down");
+            Finish(session, EndWords.ShuttingDown);
         Task[] finishing;
         lock (_lock)
             finishing = [.. _finishing];

@@ -154,7 +154,7 @@ internal sealed partial class RevokedList : IDisposable
             : null;
     }
 
-    [LoggerMessage(2761, LogLevel.Information, "{Port}: loaded the revocation list. Revoked subjects, token IDs and fingerprints: {Count}")]
+    [LoggerMessage(2761, LogLevel.Information, "{Port}: loaded the revocation list. Subjects, token IDs and fingerprints that are revoked: {Count}")]
     private static partial void LogLoaded(ILogger logger, string port, int count);
 
     [LoggerMessage(2769, LogLevel.Warning, "{Port}: line {Line} of the revocation list might not match the intended token: {Doubt}")]
