@@ -118,7 +118,7 @@ public sealed class JoiningTests
         var self = (await again.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2)).Nodes[0];
         await other.StatusAsync(s => s.Nodes is [_, { State: "ready" } node] && node.StartedAt < self.StartedAt!.Value.AddMinutes(1));
         TestContext.Current.TestOutputHelper!.WriteLine($"A member after {PacedClock.Shared.GetElapsedTime(began).TotalSeconds:0.0} s.");
-        Assert.Contains(log.Messages, m => m.Message.Contains("clock is behind, or was ahead", StringComparison.Ordinal));
+        Assert.Contains(log.Messages, m => m.Message.Contains("clock is behind now, or was ahead", StringComparison.Ordinal));
         Assert.Null(again.Server.Failure);
     }
 

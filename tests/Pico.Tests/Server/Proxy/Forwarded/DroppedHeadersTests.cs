@@ -22,7 +22,7 @@ public sealed class DroppedHeadersTests : IDisposable
 
         var (level, message) = Assert.Single(_log.Messages);
         Assert.Equal(LogLevel.Warning, level);
-        Assert.StartsWith("10.0.0.1 sent X-Forwarded-Proto", message, StringComparison.Ordinal);
+        Assert.StartsWith("Dropping X-Forwarded-Proto from 10.0.0.1,", message, StringComparison.Ordinal);
         Assert.Contains("proxy.trusted-proxies", message, StringComparison.Ordinal);
     }
 
@@ -35,7 +35,7 @@ public sealed class DroppedHeadersTests : IDisposable
 
         _time.Advance(DroppedHeaders.Interval);
         Assert.True(Note("10.0.0.2"));
-        Assert.StartsWith("10.0.0.2 ", _log.Messages[^1].Message, StringComparison.Ordinal);
+        Assert.Contains(" from 10.0.0.2,", _log.Messages[^1].Message, StringComparison.Ordinal);
     }
 
     [Fact]
