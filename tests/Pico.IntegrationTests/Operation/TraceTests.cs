@@ -124,7 +124,7 @@ public sealed class TraceTests
         await server.Process.WaitUntilAsync("spans arrive again", async _ =>
         {
             await SendAsync(server);
-            return server.Process.Log.Contains("again; ", StringComparison.Ordinal);
+            return server.Process.Log.Contains("Resumed sending spans", StringComparison.Ordinal);
         });
 
         var line = Assert.Single(server.Process.Log.Split('\n'), l => l.Contains("Spans cannot be sent", StringComparison.Ordinal));
@@ -151,8 +151,8 @@ public sealed class TraceTests
         await using var server = Launch(
             ("OTEL_TRACES_EXPORTER", "console"), ("OTEL_TRACES_SAMPLER", "xray"), ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json"), ("OTEL_EXPORTER_OTLP_ENDPOINT", receiver.HttpEndpoint));
         await server.WaitUntilReadyAsync();
-        foreach (var variable in new[] { "OTEL_TRACES_EXPORTER is 'console'", "OTEL_TRACES_SAMPLER is 'xray'", "OTEL_EXPORTER_OTLP_PROTOCOL is 'http/json'" })
-            await server.Process.WaitForLogAsync(variable);
+        foreach (var (name, value) in new[] { ("TRACES_EXPORTER", "console"), ("TRACES_SAMPLER", "xray"), ("EXPORTER_OTLP_PROTOCOL", "http/json") })
+            await server.Process.WaitForLogAsync($"OTEL_{name} has the invalid value '{value}'");
 
         var trace = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16));
         await SendAsync(server, "-H", $"traceparent: 00-{trace}-00f067aa0ba902b7-01");
