@@ -49,7 +49,7 @@ public sealed class SlowPeerTests : IDisposable
             .Select(_ => areWebSockets ? SendByWebSocketAsync(server) : PostAsync(server, "busy", Large.Length, HttpVersion.Version20)).ToArray();
 
         // These pass at once until the uploads have closed the window. The next one passes only if some uploads are reset.
-        while (!_log.ToString().Contains("Endpoint busy: UpstreamTimeout. An upload was reset", StringComparison.Ordinal))
+        while (!_log.ToString().Contains("Endpoint busy: a request failed with UpstreamTimeout. An upload was reset", StringComparison.Ordinal))
         {
             Assert.Equal(HttpStatusCode.OK, await PostAsync(server, "hooks", 100_000, HttpVersion.Version20));
             await Task.Delay(TimeSpan.FromMilliseconds(100), PacedClock.Shared, Cancel);
