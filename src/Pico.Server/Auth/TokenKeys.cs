@@ -21,7 +21,6 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
     private readonly Lock _access = new();
     private readonly Dictionary<KeySource, Task> _refreshes = []; // under _access
     private FileWatcher? _watcher;
-    private int _version;
 
     /// <summary>
     /// Builds the ring; <paramref name="prefix"/> is the options' prefix for logs, such as <c>upstream.auth</c>. <paramref name="platformKeys"/> gives one more JSON Web Key Set.
@@ -57,9 +56,6 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
 
     /// <summary>False if the keys come from <c>pico token inspect --key</c>, which has one option for all kinds of files.</summary>
     public bool IsOfPort { get; init; } = true;
-
-    /// <summary>Changes whenever the keys change. Read it before <see cref="Find"/>: the keys found are then at least that new.</summary>
-    public int Version => Volatile.Read(ref _version);
 
     /// <summary>True once one of the sources had a key.</summary>
     public bool HadKeys => Array.Exists(_sources, static s => s.HadKeys);
@@ -127,13 +123,6 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
     /// Reloads the sources, at most once per <see cref="KeySource.LeastInterval"/>, for a token that no key verifies. Concurrent callers share the reload.
     /// </summary>
     public Task RefreshForUnknownKeyAsync() => BeginRefresh(source => IsDue(source, source.LeastInterval));
-
-    /// <summary>Calls <see cref="RefreshForUnknownKeyAsync"/>. True if the keys have changed since <paramref name="version"/>.</summary>
-    public async ValueTask<bool> TryRefreshAsync(int version, CancellationToken cancellationToken)
-    {
-        await RefreshForUnknownKeyAsync().WaitAsync(cancellationToken);
-        return Version != version;
-    }
 
     /// <inheritdoc/>
     public void Dispose()
@@ -206,7 +195,6 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
         {
             if (await source.RefreshAsync(_time.GetTimestamp(), CancellationToken.None))
             {
-                Interlocked.Increment(ref _version); // now that the keys are there
                 Changed?.Invoke();
                 LogLoaded(source);
             }

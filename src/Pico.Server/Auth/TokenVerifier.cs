@@ -34,16 +34,10 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     private TimeSpan ClockSkew => MinClockSkew > options.ClockSkew ? MinClockSkew : options.ClockSkew;
 
     /// <summary>
-    /// Verifies <paramref name="token"/> (without <c>Bearer</c>); null or empty is <see cref="TokenFailure.Missing"/>. If no key verifies it, their sources are looked at again, once.
+    /// Verifies <paramref name="token"/> (without <c>Bearer</c>); null or empty is <see cref="TokenFailure.Missing"/>. It reloads no keys.
     /// </summary>
-    public async ValueTask<TokenResult> VerifyAsync(string? token, CancellationToken cancellationToken)
-    {
-        if (!TryParse(token, out var parsed, out var malformed))
-            return malformed;
-        var keysVersion = keys.Version;
-        var result = await TryVerifyAsync(parsed);
-        return result.IsKeyMissing && await keys.TryRefreshAsync(keysVersion, cancellationToken) ? await TryVerifyAsync(parsed) : result;
-    }
+    public async ValueTask<TokenResult> VerifyAsync(string? token) =>
+        TryParse(token, out var parsed, out var malformed) ? await TryVerifyAsync(parsed) : malformed;
 
     /// <summary>Checks a token's form, which is the same for all issuers. Returns false with the <paramref name="refusal"/> if it is wrong.</summary>
     public static bool TryParse(string? token, [NotNullWhen(true)] out JsonWebToken? parsed, out TokenResult refusal)

@@ -128,7 +128,7 @@ public static class TokenInspector
         await ring.StartAsync(cancellationToken);
         if (ring.Lack is { } lack)
             throw new FormatException(lack);
-        return await new TokenVerifier(rules, ring, time).VerifyAsync(token, cancellationToken);
+        return await new TokenVerifier(rules, ring, time).VerifyAsync(token);
     }
 
     private sealed record SignatureCheck(bool IsDone, string? VerifiedBy, IReadOnlyList<string> NotVerifiedBy, IReadOnlyList<string> Problems);

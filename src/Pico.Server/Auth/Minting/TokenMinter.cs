@@ -88,7 +88,7 @@ public static class TokenMinter
             options.PublicKey = key.PublicPem!;
         await using var keys = new TokenKeys(options, "mint", time, NullLogger.Instance);
         await keys.StartAsync(cancellationToken);
-        var result = await new TokenVerifier(options, keys, time).VerifyAsync(token, cancellationToken);
+        var result = await new TokenVerifier(options, keys, time).VerifyAsync(token);
         return result.IsValid ? result.Token : throw new FormatException($"a server would refuse the token: {result.Reason}");
     }
 }

@@ -168,16 +168,17 @@ public sealed class RemovedKeysTests : IDisposable
         var answer = new TaskCompletionSource<string>();
         fetched = answer.Task;
         _time.Advance(TokenKeys.RefreshInterval);
-        var hanging = keys.TryRefreshAsync(keys.Version, Cancel).AsTask();
+        var hanging = keys.RefreshForUnknownKeyAsync();
 
         _folder.Write("pem", EdwardsPem);
         _time.Advance(TimeSpan.FromSeconds(5));
-        var reading = keys.TryRefreshAsync(keys.Version, Cancel).AsTask();
+        var reading = keys.RefreshForUnknownKeyAsync();
 
         Assert.False(hanging.IsCompleted);
         Assert.Contains(_log.Messages, m => m.Level == LogLevel.Error && m.Message.Contains(_folder.File("pem"), StringComparison.Ordinal));
         answer.SetResult(_issuer.Jwks);
-        Assert.True(await reading);
+        await reading.WaitAsync(Cancel);
+        Assert.Empty(keys.Sources.OfType<FileKeySource>().Single().Keys);
     }
 
     [Fact]

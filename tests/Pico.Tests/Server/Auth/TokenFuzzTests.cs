@@ -153,5 +153,5 @@ public sealed class TokenFuzzTests : IAsyncLifetime
         Assert.NotEmpty(result.Reason);
     }
 
-    private async Task<TokenResult> VerifyAsync(string token) => await new TokenVerifier(_options, _keys, _time).VerifyAsync(token, CancellationToken.None);
+    private async Task<TokenResult> VerifyAsync(string token) => await new TokenVerifier(_options, _keys, _time).VerifyAsync(token);
 }

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Issuers;
 using Pico.Server.Proxy.Access;
 using Pico.Tests.Agent;
 
@@ -155,13 +156,14 @@ public sealed class TokenVerifierTests
         await using var keys = new TokenKeys(new TokenAuthOptions { PublicKeyFiles = [file] }, "test.auth", _time, NullLogger.Instance);
         await keys.StartAsync(CancellationToken.None);
         _time.Advance(TokenKeys.RefreshInterval / 2);
-        Assert.False(await keys.TryRefreshAsync(keys.Version, CancellationToken.None)); // read, and nothing is new
+        await keys.RefreshForUnknownKeyAsync();
+        Assert.Empty(keys.Find("ES256", null));
         await File.WriteAllTextAsync(file, TokenMint.PublicKeys);
 
         _time.Advance(TokenKeys.RefreshInterval / 2);
 
         // Waits for the reading that the timer began; it begins none itself, since that was just now.
-        await keys.TryRefreshAsync(keys.Version, CancellationToken.None);
+        await keys.RefreshForUnknownKeyAsync();
         Assert.NotEmpty(keys.Find("ES256", null));
     }
 
@@ -172,9 +174,8 @@ public sealed class TokenVerifierTests
         try
         {
             await File.WriteAllTextAsync(file, TokenMint.Rsa.ExportSubjectPublicKeyInfoPem());
-            await using var keys = new TokenKeys(new TokenAuthOptions { PublicKeyFiles = [file] }, "test.auth", _time, NullLogger.Instance);
-            await keys.StartAsync(CancellationToken.None);
-            var verifier = new TokenVerifier(new TokenAuthOptions(), keys, _time);
+            await using var verifier = new IssuerSet(new TokenAuthOptions { PublicKeyFiles = [file] }, [], null, "test.auth", _time, NullLogger.Instance);
+            await verifier.StartAsync(CancellationToken.None);
             var token = TokenMint.Create("ES256", Now);
             _time.Advance(Seldom);
             Assert.Equal(TokenFailure.UnknownKey, (await verifier.VerifyAsync(token, CancellationToken.None)).Failure);
@@ -186,7 +187,7 @@ public sealed class TokenVerifierTests
             // A file that became unreadable leaves the keys in force.
             await File.WriteAllTextAsync(file, "nonsense");
             _time.Advance(TokenKeys.RefreshInterval);
-            await keys.TryRefreshAsync(keys.Version, CancellationToken.None);
+            await verifier.Issuers[0].Keys.RefreshForUnknownKeyAsync();
             Assert.True((await verifier.VerifyAsync(token, CancellationToken.None)).IsValid);
         }
         finally
@@ -235,10 +236,9 @@ public sealed class TokenVerifierTests
     {
         using var folder = new TempFolder();
         var file = folder.Write("secret", TokenMint.Secret);
-        await using var keys = new TokenKeys(new TokenAuthOptions { SecretFiles = [file] }, "test.auth", _time, NullLogger.Instance);
-        await keys.StartAsync(CancellationToken.None);
-        var verifier = new TokenVerifier(new TokenAuthOptions(), keys, _time);
-        var version = keys.Version;
+        await using var verifier = new IssuerSet(new TokenAuthOptions { SecretFiles = [file] }, [], null, "test.auth", _time, NullLogger.Instance);
+        await verifier.StartAsync(CancellationToken.None);
+        var version = verifier.KeysVersion;
 
         var next = Convert.ToHexString(RandomNumberGenerator.GetBytes(32));
         folder.Write("secret", next + "\n");
@@ -246,7 +246,7 @@ public sealed class TokenVerifierTests
 
         var token = TokenMint.Create("HS256", Now, key: new SymmetricSecurityKey(Encoding.UTF8.GetBytes(next)));
         Assert.True((await verifier.VerifyAsync(token, CancellationToken.None)).IsValid);
-        Assert.NotEqual(version, keys.Version);
+        Assert.NotEqual(version, verifier.KeysVersion);
     }
 
     [Theory]
@@ -310,6 +310,6 @@ public sealed class TokenVerifierTests
         options ??= new TokenAuthOptions { Secret = TokenMint.Secret, PublicKey = TokenMint.PublicKeys };
         await using var keys = new TokenKeys(options, "test.auth", _time, NullLogger.Instance);
         await keys.StartAsync(CancellationToken.None);
-        return await new TokenVerifier(options, keys, _time).VerifyAsync(token, CancellationToken.None);
+        return await new TokenVerifier(options, keys, _time).VerifyAsync(token);
     }
 }
