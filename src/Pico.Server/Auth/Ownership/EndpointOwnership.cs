@@ -88,7 +88,7 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
     private bool IsOfWorkload(string endpointId) => knownClaims?.OwnerOf(endpointId) is not null && knownClaims.Remotes?.Find(endpointId) is null;
 
     private static string NameRule(VerifiedToken token) =>
-        token.IsOfWorkloadCluster ? $". Check the rule for namespace {token.Account.Split('/')[0]} in workload cluster {token.Issuer}" : "";
+        token.IsOfWorkloadCluster ? $". Check the rule for namespace {token.AccountNamespace} in workload cluster {token.Issuer}" : "";
 
     private static string Hint(VerifiedToken token) => token.Namespace.Length > 0 ? "" : "; a token from another issuer must list the endpoint's exact ID";
 

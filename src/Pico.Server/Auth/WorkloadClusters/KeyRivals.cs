@@ -34,10 +34,9 @@ internal sealed class KeyRivals
         isShutOut = winners.Length > 0 && !winners.Contains(holder);
         if (Array.Find(winners, winner => winner != holder) is { } first)
             return new(ClusterFindings.KeyInUse, Explain(first, holder));
-        var others = holder.Keys.SelectMany(key => _byKey[key]).Where(other => other != holder).ToArray();
-        if (Array.Find(others, holder.Overlaps) is { } second)
+        if (FindOther(holder, holder.Overlaps) is { } second)
             return new(ClusterFindings.KeyShared, Explain(holder, second));
-        return Array.Find(others, holder.SharesPodsWith) is { } twin ? new(ClusterFindings.KeyShared, ExplainAudiences(holder, twin)) : null;
+        return FindOther(holder, holder.SharesPodsWith) is { } twin ? new(ClusterFindings.KeyShared, ExplainAudiences(holder, twin)) : null;
     }
 
     private static string Explain(Holder first, Holder second) =>
@@ -45,6 +44,9 @@ internal sealed class KeyRivals
 
     private static string ExplainAudiences(Holder one, Holder other) =>
         $"The same key is in {one} and {other}. Their audiences differ, but a pod can request a token for either. {Remedy}";
+
+    private Holder? FindOther(Holder holder, Func<Holder, bool> isRival) =>
+        holder.Keys.SelectMany(key => _byKey[key]).FirstOrDefault(other => other != holder && isRival(other));
 
     private sealed class Holder(IssuerOptions? issuer, TokenAuthOptions rules, string[] keys)
     {
