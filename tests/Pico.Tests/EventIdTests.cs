@@ -14,7 +14,8 @@ public sealed partial class EventIdTests
         var ids = sources.SelectMany(f => Id().Matches(File.ReadAllText(f)).Select(m => (Id: m.Groups[1].Value, File: Path.GetFileName(f)))).ToList();
 
         // So no way to write an ID escapes the pattern.
-        Assert.Equal(sources.Sum(f => File.ReadAllText(f).AsSpan().Count("[LoggerMessage(")), ids.Count);
+        Assert.Equal(sources.Sum(f => File.ReadAllText(f).AsSpan().Count("[LoggerMessage(")), ids.Count(id => id.File != "ConsoleLog.cs"));
+        Assert.Contains(ids, id => id.File == "ConsoleLog.cs");
         Assert.NotEmpty(ids);
         Assert.Empty(ids.GroupBy(i => i.Id).Where(g => g.Count() > 1).Select(g => $"{g.Key}: {string.Join(", ", g.Select(i => i.File))}"));
     }
@@ -26,6 +27,6 @@ public sealed partial class EventIdTests
     [GeneratedRegex(@"\[LoggerMessage\([^\]]*: \{(Reason|Message|Detail)\}[.;)][^""]*")]
     private static partial Regex JoinedText();
 
-    [GeneratedRegex(@"LoggerMessage\(\s*(?:EventId = )?(\d+),")]
+    [GeneratedRegex(@"(?:LoggerMessage\(\s*(?:EventId = )?|const int \w+EventId = )(\d+)[,;]")]
     private static partial Regex Id();
 }

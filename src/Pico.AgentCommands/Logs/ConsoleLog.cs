@@ -14,8 +14,8 @@ internal sealed class ConsoleLog : ILoggerFactory
 {
     private const int Capacity = 1024;
     private const string OwnCategory = "Pico";
-    private const int DroppedEvent = 5005;
-    private const int CommandEvent = 5006;
+    private const int DroppedEventId = 5005;
+    private const int CommandEventId = 5006;
 
     // What a stopping process waits for a reader that doesn't read.
     private static readonly TimeSpan FlushDeadline = TimeSpan.FromSeconds(2);
@@ -53,7 +53,7 @@ internal sealed class ConsoleLog : ILoggerFactory
     /// <summary>Logs a command's own warning or failure, at any log level. Writes it to <paramref name="fallback"/> if the log is full or closed.</summary>
     public void Report(LogLevel level, string message, TextWriter fallback)
     {
-        var line = Format(new(_time.GetUtcNow(), level, OwnCategory, CommandEvent, message, Exception: null, Fields: null));
+        var line = Format(new(_time.GetUtcNow(), level, OwnCategory, CommandEventId, message, Exception: null, Fields: null));
         if (!_lines.Writer.TryWrite(line))
             fallback.Write(Encoding.UTF8.GetString(line));
     }
@@ -96,7 +96,7 @@ internal sealed class ConsoleLog : ILoggerFactory
     private byte[] FormatDropped(long count)
     {
         var text = $"{count} messages were not logged: the output is too slow.";
-        return Format(new(_time.GetUtcNow(), LogLevel.Warning, OwnCategory, DroppedEvent, text, Exception: null, [new("Count", count)]));
+        return Format(new(_time.GetUtcNow(), LogLevel.Warning, OwnCategory, DroppedEventId, text, Exception: null, [new("Count", count)]));
     }
 
     private async Task WriteAllAsync()
