@@ -285,7 +285,7 @@ internal sealed partial class CustomerBook : IDisposable
         }
     }
 
-    [LoggerMessage(2762, LogLevel.Information, "Loaded PicoCustomers. The rules for this many customers are in force: {Count}")]
+    [LoggerMessage(2762, LogLevel.Information, "Loaded PicoCustomers. The rules for these customers are in force: {Count} in total.")]
     private static partial void LogLoaded(ILogger logger, int count);
 
     [LoggerMessage(2768, LogLevel.Warning,

@@ -28,7 +28,10 @@ public sealed class IssuerOptions
 
     /// <summary>This cluster's ServiceAccounts, with tokens for <paramref name="audience"/>.</summary>
     internal static IssuerOptions OfThisCluster(string audience) =>
-        new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true, Tokens = { Audience = audience } };
+        new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true, IsImplied = true, Tokens = { Audience = audience } };
+
+    /// <summary>True if it is no entry of an <c>issuers</c> option. The log then names the option that enables it.</summary>
+    internal bool IsImplied { get; private init; }
 
     /// <summary>True for a PicoWorkloadCluster, which admits only ServiceAccounts even if it has no rules.</summary>
     internal bool IsResource { get; init; }

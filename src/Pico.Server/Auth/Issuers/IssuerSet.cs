@@ -24,7 +24,7 @@ internal sealed class IssuerSet : IAsyncDisposable
         if (options.HasKeys || named.Count == 0)
             Add(options, prefix, null, null); // 1
         foreach (var issuer in named) // 2
-            Add(issuer.Tokens, $"{prefix}.issuers[{issuer.Name}]", issuer, issuer.HasPlatformKeys ? platformKeys : null);
+            Add(issuer.Tokens, OptionOf(issuer), issuer, issuer.HasPlatformKeys ? platformKeys : null);
 
         _issuers = [.. issuers];
         _time = time;
@@ -34,14 +34,16 @@ internal sealed class IssuerSet : IAsyncDisposable
         foreach (var issuer in named)
         {
             foreach (var name in issuer.Namespaces.Keys.Where(name => !IssuerRules.IsNamespace(name)))
-                AuthLog.NoNamespace(logger, $"{prefix}.issuers[{issuer.Name}]", name);
+                AuthLog.NoNamespace(logger, OptionOf(issuer), name);
         }
+
+        string OptionOf(IssuerOptions issuer) => issuer.IsImplied ? prefix : $"{prefix}.issuers[{issuer.Name}]";
 
         void Add(TokenAuthOptions rules, string name, IssuerOptions? issuer, Func<CancellationToken, Task<string>>? otherKeys)
         {
             var keys = new TokenKeys(rules, name, time, logger, otherKeys);
             keys.Changed += () => Interlocked.Increment(ref _keysVersion);
-            var audience = new AudienceCheck(rules.Audience, $"{name}.audience", logger);
+            var audience = new AudienceCheck(rules.Audience, issuer is { IsImplied: true } ? name : $"{name}.audience", logger);
             issuers.Add(new(name, issuer, rules, keys, new TokenVerifier(rules, keys, time, issuer, audience) { MinClockSkew = options.ClockSkew }));
         }
     }

@@ -225,6 +225,24 @@ public sealed class MistakesAtGatesTests : IDisposable
         await _log.WaitForAsync("--upstream.auth and --admin.auth trust the same key", Site.Patience);
     }
 
+    [Theory]
+    [InlineData("proxy.client-audience")]
+    [InlineData("admin.controller-account")]
+    public async Task ClusterKeys_ThatCannotBeRead_AreLoggedUnderTheOptionThatNeedsThem(string option)
+    {
+        var settings = new ServerOptions().Auth with
+        {
+            ClientAudience = "pico-clients",
+            AdmitsController = true,
+            PlatformKeys = static _ => Task.FromException<string>(new IOException("the API server is down")),
+        };
+        await using var gates = new AuthGates(settings, _clock, new Logger<AuthGates>(_log));
+
+        await gates.StartAsync(Stop);
+
+        await _log.WaitForAsync($"--{option} (this cluster's keys) cannot be read", Site.Patience);
+    }
+
     private static string Sign(string claims)
     {
         var text = $"{Base64Url.EncodeToString("""{"alg":"HS256"}"""u8)}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}";
