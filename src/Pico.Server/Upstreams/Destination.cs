@@ -4,6 +4,6 @@ namespace Pico.Server.Upstreams;
 
 /// <summary>Where an admitted request or connection goes.</summary>
 /// <param name="Endpoint">The endpoint.</param>
-/// <param name="Client">The client, which stops waiting for a restart if the endpoint's new access rule refuses it.</param>
+/// <param name="Client">The client, which gets no upstream if the endpoint's new access rule refuses it.</param>
 /// <param name="Agent">The agent of the client's sticky session (<see cref="AgentKeys"/>), which is tried first; 0 for none.</param>
 internal readonly record struct Destination(EndpointUpstreams Endpoint, AdmittedClient Client, ulong Agent = 0);

@@ -90,7 +90,7 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
 
     /// <summary>
     /// Chooses an upstream that is not in <paramref name="tried"/>, closed or ejected. If only ejected ones remain, picks the one that returns
-    /// soonest. False if none is left.
+    /// soonest. False if none is left, or if the endpoint no longer admits the client.
     /// </summary>
     /// <param name="tried">What was tried already.</param>
     /// <param name="upstream">What was chosen.</param>
@@ -103,6 +103,10 @@ internal sealed class EndpointUpstreams(Upstream first) : ILimitedEndpoint
             upstreams = upstreams[..UpstreamChoice.CountWithin(upstreams, Proximity.Here)];
         upstream = null;
         if (upstreams.IsEmpty)
+            return false;
+
+        // An upstream may have brought a stricter rule since the client was admitted. The rule is set before the upstream is added, so read it afterwards.
+        if (tried.Client is { } client && !client.MayReach(EndpointId, _policy))
             return false;
 
         var choice = new UpstreamChoice(upstreams, upstreams[0].Protocol, ref tried);

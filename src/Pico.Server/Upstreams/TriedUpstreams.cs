@@ -21,8 +21,8 @@ internal struct TriedUpstreams
     /// <summary>True if only upstreams that are <see cref="UpstreamTraits.OfCustomer"/> may be tried.</summary>
     public bool OnlyOfCustomer { get; init; }
 
-    /// <summary>The client's ServiceAccount, which an upstream's node must list (<see cref="Upstream.NodeLists"/>); null for other clients.</summary>
-    public string? Account { get; init; }
+    /// <summary>The client; null if another node has admitted it. An upstream's node must list its ServiceAccount (<see cref="Upstream.NodeLists"/>).</summary>
+    public AdmittedClient? Client { get; init; }
 
     /// <summary>The opens that still connect to a destination, so that another way to their agents would not help; null for none.</summary>
     public OpenRace? Connecting { readonly get; set; }
@@ -32,7 +32,7 @@ internal struct TriedUpstreams
 
     /// <summary>None is tried yet, and only those are allowed that may serve <paramref name="client"/>.</summary>
     public static TriedUpstreams For(AdmittedClient client, ulong wanted) =>
-        new() { Wanted = wanted, OnlyOfCustomer = client.IsAccount, Account = client.Account };
+        new() { Wanted = wanted, OnlyOfCustomer = client.IsAccount, Client = client };
 
     /// <summary>Remembers <paramref name="upstream"/>.</summary>
     public void Add(Upstream upstream)
@@ -76,7 +76,7 @@ internal struct TriedUpstreams
         !Contains(upstream)
         && (!HasDestination || upstream.IsAnnounced)
         && (!OnlyOfCustomer || upstream.LeadsToCustomer)
-        && (Account is null || upstream.NodeLists(Account))
+        && (Client?.Account is not { } account || upstream.NodeLists(account))
         && Connecting?.HasHopeIn(upstream.AgentKey) != true;
 
     /// <summary>True if <paramref name="upstream"/> was tried.</summary>

@@ -290,12 +290,12 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     {
         public bool HasDestination => Client?.Destination is not null;
 
-        public string? Account { get; init; }
+        public AdmittedClient? Admitted { get; init; }
 
-        public TriedUpstreams NoneTried => new() { Wanted = Agent, HasDestination = HasDestination, OnlyOfCustomer = OnlyOfCustomer, Account = Account };
+        public TriedUpstreams NoneTried => new() { Wanted = Agent, HasDestination = HasDestination, OnlyOfCustomer = OnlyOfCustomer, Client = Admitted };
 
         public static OpenRequest Of(Destination destination, StreamClient? client, ActivityContext trace) =>
-            new(destination.Endpoint, destination.Agent, client, trace, OnlyHere: false, destination.Client.IsAccount) { Account = destination.Client.Account };
+            new(destination.Endpoint, destination.Agent, client, trace, OnlyHere: false, destination.Client.IsAccount) { Admitted = destination.Client };
 
         public bool GoesToDestination(Upstream upstream) => HasDestination && upstream.TakesDestinations;
 

@@ -19,7 +19,7 @@ internal sealed class RestartWait(Func<Absence> recordAbsent, Func<bool> isAdmit
     public async ValueTask<bool> NextTryAsync(CancellationToken cancellationToken)
     {
         var left = longest - time.GetElapsedTime(_began);
-        if (left <= TimeSpan.Zero || Enter() is not { } absence)
+        if (left <= TimeSpan.Zero || !isAdmitted() || Enter() is not { } absence)
             return false;
         return await absence.WaitForTurnAsync(left, cancellationToken) && !cancellationToken.IsCancellationRequested && isAdmitted();
     }

@@ -72,7 +72,7 @@ public sealed class GossipedClientsTests
         client.Observer.OnValueSet(lacks.Member, Key, ClientHashes.Of(["jobs/other"]).Value);
 
         Assert.True(client.Routes.TryGet("acme-db", out var endpoint));
-        var tried = new TriedUpstreams { Account = "jobs/sync" };
+        var tried = new TriedUpstreams { Client = Client("jobs/sync") };
         Assert.Equal(["lists", "old"], endpoint.Upstreams.ToArray().Where(upstream => tried.Allows(upstream)).Select(upstream => upstream.NodeId).Order());
         Assert.True(Client("jobs/sync").MayKnow(endpoint));
     }

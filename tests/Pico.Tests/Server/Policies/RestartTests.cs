@@ -41,6 +41,21 @@ public sealed class RestartTests
 
     [Theory]
     [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
+    public async Task Request_ThatWaits_IsServedIfTheNewRuleAdmitsIt(string way)
+    {
+        await using var site = await Site.StartAsync(way, configure: Patient);
+        var port = await site.AddServiceAsync();
+        await (await site.AddAgentAsync("web?access=127.0.0.0/8", port)).StopAsync();
+
+        var waiting = site.AskAsync("GET web");
+        await site.AskAsync("GET never");
+        await site.AddAgentAsync("web?access=127.0.0.1/32", port);
+
+        Assert.Equal("service", (await waiting).Body);
+    }
+
+    [Theory]
+    [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
     public async Task EventSource_ThatCannotBeServed_GetsNoAnswer(string way)
     {
         await using var site = await Site.StartAsync(way);

@@ -1,7 +1,10 @@
 using System.Collections.Concurrent;
+using System.Net;
+using Pico.Options.Endpoints;
 using Pico.Server.Errors;
 using Pico.Server.Proxy;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -49,6 +52,25 @@ public sealed class UpstreamConnectorTests
         Add(1)[0].Open = false;
 
         Assert.Equal(ProxyError.NoAvailableUpstreams, (await Connect(TestContext.Current.CancellationToken)).Error);
+    }
+
+    [Theory]
+    [InlineData("10.0.0.0/8", 0)]
+    [InlineData("token", 0)]
+    [InlineData("127.0.0.0/8", 1)]
+    public async Task Connect_UpstreamWithARuleArrivesMeanwhile_TriesItOnlyIfTheRuleAdmitsTheClient(string access, int opens)
+    {
+        Assert.True(AccessRule.TryParse(access, out var rule));
+        var arriving = new TestUpstream("e", _time) { Policy = new() { Access = rule } };
+        Add(1)[0].OnOpen = _ =>
+        {
+            _routes.Add(arriving);
+            throw new StreamException(StreamError.Draining, "no");
+        };
+
+        await Connect(TestContext.Current.CancellationToken);
+
+        Assert.Equal(opens, arriving.Opens);
     }
 
     [Fact]
@@ -386,6 +408,7 @@ public sealed class UpstreamConnectorTests
             _connector.Ejected += (upstream, _) => _ejected.Enqueue(upstream);
         }
 
-        return await _connector.ConnectAsync(new(endpoint, default, agent), StreamReuse.Any, client: null, trace: default, cancellationToken);
+        var admitted = new AdmittedClient(IPAddress.Loopback, Token: null, IsAtOwnPort: false);
+        return await _connector.ConnectAsync(new(endpoint, admitted, agent), StreamReuse.Any, client: null, trace: default, cancellationToken);
     }
 }
