@@ -155,8 +155,11 @@ public sealed class TokenVerifierTests
         await File.WriteAllTextAsync(file, TokenMint.Rsa.ExportSubjectPublicKeyInfoPem());
         await using var keys = new TokenKeys(new TokenAuthOptions { PublicKeyFiles = [file] }, "test.auth", _time, NullLogger.Instance);
         await keys.StartAsync(CancellationToken.None);
+        var hasChanged = false;
+        keys.Changed += () => hasChanged = true;
         _time.Advance(TokenKeys.RefreshInterval / 2);
         await keys.RefreshForUnknownKeyAsync();
+        Assert.False(hasChanged);
         Assert.Empty(keys.Find("ES256", null));
         await File.WriteAllTextAsync(file, TokenMint.PublicKeys);
 
