@@ -35,7 +35,9 @@ internal sealed class TokenCache : IDisposable
         _timer = time.CreateTimer(static state => ((TokenCache)state!).Sweep(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Finds a token that is still valid and was verified by the keys of <paramref name="keysVersion"/> (<see cref="Issuers.IssuerSet.KeysVersion"/>).</summary>
+    /// <summary>
+    /// Finds a token that is still valid and was verified by the keys of <paramref name="keysVersion"/> (<see cref="Issuers.IssuerSet.KeysVersion"/>).
+    /// </summary>
     public VerifiedToken? Find(ReadOnlySpan<byte> token, int keysVersion)
     {
         if (!_entries.TryGetValue(Key.Of(token), out var entry) || entry.KeysVersion != keysVersion || HasExpired(entry.Token))

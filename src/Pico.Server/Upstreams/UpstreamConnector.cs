@@ -63,7 +63,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         if (!endpoint.TryBegin(ref tried, out var upstream, ref error)) // 1
         {
             var refused = ValueTask.FromResult(NotBegun(endpoint, error));
-            return OrWaitAsync(refused, OpenRequest.Of(destination, ClientAt(client), trace), admitted, cancellationToken, cancellationToken);
+            return OrWaitAsync(refused, OpenRequest.Of(destination, ClientAt(client), trace), cancellationToken, cancellationToken);
         }
 
         // A request on a kept stream would be bound to a tunnel that may not come back. An open can still go elsewhere.
@@ -74,7 +74,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         }
 
         var request = OpenRequest.Of(destination, ClientAt(client), trace);
-        return OrWaitAsync(OpenAsync(request, upstream, cancellationToken), request, admitted, cancellationToken, cancellationToken);
+        return OrWaitAsync(OpenAsync(request, upstream, cancellationToken), request, cancellationToken, cancellationToken);
     }
 
     /// <summary>
@@ -85,7 +85,7 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
         Destination destination, StreamClient client, ActivityContext trace, CancellationToken waitOver, CancellationToken cancellationToken)
     {
         var request = OpenRequest.Of(destination, client, trace);
-        return OrWaitAsync(OpenAsync(request, cancellationToken), request, destination.Client, waitOver, cancellationToken);
+        return OrWaitAsync(OpenAsync(request, cancellationToken), request, waitOver, cancellationToken);
     }
 
     /// <summary>
@@ -135,13 +135,13 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     }
 
     private async ValueTask<ConnectResult> OrWaitAsync(
-        ValueTask<ConnectResult> firstTry, OpenRequest request, AdmittedClient admitted, CancellationToken waitOver, CancellationToken cancellationToken)
+        ValueTask<ConnectResult> firstTry, OpenRequest request, CancellationToken waitOver, CancellationToken cancellationToken)
     {
         var result = await firstTry;
         if (!RestartWait.Helps(result.Error))
             return result;
 
-        using var wait = WaitFor(request.Endpoint, admitted);
+        using var wait = WaitFor(request.Endpoint, request.Admitted!.Value);
         while (RestartWait.Helps(result.Error) && await wait.NextTryAsync(waitOver))
             result = await OpenAsync(request, cancellationToken);
         return !result.IsConnected && cancellationToken.IsCancellationRequested ? ClientGone : result;
