@@ -67,10 +67,22 @@ public sealed class RestartWaitTests
     }
 
     [Fact]
-    public async Task Request_WhoseRuleChangedSinceItsAdmission_IsNotTriedAgain()
+    public async Task Request_WhoseRuleChangedBeforeItsFirstTry_NeitherOpensAStreamNorWaits()
     {
         _endpoint.Policy = new() { Access = AccessRule.Nobody };
+
+        var request = ConnectAsync();
+
+        Assert.True(request.IsCompleted);
+        Assert.Equal(ProxyError.NoAvailableUpstreams, (await request).Error);
+        Assert.Equal(0, _refusing.Opens);
+    }
+
+    [Fact]
+    public async Task Request_WhoseRuleChangedSinceItsAdmission_IsNotTriedAgain()
+    {
         var waiting = ConnectAsync();
+        _endpoint.Policy = new() { Access = AccessRule.Nobody };
 
         _endpoint.NotePresent();
 
