@@ -119,8 +119,8 @@ internal sealed partial class TcpAdmission(
         var hasChosen = caller is { Entrance: TcpEntrance.Forward, Destination: not null };
         if (hasChosen && (verdict.Error == ProxyError.ProtocolMismatch || (verdict.Error == ProxyError.None && endpoint!.IgnoresDestinations)))
         {
-            return new(
-                default, default, ProxyError.ProtocolMismatch, $"'{endpointId}' is not a proxy:// endpoint, so a destination cannot be specified.", endpoint);
+            var refusal = ConnectResult.NotAProxy(endpointId);
+            return new(default, default, refusal.Error, refusal.Detail, endpoint);
         }
 
         if (verdict.Error != ProxyError.None)
@@ -135,7 +135,7 @@ internal sealed partial class TcpAdmission(
 
         var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit, ClientAccess.LimitOf(caller.Token));
         var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}' (per-client, per-token or total limit).";
-        return new(default, permit, error, detail, endpoint, Client: facts.Admitted);
+        return new(default, permit, error, detail, endpoint, Client: facts.Admitted with { NeedsProxy = hasChosen });
     }
 
     private ProxyError Route(string endpointId, TcpEntrance entrance, out EndpointUpstreams? endpoint)

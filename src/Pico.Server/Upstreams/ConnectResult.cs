@@ -83,6 +83,10 @@ internal readonly struct ConnectResult
         return Failed(ProxyError.ProtocolMismatch, detail) with { HasOnlyOldUpstreams = true };
     }
 
+    /// <summary>The result for a client that chose a destination, at an endpoint that would ignore it.</summary>
+    public static ConnectResult NotAProxy(string endpointId) =>
+        Failed(ProxyError.ProtocolMismatch, $"'{endpointId}' is not a proxy:// endpoint, so a destination cannot be specified.");
+
     public static ConnectResult LateLine(string detail) => Failed(ProxyError.UpstreamTimeout, detail) with { IsLinesFault = true };
 
     public static ConnectResult Opened(Upstream upstream, TunnelStream stream) => new(upstream, stream, false, ProxyError.None, "");

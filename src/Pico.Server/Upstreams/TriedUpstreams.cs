@@ -75,6 +75,7 @@ internal struct TriedUpstreams
     public readonly bool Allows(Upstream upstream) =>
         !Contains(upstream)
         && (!HasDestination || upstream.IsAnnounced)
+        && (Client is not { NeedsProxy: true } || upstream.TakesDestinations)
         && (!OnlyOfCustomer || upstream.LeadsToCustomer)
         && (Client?.Account is not { } account || upstream.NodeLists(account))
         && Connecting?.HasHopeIn(upstream.AgentKey) != true;

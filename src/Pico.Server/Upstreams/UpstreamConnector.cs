@@ -151,6 +151,8 @@ internal sealed class UpstreamConnector(TimeSpan connectTimeout, ServerMetrics m
     {
         if (request.HasDestination && request.Endpoint.HasOnlyOldUpstreams)
             return ValueTask.FromResult(ConnectResult.OnlyOldUpstreams(request.Endpoint.EndpointId));
+        if (request.Admitted is { NeedsProxy: true } && request.Endpoint.IgnoresDestinations) // the agent may have changed during a restart wait
+            return ValueTask.FromResult(ConnectResult.NotAProxy(request.Endpoint.EndpointId));
         var tried = request.NoneTried;
         var error = ProxyError.None;
         return request.Endpoint.TryBegin(ref tried, out var upstream, ref error, request.OnlyHere)

@@ -33,6 +33,9 @@ internal enum AccessRefusal : byte
 /// <param name="IsPreflight">Its request is a CORS preflight.</param>
 internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken? Token, bool IsAtOwnPort, bool IsPreflight = false)
 {
+    /// <summary>True if the client chose its destination, so that only <see cref="UpstreamTraits.TakesDestinations"/> upstreams may serve it.</summary>
+    public bool NeedsProxy { get; init; }
+
     /// <summary>True for a ServiceAccount, which only <see cref="UpstreamTraits.OfCustomer"/> upstreams may serve.</summary>
     public bool IsAccount => Token is { IsClientAccount: true };
 

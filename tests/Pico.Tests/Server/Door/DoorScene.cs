@@ -23,6 +23,7 @@ internal sealed class DoorScene : IAsyncDisposable
     private readonly TempFolder _folder = new();
     private readonly TcpListener _service = new(IPAddress.Loopback, 0);
     private readonly List<RunningAgent> _agents = [];
+    private readonly Dictionary<string, string> _secrets = [];
     private TestCluster? _cluster;
     private int _served;
 
@@ -73,19 +74,34 @@ internal sealed class DoorScene : IAsyncDisposable
     /// <summary>Adds a customer with the <paramref name="entry"/> <c>net</c>. Its agent has <paramref name="address"/> for it, by default a proxy.</summary>
     public async Task AddCustomerAsync(string name, string entry = "{name: net}", string? address = null, string[]? clients = null)
     {
-        var secret = Customers.Add(name, entry);
+        _secrets[name] = Customers.Add(name, entry);
         if (clients is not null)
             Customers.Change(name, record => record with { Clients = clients });
+        await StartAgentAsync(name, address);
+    }
+
+    /// <summary>Starts an agent of the existing customer <paramref name="name"/>.</summary>
+    public async Task StartAgentAsync(string name, string? address = null)
+    {
         _agents.Add(new(new AgentOptions
         {
             Endpoints = EndpointSpecParser.Parse([$"{name}-net/{address ?? $"proxy://?allow={Service}"}"], []),
             Servers = [new($"ws://{TunnelNode.Server.UpstreamAddress}")],
             Connections = 1,
-            Token = secret,
+            Token = _secrets[name],
             ConnectionLog = _folder.File($"{name}.log"),
             GracePeriod = TimeSpan.FromSeconds(1),
         }));
         await Server.StatusAsync(status => status.Endpoints.Any(endpoint => endpoint.Id == $"{name}-net"));
+    }
+
+    /// <summary>Stops all agents, and waits until <see cref="Server"/> has no upstream left.</summary>
+    public async Task StopAgentsAsync()
+    {
+        foreach (var agent in _agents)
+            await agent.DisposeAsync();
+        _agents.Clear();
+        await Server.StatusAsync(status => status.Endpoints.Sum(endpoint => endpoint.Upstreams.Sum(upstream => upstream.Count)) == 0);
     }
 
     /// <summary>A token for an hour that fits a SOCKS5 password. Without <paramref name="endpoint"/> it has no claim for endpoints.</summary>

@@ -58,6 +58,39 @@ public sealed class ForwardDestinationTests
         Assert.Contains("a destination cannot be specified", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Theory(Timeout = 180_000)]
+    [InlineData("tcp://", false, "a destination cannot be specified")]
+    [InlineData("tcp://", true, "a destination cannot be specified")]
+    [InlineData("proxy://?allow=", false, "stream accepted")]
+    [InlineData("proxy://?allow=", true, "stream accepted")]
+    public async Task Destination_ThatWaitsForARestart_ConnectsOnlyIfTheAgentReturnsAsAProxy(string returnsAs, bool isRelayed, string outcome)
+    {
+        await using var scene = await DoorScene.StartAsync(options => options.Proxy.RestartWait = DoorScene.Patience, isRelayed);
+        await scene.AddCustomerAsync("acme");
+        await using var forward = await TestAgent.ConnectAsync(scene.Server.Server.ProxyAddress, path: "/pico/v1/forward", token: scene.Token("acme-net"));
+        await scene.StopAgentsAsync();
+
+        var waiting = OpenAsync("acme-net");
+        await OpenAsync("never"); // its refusal shows that the server has received the first stream
+        await scene.StartAgentAsync("acme", returnsAs + scene.Service);
+
+        Assert.Contains(outcome, await waiting, StringComparison.Ordinal);
+
+        async Task<string> OpenAsync(string id)
+        {
+            try
+            {
+                var open = new StreamOpen { EndpointId = id, Protocol = EndpointProtocol.Tcp, Destination = scene.Service };
+                await using var stream = await forward.Tunnel.OpenAsync(open, Stop);
+                return "stream accepted";
+            }
+            catch (StreamException refusal)
+            {
+                return refusal.Message;
+            }
+        }
+    }
+
     [Fact(Timeout = 180_000)]
     public async Task Check_ReportsOnlyWhatItHasTried()
     {
