@@ -230,7 +230,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         // A narrower file does not wait for a service that is down.
         await RunAsync($"sed -i 's/:{_web.Port}$/:1/' {Installed}; systemctl enable --now pico-agent@acme");
         await RunAsync("until [ -S /run/pico-agent@acme/status ]; do sleep 0.1; done");
-        await RunAsync($"sed -i s/2099/2098/ {Installed}; pico-agent install {Installed}", part: "narrows  acme-web: until 2099");
+        await RunAsync($"sed -i 's/until: 2099/until: 2098/' {Installed}; pico-agent install {Installed}", part: "narrows  acme-web: until 2099");
         await RunAsync("pico-agent uninstall acme; test ! -e /etc/pico-agent");
     }
 
