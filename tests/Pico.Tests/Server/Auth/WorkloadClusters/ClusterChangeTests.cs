@@ -71,6 +71,7 @@ public sealed class ClusterChangeTests
         scene.Permit("cache");
 
         await AssertCutAsync(lost);
+        await Eventually.TrueAsync(() => agent.Tunnel.StreamCount == 1); // the client is reset first, and a stream that remains prevents the renewal
         if (!hasDeregistered)
             Assert.Equal(1u, (await agent.Handler.RegistrationEnded.Task.WaitAsync(Stop)).Id);
         Assert.Matches("it permits cache. Check the rule for namespace shop in workload cluster store", await agent.RegisterAsync("db"));
