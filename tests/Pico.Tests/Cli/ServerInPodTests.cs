@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Http.Json;
 using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
-using Pico.Gossip;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
 using Pico.Tests.Agent;
@@ -94,7 +93,7 @@ public sealed class ServerInPodTests : IAsyncDisposable
         return await TestServer.StartAsync(
             o =>
             {
-                (o.NodeId, o.Cluster.Key) = ("pod", Convert.ToBase64String(new byte[GossipKey.Length]));
+                (o.NodeId, o.Cluster.Key) = ("pod", cluster.Key);
                 (o.Cluster.BindAddress, o.Cluster.Join) = ("127.0.0.1:0", [$"{cluster[0].Server.ClusterAddress}"]);
                 configure(o);
                 var settings = new ServerSettings

@@ -1,6 +1,5 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using Pico.Gossip;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
@@ -8,6 +7,7 @@ using Pico.Server.Upstreams;
 using Pico.Tests.Server;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Auth.WorkloadClusters;
+using Pico.Tests.Server.Cluster;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Cli.Status;
@@ -18,6 +18,7 @@ internal sealed class ClusterScene(Action<ServerOptions>? configure = null) : IA
     private readonly List<TestServer> _servers = [];
     private readonly List<TestAgent> _agents = [];
     private readonly Dictionary<string, ClusterSigner> _signers = [];
+    private readonly string _key = TestCluster.CreateKey();
     private int _started;
 
     /// <summary>The resources of the servers that start from now on.</summary>
@@ -110,7 +111,7 @@ internal sealed class ClusterScene(Action<ServerOptions>? configure = null) : IA
         options.Cluster.BindAddress = "127.0.0.1:0";
         options.Cluster.Join = [_servers.Count == 0 ? "127.0.0.1" : $"{Server.Server.ClusterAddress}"];
         options.Cluster.JoinTimeout = TimeSpan.FromMilliseconds(300);
-        options.Cluster.Key = Convert.ToBase64String(new byte[GossipKey.Length]);
+        options.Cluster.Key = _key;
         options.Upstream.Auth.Secret = TokenMint.Secret;
         options.Upstream.Auth.WorkloadClusterSource = Clusters;
         configure?.Invoke(options);

@@ -38,7 +38,7 @@ public sealed class FirstNodeTests
     [Fact]
     public async Task FirstNode_WithAKey_SaysNothingOfOneThatIsMissing()
     {
-        var key = Convert.ToBase64String(new byte[32]);
+        var key = TestCluster.CreateKey();
         using var log = new RecordingLogger();
         await using var first = await StartAsync("first", log, configure: o => o.Cluster.Key = key);
         await using var second = await StartAsync("second", log, first.Server.ClusterAddress.ToString(), o => o.Cluster.Key = key);
@@ -104,7 +104,7 @@ public sealed class FirstNodeTests
     public async Task FirstNode_ThatHearsStrangersOrNodesWithAnotherKey_GoesOnWaiting()
     {
         using var log = new RecordingLogger();
-        await using var first = await StartAsync("first", log, configure: o => o.Cluster.Key = Convert.ToBase64String(new byte[32]));
+        await using var first = await StartAsync("first", log, configure: o => o.Cluster.Key = TestCluster.CreateKey());
         await SendAsAStrangerAsync(first.Server.ClusterAddress);
         await using var other = await StartAsync(
             "other", log, first.Server.ClusterAddress.ToString(), o => (o.Cluster.Key, o.Cluster.JoinTimeout) = (Convert.ToBase64String([.. Enumerable.Repeat((byte)1, 32)]), TimeSpan.FromSeconds(1)));
@@ -127,7 +127,7 @@ public sealed class FirstNodeTests
     public async Task FirstNode_WhoseKeysCannotBeReadWhenSomebodyKnocks_IsJoinedOnceTheyCan()
     {
         using var folder = new TempFolder();
-        var key = Convert.ToBase64String(new byte[32]);
+        var key = TestCluster.CreateKey();
         var file = folder.Write("gossip.key", key);
         using var log = new RecordingLogger();
         await using var first = await StartAsync("first", log, configure: o => o.Cluster.KeyFiles = [file]);

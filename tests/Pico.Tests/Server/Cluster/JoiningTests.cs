@@ -68,7 +68,7 @@ public sealed class JoiningTests
         await site.AddAgentAsync("web", await site.AddServiceAsync());
         using var http = new HttpClient { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
 
-        await using var node = await StartAsync([site.Cluster[0].Server.ClusterAddress.ToString()]);
+        await using var node = await StartAsync([site.Cluster[0].Server.ClusterAddress.ToString()], key: site.Cluster.Key);
 
         Assert.Equal("service", await http.GetStringAsync($"http://{node.Server.ProxyAddress}/", TestContext.Current.CancellationToken));
     }

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Server.Hosting;
@@ -9,13 +10,18 @@ internal sealed class TestCluster : IAsyncDisposable
 {
     private readonly List<TestServer> _nodes = [];
 
+    /// <inheritdoc cref="CreateKey"/>
+    public string Key { get; } = CreateKey();
+
     public TestServer this[int index] => _nodes[index];
+
+    /// <summary>A gossip key for one test. With a shared key, its nodes could join another test's node that has reused a stopped node's port.</summary>
+    public static string CreateKey() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(GossipKey.Length));
 
     /// <summary>Starts <paramref name="count"/> nodes, <c>node-0</c> and so on, and waits until each is ready and knows the others.</summary>
     public static async Task<TestCluster> StartAsync(int count, Action<ServerOptions>? configure = null, ILoggerFactory? loggers = null, TimeProvider? time = null)
     {
         var cluster = new TestCluster();
-        var key = Convert.ToBase64String(new byte[GossipKey.Length]);
         for (var i = 0; i < count; i++)
         {
             var (id, join) = ($"node-{i}", i == 0 ? "127.0.0.1" : cluster[0].Server.ClusterAddress.ToString());
@@ -25,7 +31,7 @@ internal sealed class TestCluster : IAsyncDisposable
                 options.Cluster.BindAddress = "127.0.0.1:0";
                 options.Cluster.Join = [join];
                 options.Cluster.JoinTimeout = TimeSpan.FromMilliseconds(300);
-                options.Cluster.Key = key;
+                options.Cluster.Key = cluster.Key;
                 configure?.Invoke(options);
             }, loggers, time));
         }

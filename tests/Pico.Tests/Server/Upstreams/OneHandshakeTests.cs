@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Tunnels;
-using Pico.Gossip;
 using Pico.Server.Cluster;
 using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
@@ -188,7 +187,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     {
         options.NodeId = "node-2";
         options.Cluster.BindAddress = "127.0.0.1:0";
-        options.Cluster.Key = Convert.ToBase64String(new byte[GossipKey.Length]);
+        options.Cluster.Key = TestCluster.CreateKey();
         options.Cluster.Join = targets;
         options.Cluster.JoinTimeout = TimeSpan.FromMinutes(10);
     }

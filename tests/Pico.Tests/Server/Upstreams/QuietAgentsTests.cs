@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Tunnels;
-using Pico.Gossip;
 using Pico.Server.Cluster.Routes;
 using Pico.Tests.Agent;
 using Pico.Tests.Server.Cluster;
@@ -47,7 +46,7 @@ public sealed class QuietAgentsTests : IDisposable
     [Fact(Timeout = 180_000)]
     public async Task Agent_AtALoneNode_LooksForAnotherOnlyWhenOneHasJoined()
     {
-        var (clock, key) = (new TestClock(), Convert.ToBase64String(new byte[GossipKey.Length]));
+        var (clock, key) = (new TestClock(), TestCluster.CreateKey());
         await using var first = await TestServer.StartAsync(options => (options.Cluster.BindAddress, options.Cluster.Key) = ("127.0.0.1:0", key));
         await first.StatusAsync(status => status.Nodes.All(node => node.State == "ready"));
         using var balancer = new TestBalancer(first.Server.UpstreamAddress, TestBalancer.Secluded);

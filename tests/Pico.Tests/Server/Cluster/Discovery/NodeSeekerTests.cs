@@ -1,5 +1,4 @@
 using System.Net;
-using Pico.Gossip;
 
 namespace Pico.Tests.Server.Cluster.Discovery;
 
@@ -7,7 +6,7 @@ namespace Pico.Tests.Server.Cluster.Discovery;
 public sealed class NodeSeekerTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
-    private static readonly string Key = Convert.ToBase64String(new byte[GossipKey.Length]);
+    private static readonly string Key = TestCluster.CreateKey();
 
     [Fact]
     public async Task Nodes_WithNobodyToJoin_FindEachOtherByDiscoveryAlone()
