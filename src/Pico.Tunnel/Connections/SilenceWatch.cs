@@ -130,27 +130,11 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
     }
 
     /// <summary>Probes if the node has long been silent, and returns the time until the next call. An agent's keep-alive timer calls this.</summary>
-    public TimeSpan ProbeIfIdle()
-    {
-        var left = IdleInterval - Time.GetElapsedTime(LastReceived);
-        // This call tends to come one round trip early, because silence counts from the last probe's answer. Then probe now, to save a wake-up.
-        if (left > AnswerInterval)
-            return left;
-        if (!tunnel.IsResuming && TryBeginWatch())
-            Probe();
-        return IdleInterval;
-    }
+    /// <remarks>The call tends to come one round trip early, because silence counts from the last probe's answer. Probing then saves a wake-up.</remarks>
+    public TimeSpan ProbeIfIdle() => ProbeIfSilentFor(IdleInterval, slack: AnswerInterval);
 
     /// <summary>Probes if the agent's own probe is overdue, and returns the time until the next call. <see cref="IdleLineWatch"/> calls this.</summary>
-    public TimeSpan ProbeIfOverdue() // 5
-    {
-        var left = OverdueAfter - Time.GetElapsedTime(LastReceived);
-        if (left > SharedTicks.Step)
-            return left;
-        if (!tunnel.IsResuming && TryBeginWatch())
-            Probe();
-        return OverdueAfter;
-    }
+    public TimeSpan ProbeIfOverdue() => ProbeIfSilentFor(OverdueAfter, slack: SharedTicks.Step); // 5
 
     /// <summary>Completes when the tunnel is not silent any more, or ends.</summary>
     public Task WhenLineIsBack()
@@ -195,6 +179,17 @@ internal sealed class SilenceWatch(TunnelConnection tunnel, ResumableTransport? 
             lock (sender.Gate)
                 sender.AppendUnaskedPong();
         }
+    }
+
+    /// <summary>Probes once the silence is within <paramref name="slack"/> of <paramref name="limit"/>. Returns the time until the next check.</summary>
+    private TimeSpan ProbeIfSilentFor(TimeSpan limit, TimeSpan slack)
+    {
+        var left = limit - Time.GetElapsedTime(LastReceived);
+        if (left > slack)
+            return left;
+        if (!tunnel.IsResuming && TryBeginWatch())
+            Probe();
+        return limit;
     }
 
     private bool TryBeginWatch()

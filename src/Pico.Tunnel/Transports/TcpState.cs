@@ -36,6 +36,7 @@ public static class TcpState
     private const int PathRoundTripAt = 148;
     private const int DataSegmentsAt = 156;
     private const int DeliveryRateAt = 160;
+    private const int SampleSize = DeliveryRateAt + sizeof(long);
 
     private const uint RestMilliseconds = 1000;
 
@@ -160,14 +161,8 @@ public static class TcpState
     /// <summary>Null if the kernel does not tell.</summary>
     internal static TcpSample? Sample(Socket socket)
     {
-        Span<byte> info = stackalloc byte[DeliveryRateAt + sizeof(long)];
-        return !TryReadCounters(socket, info) ? null : new TcpSample(
-            BinaryPrimitives.ReadInt64LittleEndian(info[DeliveryRateAt..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(info[DataSegmentsAt..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(info[RetransmissionsAt..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(info[RoundTripAt..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(info[PathRoundTripAt..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(info[JitterAt..]));
+        Span<byte> info = stackalloc byte[SampleSize];
+        return TryReadCounters(socket, info) ? ToSample(info) : null;
     }
 
     /// <summary>
@@ -247,12 +242,20 @@ public static class TcpState
 
     private static bool AwaitsOnlyDelayedAck(Socket socket)
     {
-        Span<byte> info = stackalloc byte[Size];
-        if (!TryReadCounters(socket, info) || Sample(socket) is not { } path)
+        Span<byte> info = stackalloc byte[SampleSize];
+        if (!TryReadCounters(socket, info))
             return false;
         var unacknowledged = BinaryPrimitives.ReadInt32LittleEndian(info[UnacknowledgedAt..]);
-        return AwaitsOnlyDelayedAck(unacknowledged, BinaryPrimitives.ReadInt32LittleEndian(info[NotSentAt..]), path);
+        return AwaitsOnlyDelayedAck(unacknowledged, BinaryPrimitives.ReadInt32LittleEndian(info[NotSentAt..]), ToSample(info));
     }
+
+    private static TcpSample ToSample(ReadOnlySpan<byte> info) => new(
+        BinaryPrimitives.ReadInt64LittleEndian(info[DeliveryRateAt..]),
+        BinaryPrimitives.ReadUInt32LittleEndian(info[DataSegmentsAt..]),
+        BinaryPrimitives.ReadUInt32LittleEndian(info[RetransmissionsAt..]),
+        BinaryPrimitives.ReadUInt32LittleEndian(info[RoundTripAt..]),
+        BinaryPrimitives.ReadUInt32LittleEndian(info[PathRoundTripAt..]),
+        BinaryPrimitives.ReadUInt32LittleEndian(info[JitterAt..]));
 
     private static bool IsAllAcknowledged(ReadOnlySpan<byte> info) =>
         BinaryPrimitives.ReadInt32LittleEndian(info[UnacknowledgedAt..]) == 0 && BinaryPrimitives.ReadInt32LittleEndian(info[NotSentAt..]) == 0;
