@@ -1,3 +1,5 @@
+using Pico.Model.Customers;
+
 namespace Pico.Kubernetes.Resources;
 
 /// <summary>
@@ -13,8 +15,6 @@ internal readonly record struct ClusterName(string? Value)
     /// <summary>Where <see cref="Placeholder"/> may stand, for messages.</summary>
     public const string Rule = $"{Placeholder} is replaced only at the start of an endpoint ID, before a hyphen, as in {Placeholder}-web";
 
-    private const int MaxIdLength = 63;
-
     /// <summary>True if <paramref name="text"/> has the placeholder anywhere.</summary>
     public static bool IsIn(string text) => text.Contains(Placeholder, StringComparison.Ordinal);
 
@@ -28,9 +28,9 @@ internal readonly record struct ClusterName(string? Value)
         if (string.IsNullOrEmpty(Value))
             return (id, "the chart's value clusterName is not set: set it if this is a workload cluster, or write the ID in full");
         var resolved = Value + id[Placeholder.Length..];
-        return resolved.Length <= MaxIdLength
+        return resolved.Length <= CustomerRules.MaxIdLength
             ? (resolved, null)
-            : (id, $"with the clusterName {Value}, the ID has {resolved.Length} characters, and the limit is {MaxIdLength}: shorten the ID or the name");
+            : (id, $"with the clusterName {Value}, the ID has {resolved.Length} characters, and the limit is {CustomerRules.MaxIdLength}: shorten the ID or the name");
     }
 
     /// <summary>Resolves each ID in a value of <see cref="PicoNames.Endpoints"/>. If one fails, it returns the value and the reason.</summary>

@@ -25,7 +25,8 @@ public static class CustomerRules
     /// <summary>The required format of an entry's name. Hyphens are forbidden so that two records never produce the same endpoint ID.</summary>
     public const string EntryNameRule = "lowercase letters and digits, without hyphens";
 
-    private const int MaxIdLength = 63;
+    /// <summary>The maximum length of an endpoint ID.</summary>
+    public const int MaxIdLength = 63;
 
     private static readonly SearchValues<char> LettersAndDigits = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789");
     private static readonly SearchValues<char> LabelChars = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789-");
