@@ -58,7 +58,8 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, End
     /// <summary>Why <paramref name="token"/> does not reach <paramref name="endpointId"/>. The text is the same whether or not that exists.</summary>
     public static string ExplainUnlisted(VerifiedToken token, string endpointId) =>
         $"no PicoCustomer or PicoWorkloadCluster lists {token.Account} for the endpoint '{endpointId}'. "
-        + $"Check the ID's spelling, and add 'clients: [{token.Account}]' to the PicoCustomer's spec, or to the item in the PicoWorkloadCluster's spec.endpoints";
+        + $"Check the ID's spelling, and add 'clients: [{token.Account}]' to the PicoCustomer's spec, "
+        + "or to the item in the PicoWorkloadCluster's spec.endpoints";
 
     private static bool Says(string authorization, Func<DecodedToken, bool> condition)
     {

@@ -25,7 +25,11 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
     public async Task<Finding> ExplainAsync(string step, EndpointStatus? offline, CancellationToken cancellationToken)
     {
         if (offline is { WorkloadCluster: { } cluster, Outage: null, Reason: { } closure })
-            return Finding.Broken(step, $"{id} is closed. {closure}", $"Correct its PicoWorkloadCluster. 'pico status clusters --search {cluster}' has the details.");
+        {
+            var remedy = $"Correct its PicoWorkloadCluster. 'pico status clusters --search {cluster}' has the details.";
+            return Finding.Broken(step, $"{id} is closed. {closure}", remedy);
+        }
+
         var events = (await admin.TryGetAsync($"/events?limit={PageSize}", StatusJson.Default.EventPage, cancellationToken))?.Items ?? [];
         // Ignore events from before the endpoint last appeared.
         var recent = events.Reverse().TakeWhile(e => e.Kind != EventKind.EndpointAppeared || e.Subject != id).ToArray();

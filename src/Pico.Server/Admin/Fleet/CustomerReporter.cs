@@ -59,8 +59,10 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
     {
         Outage = view.Outage,
         StateByTraffic = view.State,
-        TrafficError = EndpointReporter.OverloadReasonOf(view) is { } words ? $"{EndpointReporter.ErrorOf(view)} ({words})" : EndpointReporter.ErrorOf(view),
+        TrafficError = AddOverloadReason(EndpointReporter.ErrorOf(view), EndpointReporter.OverloadReasonOf(view)),
     };
+
+    private static string? AddOverloadReason(string? error, string? reason) => reason is null ? error : $"{error} ({reason})";
 
     private static PermittedEndpoint Describe(CustomerEndpoint entry, EndpointView view, EndpointHealth health)
     {

@@ -7,7 +7,7 @@ using Pico.Server.Upstreams.Restarts;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>Keeps <see cref="OfflineEndpoints"/> in sync with the routes, and with the endpoints that customer records, clusters' items and ports name.</summary>
+/// <summary>Keeps <see cref="OfflineEndpoints"/> in sync with the routes, and with the endpoints that records, clusters' items and ports name.</summary>
 internal sealed class Expectations(
     EndpointEntries entries, IPortList ports, RouteTable routes, FleetChanges changes, UpstreamOptions options, TimeProvider time)
 {

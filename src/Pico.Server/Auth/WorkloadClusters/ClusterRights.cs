@@ -9,7 +9,7 @@ internal sealed class ClusterRights
     private readonly IReadOnlyList<ClusterKey>? _keys;
     private readonly string[] _itemIds;
 
-    /// <summary>Collects the rule and the valid items of <paramref name="namespace"/>, for a token that the key <paramref name="thumbprint"/> has signed.</summary>
+    /// <summary>Collects the rule and the valid items of <paramref name="namespace"/>, for a token signed by the key <paramref name="thumbprint"/>.</summary>
     public ClusterRights(ClusterTerms terms, string @namespace, string thumbprint)
     {
         _terms = terms;

@@ -17,7 +17,8 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? c
     /// <summary>What the PicoEndpoint and the customer's entry of <paramref name="endpointId"/> ask for.</summary>
     public EndpointPolicy Declared(string endpointId) => Declared(endpointId, EntryOf(endpointId));
 
-    /// <summary>Which of them gives the setting <paramref name="name"/> of <see cref="Declared(string)"/>. A record's PicoEndpoint only repeats its entry.</summary>
+    /// <summary>Which of them gives the setting <paramref name="name"/> of <see cref="Declared(string)"/>.</summary>
+    /// <remarks>A record's PicoEndpoint only repeats its entry.</remarks>
     public string SourceOf(string endpointId, string name)
     {
         var entered = ValueIn(EntryOf(endpointId).Endpoint?.Policy);

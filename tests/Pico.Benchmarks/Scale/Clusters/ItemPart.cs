@@ -24,7 +24,8 @@ internal static class ItemPart
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellationToken)
     {
         var (now, folder) = (context.Time.GetUtcNow(), context.Workspace.Temporary);
-        Store[] stores = [.. Enumerable.Range(0, context.Sizes.WorkloadClusters).Select(_ => new ClusterSigner()).Select(key => new Store(key.Jwks, key.Sign(now)))];
+        var keys = Enumerable.Range(0, context.Sizes.WorkloadClusters).Select(_ => new ClusterSigner());
+        Store[] stores = [.. keys.Select(key => new Store(key.Jwks, key.Sign(now)))];
         var own = new ClusterSigner();
         string[] options = ["--proxy.client-audience", Audience, "--upstream.auth.customers-file", CustomerFiles.Write(folder, 1, client: "shop/web")];
         context = context with { NodeEnvironment = new Dictionary<string, string> { ["TMPDIR"] = folder } };

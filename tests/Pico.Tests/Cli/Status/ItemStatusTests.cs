@@ -13,7 +13,8 @@ public sealed class ItemStatusTests
     {
         await using var scene = await StartAsync(Items);
         await scene.Server.ShowsAsync("endpoint store-db", $@"state: +offline\n{Owner}");
-        await CheckAsync(scene, @"owner +the workload cluster store; its clients: jobs/sync, ops/\*(?s:.*)store-db has been waiting for an agent(?s:.*)a ready pod there");
+        await CheckAsync(
+            scene, @"owner +the workload cluster store; its clients: jobs/sync, ops/\*(?s:.*)store-db has been waiting for an agent(?s:.*)a ready pod there");
         // Until the cluster connects, only the cluster can be a problem.
         await scene.Server.ShowsAsync("all", @"\A(?!(?s:.*)endpoint store-)(?s:.*)clusters: +1");
 

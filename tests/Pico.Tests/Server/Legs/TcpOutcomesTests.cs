@@ -33,7 +33,8 @@ public sealed partial class TcpOutcomesTests
             await AssertTurnedAwayAsync(port);
         await AssertTurnedAwayAtTheDoorAsync(scene, scene.Account());
 
-        const string Reason = "ServiceAccount jobs/sync is not in 'clients' of the PicoCustomer or PicoWorkloadCluster, so 5 connections to acme-db were refused.";
+        const string Reason =
+            "ServiceAccount jobs/sync is not in 'clients' of the PicoCustomer or PicoWorkloadCluster, so 5 connections to acme-db were refused.";
         await AssertCountsAsync(scene, Failures, "acme not_admitted 5");
         await AssertCountsAsync(scene, Cuts, "acme withdrawn 1");
         var customer = await CustomerAsync(scene, customer => customer.Warnings!.Any(warning => warning.Reason == Reason));
