@@ -42,7 +42,8 @@ public sealed class ForeignTokens : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        await Server.DisposeAsync();
+        if (Server is not null) // a failed start must not be reported a second time
+            await Server.DisposeAsync();
         _folder.Dispose();
     }
 
