@@ -17,7 +17,7 @@ internal static class ColdStart
     /// <summary>Starts nginx and Pico in turn, <paramref name="repeat"/> times each, and reports the medians.</summary>
     public static async Task<ScaleResult> RunAsync(TargetContext context, int repeat, CancellationToken cancellation)
     {
-        await UntilOkAsync(context.ServicePort, Small.Path, context.Time, cancellation);
+        await RunningTarget.UntilOkAsync(context.ServicePort, Scenario.Small.Path, context.Time, cancellation);
         List<Sample> nginx = [], pico = [];
         for (var i = 0; i < repeat; i++)
         {
@@ -44,14 +44,12 @@ internal static class ColdStart
         }
     }
 
-    private static Scenario Small => Scenario.All.Single(scenario => scenario.Name == "small");
-
     private static async Task<Sample> NginxAsync(TargetContext context, CancellationToken cancellation)
     {
         var port = FreePort.Take(1)[0];
         var start = context.Time.GetTimestamp();
         await using var nginx = NginxProcess.StartProxy(Name, context.Workspace, port, context.ServicePort, context.Time);
-        await UntilOkAsync(port, Small.Path, context.Time, cancellation);
+        await RunningTarget.UntilOkAsync(port, Scenario.Small.Path, context.Time, cancellation);
         return await LoadAsync(nginx, port, context.Time.GetElapsedTime(start), cancellation);
     }
 
@@ -61,10 +59,10 @@ internal static class ColdStart
         var (proxy, upstream, admin, agentPort) = (ports[0], ports[1], ports[2], ports[3]);
         var start = context.Time.GetTimestamp();
         await using var server = Target.Server("server", context, proxy, upstream, admin);
-        await UntilOkAsync(admin, "/ready", context.Time, cancellation);
+        await RunningTarget.UntilOkAsync(admin, "/ready", context.Time, cancellation);
         var ready = context.Time.GetElapsedTime(start);
         await using var agent = Target.Agent("agent", context, upstream, agentPort);
-        await UntilOkAsync(agentPort, "/ready", context.Time, cancellation);
+        await RunningTarget.UntilOkAsync(agentPort, "/ready", context.Time, cancellation);
         return await LoadAsync(server, proxy, ready, cancellation);
     }
 
@@ -77,11 +75,8 @@ internal static class ColdStart
         return new(ready.TotalSeconds, first, await P99Async(seconds: 1), atRest, Megabytes());
 
         double Megabytes() => ProcessUsage.Read(server.Id).ResidentBytes / 1e6;
-        async Task<double> P99Async(int seconds) => (await Wrk.RunAsync(target, Small, Connections, seconds, cancellation)).P99Microseconds / 1e3;
+        async Task<double> P99Async(int seconds) => (await Wrk.RunAsync(target, Scenario.Small, Connections, seconds, cancellation)).P99Microseconds / 1e3;
     }
-
-    private static Task UntilOkAsync(int port, string path, TimeProvider time, CancellationToken cancellation) =>
-        new RunningTarget($"Port {port}", port, []).WaitUntilReadyAsync([Small with { Name = path, Path = path, Bytes = 0 }], time, cancellation);
 
     private sealed record Sample(double Ready, double First, double Tenth, double AtRest, double AfterLoad);
 }

@@ -52,6 +52,9 @@ internal sealed record Scenario(string Name, string Path, long Bytes, bool IsUpl
     /// <summary>Downloads at full speed that run meanwhile, and whose cost is not told apart from the requests' own.</summary>
     public int DownloadsBeside { get; private init; }
 
+    /// <summary>The smallest request.</summary>
+    public static Scenario Small => All.Single(scenario => scenario.Name == "small");
+
     /// <summary>What <see cref="DownloadsBeside"/> downloads.</summary>
     public static Scenario Download => All.Single(scenario => scenario.Name == "10m");
 

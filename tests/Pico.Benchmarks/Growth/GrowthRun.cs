@@ -21,7 +21,6 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
     private const int WarmupRequests = 20_000;
     private const int WarmupRequestsPerEndpoint = 20;
 
-    private static readonly Scenario Small = Scenario.All.Single(scenario => scenario.Name == "small");
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     /// <summary>How long a round lasts.</summary>
@@ -39,7 +38,7 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
         var services = new HopPorts(servicePort, servicePort, servicePort);
         await using var hop = NginxProcess.StartHop("services", new(context.Workspace, servicePort, null, context.Time), back, services, isLast: true);
         await using var nginx = new RunningTarget("nginx", front, [NginxProcess.StartRouter(context.Workspace, front, ids, back.Http, context.Time)]);
-        await nginx.WaitUntilReadyAsync([Small], context.Time, cancellation);
+        await nginx.WaitUntilReadyAsync([Scenario.Small], context.Time, cancellation);
 
         await using var node = await PicoNode.StartAsync("server", context, NodePorts.Take(1)[0], [], cancellation);
         await using var herd = new AgentHerd(new([node.TunnelUrl], $"127.0.0.1:{servicePort}", agents, TunnelsPerAgent, endpoints / agents), context);
@@ -67,13 +66,13 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
         async Task WarmUpAsync(RunningTarget target)
         {
             for (long requests = 0; requests < WarmupRequests + (asked * WarmupRequestsPerEndpoint);)
-                requests += (await Wrk.RunAsync(target, Small, Connections, Seconds, cancellation, ids)).Requests;
+                requests += (await Wrk.RunAsync(target, Scenario.Small, Connections, Seconds, cancellation, ids)).Requests;
         }
 
         async Task<(double Microseconds, double Rate)> SampleAsync(RunningTarget target, Func<ProcessUsage> read)
         {
             var before = read().CpuSeconds;
-            var load = await Wrk.RunAsync(target, Small, Connections, Seconds, cancellation, ids);
+            var load = await Wrk.RunAsync(target, Scenario.Small, Connections, Seconds, cancellation, ids);
             return ((read().CpuSeconds - before) * 1e6 / load.Requests, (double)load.Requests / Seconds);
         }
     }

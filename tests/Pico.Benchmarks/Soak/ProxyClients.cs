@@ -13,7 +13,6 @@ internal sealed class ProxyClients(SoakContext context, SoakCluster cluster)
     private const int JobsPerDoor = 23, JobsPerLargeToken = 10;
 
     private static readonly TimeSpan JobLifetime = TimeSpan.FromSeconds(5);
-    private static readonly Scenario Small = Scenario.All.Single(scenario => scenario.Name == "small");
     private static readonly Scenario Medium = Scenario.All.Single(scenario => scenario.Name == "64k");
 
     private readonly string _steadyToken = cluster.ClientTokens.Mint("site", [StandingAgents.RenewingWeb], TokenSigner.Lasting);
@@ -47,7 +46,7 @@ internal sealed class ProxyClients(SoakContext context, SoakCluster cluster)
     {
         var isLarge = number % JobsPerLargeToken == 0;
         if (number % JobsPerDoor != 0)
-            return GetAsync($"{cluster.Oldest.Proxy}", StandingAgents.JobWeb, Small, () => Mint(number, StandingAgents.JobWeb, isLarge));
+            return GetAsync($"{cluster.Oldest.Proxy}", StandingAgents.JobWeb, Scenario.Small, () => Mint(number, StandingAgents.JobWeb, isLarge));
         return cluster.Losses.RunStepAsync("A connection of the door", StandingAgents.JobEcho, [NodeEvent.Crash, NodeEvent.Stop], async cancellationToken =>
         {
             await using var stream = await CheckedConnection.ConnectAsync(cluster.Oldest.Proxy, cancellationToken);

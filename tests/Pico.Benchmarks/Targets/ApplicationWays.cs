@@ -15,7 +15,7 @@ internal static class ApplicationWays
     private const int Connections = 64;
 
     /// <summary>What the application is asked for.</summary>
-    public static Scenario Load => Scenario.All.Single(scenario => scenario.Name == "small");
+    public static Scenario Load => Scenario.Small;
 
     /// <summary>Measures the three ways in turn, and reports the medians.</summary>
     public static async Task<ScaleResult> RunAsync(TargetContext context, RunPlan plan, CancellationToken cancellation)

@@ -14,7 +14,7 @@ internal sealed class RunningTarget : IAsyncDisposable
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(4); // short, since the scenario `cold` measures the wait
 
-    private readonly IReadOnlyList<ManagedProcess> _processes;
+    private readonly List<ManagedProcess> _processes;
 
     /// <param name="name">As given to <c>--targets</c>.</param>
     /// <param name="port">Where it takes requests, on loopback.</param>
@@ -23,7 +23,7 @@ internal sealed class RunningTarget : IAsyncDisposable
     {
         Name = name;
         Port = port;
-        _processes = processes;
+        _processes = [.. processes];
     }
 
     public string Name { get; }
@@ -46,6 +46,14 @@ internal sealed class RunningTarget : IAsyncDisposable
     /// <summary>What its ports for clients show; null if they have no TLS.</summary>
     public Credentials? Tls { get; init; }
 
+    /// <summary>An agent that <see cref="WaitUntilReadyAsync"/> starts once its server is ready; null if all processes run already.</summary>
+    /// <remarks>A refused connection can make the runtime load its table of method names for a stack trace. The agent then keeps 0.6 MB more.</remarks>
+    public (int AdminPort, Func<ManagedProcess> Start)? PendingAgent { private get; set; }
+
+    /// <summary>Waits until a loopback port answers a request for <paramref name="path"/> with 200.</summary>
+    public static Task UntilOkAsync(int port, string path, TimeProvider time, CancellationToken cancellation) =>
+        new RunningTarget($"Port {port}", port, []).WaitUntilReadyAsync([Scenario.Small with { Name = path, Path = path, Bytes = 0 }], time, cancellation);
+
     public string Url(Scenario scenario) =>
         $"{(Tls is null ? "http" : "https")}://127.0.0.1:{(scenario.Protocol == LoadProtocol.Tcp ? TcpPort : Port)}{scenario.Path}";
 
@@ -63,6 +71,13 @@ internal sealed class RunningTarget : IAsyncDisposable
     /// <summary>Waits until the target answers each scenario's request as the service does.</summary>
     public async Task WaitUntilReadyAsync(IEnumerable<Scenario> scenarios, TimeProvider time, CancellationToken cancellation)
     {
+        if (PendingAgent is var (adminPort, start))
+        {
+            PendingAgent = null;
+            await UntilOkAsync(adminPort, "/ready", time, cancellation);
+            _processes.Add(start());
+        }
+
         using var client = new HttpClient(Tls?.CreateHandler() ?? new SocketsHttpHandler());
         foreach (var scenario in scenarios)
             await WaitForAsync("200", scenario.Name, token => AnswerAsync(client, scenario, token), time, cancellation);

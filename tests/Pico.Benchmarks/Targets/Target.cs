@@ -74,8 +74,9 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
     {
         var ports = FreePort.Take(4);
         var (proxy, upstream, admin, agentPort) = (ports[0], ports[1], ports[2], ports[3]);
-        return new RunningTarget(name, proxy, [Server("server", context, proxy, upstream, admin), Agent("agent", context, upstream, agentPort)])
+        return new RunningTarget(name, proxy, [Server("server", context, proxy, upstream, admin)])
         {
+            PendingAgent = (admin, () => Agent("agent", context, upstream, agentPort)),
             Metrics = Metrics(("server", admin), ("agent", agentPort)),
         };
     }

@@ -90,7 +90,7 @@ internal sealed partial class QuietFleet(ScaleContext context, int tunnels) : IA
     public async Task RequestAsync(TimeSpan duration, CancellationToken cancellation)
     {
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
-        var url = new Uri($"http://127.0.0.1:{Node.Ports.Proxy}{Scenario.All.Single(scenario => scenario.Name == "small").Path}");
+        var url = new Uri($"http://127.0.0.1:{Node.Ports.Proxy}{Scenario.Small.Path}");
         var (start, pause) = (context.Time.GetTimestamp(), RequestInterval / tunnels);
         List<Task> requests = [];
         while (pause * requests.Count < duration)
