@@ -28,9 +28,10 @@ internal readonly record struct ClusterName(string? Value)
         if (string.IsNullOrEmpty(Value))
             return (id, "the chart's value clusterName is not set: set it if this is a workload cluster, or write the ID in full");
         var resolved = Value + id[Placeholder.Length..];
-        return resolved.Length <= CustomerRules.MaxIdLength
+        const int Limit = CustomerRules.MaxIdLength;
+        return resolved.Length <= Limit
             ? (resolved, null)
-            : (id, $"with the clusterName {Value}, the ID has {resolved.Length} characters, and the limit is {CustomerRules.MaxIdLength}: shorten the ID or the name");
+            : (id, $"with the clusterName {Value}, the ID has {resolved.Length} characters, and the limit is {Limit}: shorten the ID or the name");
     }
 
     /// <summary>Resolves each ID in a value of <see cref="PicoNames.Endpoints"/>. If one fails, it returns the value and the reason.</summary>
