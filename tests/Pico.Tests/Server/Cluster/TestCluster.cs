@@ -1,7 +1,11 @@
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Server.Cluster.Links;
+using Pico.Server.Cluster.Members;
 using Pico.Server.Hosting;
+using Pico.Tunnel;
 
 namespace Pico.Tests.Server.Cluster;
 
@@ -18,7 +22,7 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>A gossip key for one test. With a shared key, its nodes could join another test's node that has reused a stopped node's port.</summary>
     public static string CreateKey() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(GossipKey.Length));
 
-    /// <summary>Starts <paramref name="count"/> nodes, <c>node-0</c> and so on, and waits until each is ready and knows the others.</summary>
+    /// <summary>Starts <paramref name="count"/> nodes, <c>node-0</c> and so on, and waits until each is ready and can reach the others.</summary>
     public static async Task<TestCluster> StartAsync(int count, Action<ServerOptions>? configure = null, ILoggerFactory? loggers = null, TimeProvider? time = null)
     {
         var cluster = new TestCluster();
@@ -38,6 +42,8 @@ internal sealed class TestCluster : IAsyncDisposable
 
         foreach (var node in cluster._nodes)
             await node.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == count);
+        // A node refuses a link from one that it has not heard of yet. Until that link is dialled again, each open on it fails at once.
+        await Eventually.TrueAsync(() => cluster._nodes.SelectMany(node => node.Get<PeerDirectory>().All).All(peer => IsSettled(peer.Link)));
         return cluster;
     }
 
@@ -56,4 +62,10 @@ internal sealed class TestCluster : IAsyncDisposable
         foreach (var node in _nodes)
             await node.DisposeAsync();
     }
+
+    // In this order, because an attempt that fails marks the link as down before it ends.
+    private static bool IsSettled(PeerLink link) => AttemptOf(link) is null && !link.IsDown;
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_attempt")]
+    private static extern ref TaskCompletionSource<TunnelConnection>? AttemptOf(PeerLink link);
 }
