@@ -100,8 +100,23 @@ public sealed class BackgroundProcess : IAsyncDisposable
     /// <inheritdoc cref="WaitUntilAsync(string, Func{CancellationToken, Task{bool}}, TimeSpan?)"/>
     public Task WaitUntilAsync(string what, Func<bool> condition) => WaitUntilAsync(what, _ => Task.FromResult(condition()));
 
-    /// <summary>Waits until the log has <paramref name="text"/>. A line arrives some time after its event.</summary>
-    public Task WaitForLogAsync(string text) => WaitUntilAsync($"the log says '{text}'", () => Log.Contains(text, StringComparison.Ordinal));
+    /// <summary>Waits until the log has <paramref name="text"/>. A line arrives some time after its event, even after the program has ended.</summary>
+    public async Task WaitForLogAsync(string text)
+    {
+        try
+        {
+            await WaitUntilAsync($"the log says '{text}'", HasText);
+        }
+        catch (InvalidOperationException) when (HasExited)
+        {
+            // This waits for the end of its output.
+            await ((Task)WaitForExitAsync(TimeSpan.FromSeconds(10))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!HasText())
+                throw;
+        }
+
+        bool HasText() => Log.Contains(text, StringComparison.Ordinal);
+    }
 
     /// <summary>Ends the program at once. Idempotent.</summary>
     public async ValueTask DisposeAsync()
