@@ -43,7 +43,9 @@ internal sealed class PythonService : IAsyncDisposable
     {
         await RequireAsync("jwt", "python3-jwt");
         await RequireAsync("cryptography", "python3-cryptography");
-        return (await Command.RunAsync(Tool.Python, [Script(script), .. arguments])).Succeeded().Output;
+        // The search for RSA keys takes seconds of processor time, by chance many more, and the other tests compete for it.
+        var command = new Command(Tool.Python, [Script(script), .. arguments]) { Timeout = PacedClock.RealPatience };
+        return (await command.RunAsync()).Succeeded().Output;
     }
 
     public ValueTask DisposeAsync() => Process.DisposeAsync();
