@@ -25,6 +25,10 @@ internal sealed class ProxyClients(SoakContext context, SoakCluster cluster)
     /// <summary>Downloads a file through the balancer, from the agent whose token is renewed.</summary>
     public Task DownloadAsync() => GetAsync(cluster.Balancer.ForClients, StandingAgents.RenewingWeb, Medium, () => _steadyToken);
 
+    /// <summary>Downloads the same file at the oldest node.</summary>
+    /// <remarks>The balancer may not lead there before the second half. The endpoint's new series would then count as growth.</remarks>
+    public Task DownloadAtOldestAsync() => GetAsync($"{cluster.Oldest.Proxy}", StandingAgents.RenewingWeb, Medium, () => _steadyToken);
+
     /// <summary>Logs in at the door, on a connection to a proxy port, and gives the stream that leads to <paramref name="endpoint"/>.</summary>
     public async Task<Stream> EnterDoorAsync(Stream connection, string endpoint, int job, CancellationToken cancellationToken)
     {

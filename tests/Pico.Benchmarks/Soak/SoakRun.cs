@@ -97,6 +97,7 @@ internal sealed class SoakRun : IDisposable
         await _cluster.StartAsync();
         await _agents.StartAsync(_services);
         await _sidecar.StartAsync();
+        await _clients.DownloadAtOldestAsync();
         using var transaction = (PostgresConnection)await _sidecar.OpenAsync(StandingAgents.Database);
         await QueryAsync(transaction, "begin; create table ledger (entry int)", expected: null);
 
