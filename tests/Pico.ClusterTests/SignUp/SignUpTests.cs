@@ -39,7 +39,7 @@ public sealed class SignUpTests(SignUpScene scene) : IClassFixture<SignUpScene>
         var agent = scene.StartAgent(download.SuggestedFilename);
 
         await page.WaitForSelectorAsync("#status[data-state=Ready]");
-        await page.WaitForSelectorAsync("#summary:not(:has-text('Asking'))");
+        await page.WaitForSelectorAsync("#summary:not(:has-text('Testing'))");
         Assert.Equal($"It responded with status 200. {Greeting}", $"{await page.InnerTextAsync("#summary")} {await page.InnerTextAsync("#answer")}");
         await agent.WaitForLogAsync($"\"endpoint\":\"{customer}-app\"");
         await scene.UntilWorkerReachesAsync(worker, customer);
