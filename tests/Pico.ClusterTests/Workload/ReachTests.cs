@@ -117,6 +117,11 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
             var pod = $"{Assert.Single(await cluster.ListAsync(@namespace, "pods -l app=twin"))["metadata"]!["name"]}";
             var endpoint = await cluster.UntilAsync("it is ready", @namespace, "pep/pods", Patience, found => Conditions.IsTrue(found, "Ready"));
             Assert.Equal($"{name}-pods", (string?)endpoint["status"]!["claim"]!["endpointId"]);
+            // The controller writes an Event for each true condition, some time after the status.
+            var reasons = endpoint["status"]!["conditions"]!.AsArray().Where(c => $"{c!["status"]}" == "True").Select(c => $"{c!["type"]}");
+            await cluster.UntilAsync(
+                "its Events are written", @namespace, $"events --field-selector involvedObject.uid={endpoint["metadata"]!["uid"]}", Patience,
+                events => !reasons.Except(events.Select(e => $"{e["reason"]}")).Any());
             var before = await FootprintAsync(cluster, @namespace);
 
             var again = (await cluster.TryApplyAsync(@namespace, Twin)).Succeeded().Text;
