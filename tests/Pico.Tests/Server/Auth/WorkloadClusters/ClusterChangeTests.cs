@@ -200,6 +200,7 @@ public sealed class ClusterChangeTests
         await using var scene = await StoreScene.StartAsync();
         await using var first = await scene.UpgradeAsync();
         await using var tunnel = await SayHelloAsync(first);
+        await Eventually.TrueAsync(() => scene.Server.Get<AgentTunnels>().Count == 1); // the server sends its HELLO before it records the tunnel
         await using var second = await scene.UpgradeAsync();
         first.Abort();
         await Eventually.TrueAsync(() => tunnel.IsResuming);
