@@ -47,7 +47,7 @@ internal sealed class RunningTarget : IAsyncDisposable
     public Credentials? Tls { get; init; }
 
     /// <summary>An agent that <see cref="WaitUntilReadyAsync"/> starts once its server is ready; null if all processes run already.</summary>
-    /// <remarks>A refused connection can make the runtime load its table of method names for a stack trace. The agent then keeps 0.6 MB more.</remarks>
+    /// <remarks>After a refused connection, an agent can keep 0.6 MB more, probably the runtime's table of method names for a stack trace.</remarks>
     public (int AdminPort, Func<ManagedProcess> Start)? PendingAgent { private get; set; }
 
     /// <summary>Waits until a loopback port answers a request for <paramref name="path"/> with 200.</summary>
