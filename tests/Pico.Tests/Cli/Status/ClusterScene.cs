@@ -44,8 +44,7 @@ internal sealed class ClusterScene(Action<ServerOptions>? configure = null) : IA
         for (var i = 0; i < count; i++)
         {
             _servers.Add(await TestServer.StartAsync(Configure));
-            foreach (var server in _servers)
-                await server.StatusAsync(status => status.Nodes.Count(node => node.State == "ready") == _servers.Count);
+            await TestCluster.WaitUntilJoinedAsync(_servers);
         }
     }
 

@@ -40,11 +40,17 @@ internal sealed class TestCluster : IAsyncDisposable
             }, loggers, time));
         }
 
-        foreach (var node in cluster._nodes)
-            await node.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == count);
-        // A node refuses a link from one that it has not heard of yet. Until that link is dialled again, each open on it fails at once.
-        await Eventually.TrueAsync(() => cluster._nodes.SelectMany(node => node.Get<PeerDirectory>().All).All(peer => IsSettled(peer.Link)));
+        await WaitUntilJoinedAsync(cluster._nodes);
         return cluster;
+    }
+
+    /// <summary>Waits until each of <paramref name="nodes"/> is ready and can reach the others.</summary>
+    public static async Task WaitUntilJoinedAsync(IReadOnlyCollection<TestServer> nodes)
+    {
+        foreach (var node in nodes)
+            await node.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == nodes.Count);
+        // A node refuses a link from one that it has not heard of yet. Until that link is dialled again, each open on it fails at once.
+        await Eventually.TrueAsync(() => nodes.SelectMany(node => node.Get<PeerDirectory>().All).All(peer => IsSettled(peer.Link)));
     }
 
     /// <summary>Waits until every node but those left out knows so many upstreams of an endpoint.</summary>
