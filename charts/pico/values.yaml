@@ -487,8 +487,16 @@ monitoring:
     enabled: false
     # -- Labels that your Prometheus selects. By default, kube-prometheus-stack requires {release: NAME} (its Helm release name).
     labels: {}
-    # -- Base URL of your copy of docs/, for the alerts' runbook_url, such as https://docs.example.com/pico/.
+    # -- Where the alerts' runbook_url points: your copy of docs/, such as https://docs.example.com/pico/, or the page itself, such as
+    # https://docs.example.com/pico/runbook.html. If empty, alerts have no link.
     runbookBase: ""
+    # -- Names of alerts to omit, such as [PicoFleetOffline].
+    disabled: []
+  # -- Inhibition rules, as an AlertmanagerConfig, so that one cause sends one notification.
+  alertmanagerConfig:
+    enabled: false
+    # -- Labels that your Alertmanager's alertmanagerConfigSelector selects.
+    labels: {}
   # -- Dashboards (files/dashboards), as ConfigMaps that Grafana's sidecar finds by a label.
   dashboards:
     enabled: false
