@@ -448,7 +448,7 @@ gke:
   timeoutSeconds: 86400
 
 networkPolicy:
-  # -- Create NetworkPolicies, including one per remote endpoint's Service. When you change this value, new connections to the servers can fail until the
+  # -- Create ingress policies, including one per remote endpoint's Service. When you change this value, new connections to the servers can fail until the
   # controller has written or deleted every policy. To avoid that, temporarily apply a policy that allows all traffic to the servers.
   # Do the same when you change server.ports or controller.ports, because the policies allow only the new ports.
   # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/kubernetes.md#network-policies.
@@ -462,6 +462,12 @@ networkPolicy:
   adminFrom: []
   # -- NetworkPolicy peers that may reach the Service of a customer or remote endpoint that does not set "from". Empty: every pod in the cluster.
   remoteFrom: []
+  egress:
+    # -- Create egress policies for Pico's own pods, whether or not networkPolicy.enabled is set. They allow DNS, TCP ports 443 and 6443, the ports of URLs
+    # in these values, and connections to each other and to agents (docs/kubernetes.md#default-deny-namespaces).
+    enabled: false
+    # -- Additional egress rules, with numeric ports. For an API server on another port: [{ports: [{port: 8443}]}].
+    extra: []
 
 monitoring:
   podMonitor:

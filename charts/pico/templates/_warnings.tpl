@@ -6,6 +6,9 @@
 {{- else }}
 {{- include "pico.warnings.workloadCluster" . }}
 {{- end }}
+{{- if and (dig "egress" "extra" list .Values.networkPolicy) (not (include "pico.hasEgress" .)) }}
+networkPolicy.egress.extra has no effect. Set networkPolicy.egress.enabled to true.
+{{- end }}
 {{- if contains "@" (get (include "pico.variables" .Values.injector.agent.config | fromJson) "PICO_HTTP_PROXY") }}
 injector.agent.config.http-proxy contains credentials. Anyone who can read a pod with an agent can see the password.
 {{- end }}

@@ -62,6 +62,21 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-own
 subjects:
   - {kind: ServiceAccount, name: {{ $account }}, namespace: {{ .Release.Namespace }}}
 {{- end }}
+{{- if include "pico.hasEgress" . }}
+---
+# Helm has already deleted the release's egress policy.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "pico.metadata" (dict "root" . "component" "cleanup" "name" $name "annotations" $hook) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "pico.selectorLabels" (dict "root" . "component" "cleanup") | nindent 6 }}
+  policyTypes: [Egress]
+  egress:
+    {{- include "pico.egress.rules" (dict "root" .) | nindent 4 }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
