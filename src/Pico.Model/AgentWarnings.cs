@@ -5,10 +5,6 @@ namespace Pico.Model;
 /// <summary>Finds warnings about a customer's connected agents.</summary>
 public static class AgentWarnings
 {
-    /// <summary>The causes that are warnings, the most urgent first.</summary>
-    public static IReadOnlyList<HealthCause> Causes { get; } =
-        [HealthCause.CredentialExpiring, HealthCause.ClonedAgent, HealthCause.ServedByToken, HealthCause.OldAgent];
-
     /// <summary>Returns at most one warning per cause.</summary>
     public static IReadOnlyList<HealthFinding> Of(CustomerRecord record, CustomerPresence presence, DateTimeOffset now) =>
         ExpiringCredential.FindWarning(record, presence, now) is { } expiry ? [expiry, .. Of(presence)] : Of(presence);

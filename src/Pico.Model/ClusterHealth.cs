@@ -2,13 +2,6 @@ using System.Globalization;
 
 namespace Pico.Model;
 
-/// <summary>Something that is wrong with the cluster, and not with one customer.</summary>
-/// <param name="Cause">What is wrong.</param>
-/// <param name="Subject">The affected certificate or shared list, such as the revoked tokens.</param>
-/// <param name="Reason">A human-readable explanation that names the affected nodes.</param>
-/// <param name="Since">When the problem began; null if unknown.</param>
-public sealed record ClusterFinding(HealthCause Cause, string Subject, string Reason, DateTimeOffset? Since = null);
-
 /// <summary>Checks the nodes' certificates and the lists that they must share, such as revoked tokens.</summary>
 public static class ClusterHealth
 {
@@ -21,15 +14,15 @@ public static class ClusterHealth
     /// <summary>How long before its expiry a certificate is reported as a problem.</summary>
     public static readonly TimeSpan TimeToRenew = TimeSpan.FromDays(14);
 
-    /// <summary>At most one finding for each cause and subject.</summary>
-    public static IEnumerable<ClusterFinding> Assess(FleetSnapshot fleet, DateTimeOffset now)
+    /// <summary>At most one finding for each cause and name.</summary>
+    public static IEnumerable<HealthFinding> Assess(FleetSnapshot fleet, DateTimeOffset now)
     {
         var lists = fleet.Reports.SelectMany(static report => report.Lists ?? [], static (report, list) => (report.Node, List: list))
             .GroupBy(static each => each.List.Name).ToList();
         var certificates = fleet.Reports.SelectMany(static report => report.Certificates ?? [], static (report, own) => (report.Node, own.Port, own.EndsAt))
             .GroupBy(static each => each.Port);
         var seen = IngressEnd(fleet.Reports.SelectMany(static report => report.SeenCertificates ?? []));
-        ClusterFinding?[] findings =
+        HealthFinding?[] findings =
         [
             .. certificates.Select(port => JudgePort(port, now)),
             seen is { } end ? JudgeIngress(end, now) : null,
@@ -37,7 +30,7 @@ public static class ClusterHealth
             .. lists.Select(FindBroken),
             .. lists.Select(FindDifference),
         ];
-        return findings.OfType<ClusterFinding>();
+        return findings.OfType<HealthFinding>();
     }
 
     /// <summary>
@@ -75,45 +68,45 @@ public static class ClusterHealth
             }),
     ];
 
-    private static IEnumerable<ClusterFinding> FindEmptyKeys(FleetSnapshot fleet) =>
+    private static IEnumerable<HealthFinding> FindEmptyKeys(FleetSnapshot fleet) =>
         from report in fleet.Reports
         from option in report.EmptyKeys ?? []
         group report.Node by option into nodes
-        select new ClusterFinding(HealthCause.EmptyKey, nodes.Key, $"At {Names(nodes)}: {EmptyKey.Explain(nodes.Key)}");
+        select new HealthFinding(HealthCause.EmptyKey, $"At {Names(nodes)}: {EmptyKey.Explain(nodes.Key)}") { Name = nodes.Key };
 
     // Many load balancers renew without closing connections, so no agent sees the new certificate. Therefore only warn, even after the expiry.
-    private static ClusterFinding? JudgeIngress(DateTimeOffset end, DateTimeOffset now)
+    private static HealthFinding? JudgeIngress(DateTimeOffset end, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
         var reason = $"The ingress certificate that agents last saw is valid until {time}. Agents detect a renewal only when they connect.";
-        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, Ingress, reason) : null;
+        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, reason) { Name = Ingress } : null;
     }
 
-    private static ClusterFinding? JudgePort(IGrouping<string, (string Node, string Port, DateTimeOffset EndsAt)> port, DateTimeOffset now)
+    private static HealthFinding? JudgePort(IGrouping<string, (string Node, string Port, DateTimeOffset EndsAt)> port, DateTimeOffset now)
     {
         var end = port.Min(static each => each.EndsAt);
         var nodes = Names(port.Where(each => each.EndsAt == end).Select(static each => each.Node));
         return Judge($"{port.Key}.tls", $"The certificate of the {port.Key} port on {nodes}", end, now);
     }
 
-    private static ClusterFinding? Judge(string subject, string what, DateTimeOffset end, DateTimeOffset now)
+    private static HealthFinding? Judge(string name, string what, DateTimeOffset end, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
         if (end <= now)
-            return new(HealthCause.CertificateEnded, subject, $"{what} expired at {time}. New connections fail until it is replaced.", end);
-        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, subject, $"{what} expires at {time}.") : null;
+            return new(HealthCause.CertificateEnded, $"{what} expired at {time}. New connections fail until it is replaced.") { Name = name, Since = end };
+        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, $"{what} expires at {time}.") { Name = name } : null;
     }
 
-    private static ClusterFinding? FindBroken(IGrouping<string, (string Node, ListState List)> list)
+    private static HealthFinding? FindBroken(IGrouping<string, (string Node, ListState List)> list)
     {
         var errors = list.Where(static each => each.List.Error is not null).GroupBy(static each => each.List.Error, static each => each.Node);
         var reason = string.Join(' ', errors.Select(static nodes => $"At {Names(nodes)}: {nodes.Key!.TrimEnd('.')}.").Order(StringComparer.Ordinal));
-        return reason.Length == 0 ? null : new(HealthCause.ListBroken, list.Key, reason);
+        return reason.Length == 0 ? null : new(HealthCause.ListBroken, reason) { Name = list.Key };
     }
 
     // A change to a shared list reaches the nodes at different times.
     // So report a difference only if one node has the same digest as a minute ago, and another node had that digest neither then nor now.
-    private static ClusterFinding? FindDifference(IGrouping<string, (string Node, ListState List)> list)
+    private static HealthFinding? FindDifference(IGrouping<string, (string Node, ListState List)> list)
     {
         var known = list.Where(static each => each.List is { Digest: not null, EarlierDigest: not null }).ToList();
         var kept = known.Where(static each => each.List.Digest == each.List.EarlierDigest).Select(static each => each.List.Digest).Distinct();
@@ -121,7 +114,7 @@ public static class ClusterHealth
             return null;
         var versions = known.GroupBy(static each => each.List.Digest, static each => each.Node).Select(Names).Order(StringComparer.Ordinal);
         var reason = $"The servers have had different lists for over a minute: one version on {string.Join("; another on ", versions)}.";
-        return new(HealthCause.ListDiffers, list.Key, reason);
+        return new(HealthCause.ListDiffers, reason) { Name = list.Key };
     }
 
     private static string Names(IEnumerable<string> nodes) => string.Join(", ", nodes.Order(StringComparer.Ordinal));

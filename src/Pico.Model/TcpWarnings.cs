@@ -31,16 +31,13 @@ public static class TcpWarnings
     /// <summary>How many <c>TcpTrouble</c> items a warning describes individually, the most frequent first.</summary>
     private const int MaxNamed = 3;
 
-    /// <summary>The causes of these warnings, the most urgent first.</summary>
-    public static IReadOnlyList<HealthCause> Causes { get; } = [HealthCause.ClientNotAdmitted, HealthCause.ConnectionsCut, HealthCause.NotHttp];
-
     /// <summary>At most one warning of each cause, from what all nodes report.</summary>
     public static IReadOnlyList<HealthFinding> Of(IEnumerable<TcpTrouble> troubles) =>
     [
         .. troubles.GroupBy(static trouble => (trouble.EndpointId, trouble.Cause, trouble.Client))
             .Select(static same => same.First() with { Count = same.Sum(static each => each.Count), Since = same.Min(static each => each.Since) })
             .GroupBy(static trouble => CauseOf(trouble))
-            .OrderBy(static kind => kind.Key)
+            .OrderBy(static kind => FindingTable.PositionOf(kind.Key))
             .Select(static kind => new HealthFinding(kind.Key, Explain([.. kind])) { Since = kind.Min(static trouble => trouble.Since) }),
     ];
 

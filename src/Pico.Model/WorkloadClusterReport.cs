@@ -31,7 +31,9 @@ public sealed record WorkloadClusterReport(WorkloadClusterSetup Setup)
         if (RefusedRegistration is not { } refusal)
             return Setup.Warning;
         var message = $"Its agents are connected, but serve no endpoint. {refusal.Reason}";
-        return Setup.Warning is { } first ? first with { Message = $"{first.Message} {message}" } : new("EndpointsRefused", message);
+        return Setup.Warning is { } first
+            ? first with { Message = $"{first.Message} {message}" }
+            : WorkloadClusterFinding.Of(HealthCause.EndpointsRefused, message);
     }
 
     /// <summary>Joins one or more servers' reports of one cluster. The newest configuration wins, and then the worst.</summary>

@@ -35,16 +35,20 @@ public sealed record WorkloadClusterSetup(string Name, bool IsResource)
     /// <summary>True if the cluster is suspended, and the servers therefore refuse its agents.</summary>
     public bool IsSuspendedInEffect() => IsSuspended && FindSuspensionGap() is null;
 
-    // The resource is ignored as a whole, or its tokens are judged as another cluster's.
-    private static bool EscapesSuspension(WorkloadClusterFinding finding) =>
-        finding is { Reason: "AuthenticationOff" or "OverLimit" or "NameInUse" } or { Reason: "KeyInUse", IsRivalSuspended: false };
+    private static bool EscapesSuspension(WorkloadClusterFinding finding) => finding.FindKind() is { EscapesSuspension: true } && !finding.IsRivalSuspended;
 }
 
 /// <summary>Something that a server has found in a workload cluster's configuration.</summary>
-/// <param name="Reason">A code in the form of a condition's reason, such as <c>Invalid</c>.</param>
+/// <param name="Reason">The <see cref="FindingKind.ConditionReason"/> of its row. It is text, because a later version may have other rows.</param>
 /// <param name="Message">The problem and its remedy, in whole sentences.</param>
 public sealed record WorkloadClusterFinding(string Reason, string Message)
 {
     /// <summary>True if a key is in use, but all who take precedence for it are suspended. Servers before 0.11.0 omit this.</summary>
     public bool IsRivalSuspended { get; init; }
+
+    /// <summary>Creates a finding from its row of <see cref="FindingTable"/>.</summary>
+    public static WorkloadClusterFinding Of(HealthCause cause, string message) => new(FindingTable.Of(cause).ConditionReason, message);
+
+    /// <summary>Returns its row of <see cref="FindingTable"/>; null if only a later version has that.</summary>
+    public FindingKind? FindKind() => FindingTable.About(FindingSubject.WorkloadCluster).FirstOrDefault(kind => kind.ConditionReason == Reason);
 }

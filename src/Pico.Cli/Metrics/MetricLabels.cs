@@ -1,3 +1,5 @@
+using Pico.Model;
+
 namespace Pico.Cli.Metrics;
 
 /// <summary>Which labels each metric has, by the instrument's name, and what they say. A test compares it with what Prometheus scrapes.</summary>
@@ -67,7 +69,7 @@ internal static class MetricLabels
         ("holder", "a secret's customer; for a token, the same as `subject`"),
         ("credential", "`secret`, or `token` for a JWT whose `exp` is at least a week after its `iat`"),
         ("customer", "the name of the customer's PicoCustomer; empty for an endpoint without one"),
-        ("cause", "warnings: `credential_expiring`, `cloned_agent`, `served_by_token` or `old_agent`; "
+        ("cause", $"warnings: {CodesAbout(FindingSubject.Agents)}; "
             + "failures: `unreachable`, `limit`, `not_admitted` or `address`; "
             + "cuts: `agent_lost`, `node_lost`, `node_stopped` or `withdrawn`"),
         ("list", "the option that specifies the list's file, or `customers` for PicoCustomers from Kubernetes"),
@@ -90,4 +92,10 @@ internal static class MetricLabels
 
     /// <summary>The labels of the instrument of that name.</summary>
     public static IReadOnlyList<string> Of(string instrument) => Known.GetValueOrDefault(instrument, []);
+
+    private static string CodesAbout(FindingSubject subject)
+    {
+        string[] codes = [.. FindingTable.About(subject).Select(static kind => $"`{kind.Code}`")];
+        return $"{string.Join(", ", codes[..^1])} or {codes[^1]}";
+    }
 }

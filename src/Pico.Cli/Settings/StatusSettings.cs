@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Pico.AgentCommands;
 using Pico.Model;
 using Pico.Options.Definitions;
@@ -70,7 +69,7 @@ internal sealed class StatusSettings
         .Add("endpoint", OptionTypes.AnyText, s => s.Endpoint, (s, v) => s.Endpoint = v, "Only agents, tunnels or connections of this endpoint.")
         .Add("subject", OptionTypes.AnyText, s => s.Subject, (s, v) => s.Subject = v, "Only connections whose token has exactly this subject or jti.")
         .Add(
-            "cause", Words(HealthCauses.OfCustomers.Select(cause => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{cause}"))), s => s.Cause,
+            "cause", Words(FindingTable.OfCustomers.Select(kind => kind.Code)), s => s.Cause,
             (s, v) => s.Cause = v, "Only customers with this cause or warning.")
         .Add(
             "selector", OptionTypes.AnyText, s => s.Selector, (s, v) => s.Selector = v,

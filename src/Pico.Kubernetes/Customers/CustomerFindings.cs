@@ -24,21 +24,21 @@ internal sealed record EntryFindings(CustomerEndpoint Entry, Programming? Obstac
 internal sealed record CustomerFindings(
     PicoCustomer Customer, IReadOnlyList<string> Problems, IReadOnlyList<EntryFindings> Entries, ServersState Servers, CustomerPresence Presence)
 {
-    /// <summary>The state of an entry that will be ready in a moment.</summary>
-    public const string Pending = "Pending";
-
-    /// <summary>The condition reason while no agent is connected, and a server has refused an agent since the last connection.</summary>
-    public const string Refused = "Refused";
-
     /// <summary>The type of the condition that exists only while the health verdict has warnings. Its reason names the most urgent warning.</summary>
     public const string Warning = "Warning";
 
-    /// <summary>The reason while no agent is connected, or none answers.</summary>
-    public const string NotConnected = "NotConnected";
+    /// <summary>The state of an entry that will be ready in a moment.</summary>
+    public static readonly string Pending = ReasonOf(HealthCause.Registering);
 
-    private const string NotRegistered = "NotRegistered";
+    /// <summary>The condition reason while no agent is connected, and a server has refused an agent since the last connection.</summary>
+    public static readonly string Refused = ReasonOf(HealthCause.Refused);
+
+    /// <summary>The reason while no agent is connected, or none answers.</summary>
+    public static readonly string NotConnected = ReasonOf(HealthCause.Unresponsive);
+
     private const string Ready = StatusWriter.Ready;
-    private const string Suspended = "Suspended";
+
+    private static readonly string NotRegistered = ReasonOf(HealthCause.NotRegistered);
 
     // True if the connection state is unknown, because the customer's tunnels may be at a server that does not answer.
     private bool IsUnknown => !Servers.IsReachable
@@ -64,12 +64,14 @@ internal sealed record CustomerFindings(
         var agents = IsUnknown ? before?.Agents ?? [] : [.. Presence.Agents.Select(Describe).OrderBy(agent => agent.ToString(), StringComparer.Ordinal)];
         var lastSeen = agents.Count > 0 ? null : LastSeen(now);
         var lastRefusal = LastRefusal(lastSeen);
-        var accepted = Problems.Count == 0 ? ("True", "Accepted", "The spec is valid.") : ("False", "Invalid", string.Join("; ", Problems) + ".");
+        var accepted = Problems.Count == 0
+            ? ("True", "Accepted", "The spec is valid.")
+            : ("False", ReasonOf(HealthCause.InvalidRecord), string.Join("; ", Problems) + ".");
         var health = Assess(lastSeen, lastRefusal, now);
         var connected = Connection(health, lastSeen, lastRefusal);
         var admitted = Admission(health, connected);
         // If an agent is connected and admitted, each entry reports its own reason instead of the customer's.
-        var whyOffline = admitted is { Status: "True" } or { Reason: Pending or NotRegistered } ? null : admitted.Reason;
+        var whyOffline = admitted.Status == "True" || admitted.Reason == Pending || admitted.Reason == NotRegistered ? null : admitted.Reason;
         var entries = Entries.Zip(health.Endpoints, (entry, verdict) => Describe(entry, verdict, whyOffline)).ToList();
         var ready = Readiness(accepted, admitted, entries);
         return new()
@@ -92,6 +94,8 @@ internal sealed record CustomerFindings(
         };
     }
 
+    private static string ReasonOf(HealthCause cause) => FindingTable.Of(cause).ConditionReason;
+
     private static V1Condition Condition(PicoCustomer customer, string type, (string Status, string Reason, string Message) state, DateTimeOffset now) =>
         StatusWriter.Condition(customer.Metadata, customer.Status?.Conditions, type, state, now);
 
@@ -108,7 +112,7 @@ internal sealed record CustomerFindings(
         if (accepted.Status != "True")
             return accepted;
         // Problems that the operator must fix take priority over those that the customer must fix.
-        var trouble = entries.Find(entry => entry is { State: not Pending, Message: not null });
+        var trouble = entries.Find(entry => entry.State != Pending && entry.Message is not null);
         if (trouble is null && admitted.Status != "True")
             return admitted;
         return (trouble ?? entries.Find(entry => entry.State != Ready)) is { } first
@@ -152,8 +156,8 @@ internal sealed record CustomerFindings(
     // A server that cannot watch PicoCustomers misses a suspension and keeps the customer's tunnels. Report that case as Suspended, with a hint.
     private static (string Status, string Reason, string Message) Admission(CustomerHealth health, (string Status, string Reason, string Message) connected) =>
         health.Cause == HealthCause.StillConnected && connected.Status == "True"
-            ? ("False", Suspended, "spec.suspended is true, but an agent is still connected. If this persists, one of the servers cannot watch PicoCustomers: "
-                + "check the server logs.")
+            ? ("False", ReasonOf(health.Cause), "spec.suspended is true, but an agent is still connected. "
+                + "If this persists, one of the servers cannot watch PicoCustomers: check the server logs.")
             : connected;
 
     private (string Status, string Reason, string Message) Connection(CustomerHealth health, Incident? lastSeen, Incident? lastRefusal)
@@ -165,23 +169,28 @@ internal sealed record CustomerFindings(
         var agents = Presence.Agents.Count + (Presence.TokenAgents?.Count ?? 0);
         if (health.IsServed || health.Cause == HealthCause.StillConnected)
             return ("True", "AgentsConnected", $"{agents} {(agents == 1 ? "agent is" : "agents are")} connected.");
-        var (reason, message) = health.Cause switch
+        var cause = health.Cause switch
         {
-            HealthCause.Suspended => (Suspended, "The servers reject this customer's agents while spec.suspended is true."),
-            HealthCause.Registering when !Entries.Any(found => WasMissing(found.Entry.Id)) => (Pending, "The customer's agent has just connected."),
-            HealthCause.Registering or HealthCause.NotRegistered =>
-                (NotRegistered, "An agent is connected, but has registered none of this customer's endpoints."),
-            HealthCause.RecordsNotRead =>
-                ("RecordsNotRead", $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it rejects their agents: "
-                    + "check the server's permissions."),
-            HealthCause.NoCredential => ("NoCredential", "spec.credentials has no currently valid secret: add one with 'pico invite'."),
-            HealthCause.Refused => (Refused, $"A server refused the agent from {lastRefusal!.Address}: {lastRefusal.Reason}"),
-            HealthCause.RecordChanged => (NotConnected, health.Reason!),
-            HealthCause.Departed =>
-                (NotConnected, string.Create(CultureInfo.InvariantCulture, $"The last agent disconnected at {lastSeen!.At.UtcDateTime:s}Z: {lastSeen.Reason}")),
-            _ => (NotConnected, "No agent has connected with this customer's secret. Run 'pico-agent check' on the customer's machine to find the cause."),
+            HealthCause.Registering when Entries.Any(found => WasMissing(found.Entry.Id)) => HealthCause.NotRegistered,
+            HealthCause.InvalidRecord => HealthCause.NeverSeen, // the condition Accepted has the mistake
+            var other => other,
         };
-        return ("False", reason, message);
+        var message = cause switch
+        {
+            HealthCause.Suspended => "The servers reject this customer's agents while spec.suspended is true.",
+            HealthCause.Registering => "The customer's agent has just connected.",
+            HealthCause.NotRegistered => "An agent is connected, but has registered none of this customer's endpoints.",
+            HealthCause.RecordsNotRead =>
+                $"The server {Servers.WithoutRecords} has not read the PicoCustomers, so it rejects their agents: check the server's permissions.",
+            HealthCause.NoCredential => "spec.credentials has no currently valid secret: add one with 'pico invite'.",
+            HealthCause.Refused => $"A server refused the agent from {lastRefusal!.Address}: {lastRefusal.Reason}",
+            HealthCause.Departed =>
+                string.Create(CultureInfo.InvariantCulture, $"The last agent disconnected at {lastSeen!.At.UtcDateTime:s}Z: {lastSeen.Reason}"),
+            HealthCause.NeverSeen =>
+                "No agent has connected with this customer's secret. Run 'pico-agent check' on the customer's machine to find the cause.",
+            _ => health.Reason!,
+        };
+        return ("False", ReasonOf(cause), message);
     }
 
     private IEnumerable<V1Condition> Warnings(CustomerHealth health, DateTimeOffset now)
@@ -189,7 +198,7 @@ internal sealed record CustomerFindings(
         if (IsUnknown)
             return Customer.Status?.Conditions?.Where(condition => condition.Type == Warning) ?? [];
         var message = string.Join(' ', health.Warnings.Select(warning => warning.Reason));
-        return health.Warnings is [var first, ..] ? [Condition(Customer, Warning, ("True", $"{first.Cause}", message), now)] : [];
+        return health.Warnings is [var first, ..] ? [Condition(Customer, Warning, ("True", first.Kind.ConditionReason, message), now)] : [];
     }
 
     // An endpoint that is already NotRegistered gets no new grace period, so a crash-looping agent cannot keep resetting it to Pending.
@@ -216,7 +225,7 @@ internal sealed record CustomerFindings(
         if (found.Facts.Error.Length > 0)
             return Not("PortNotOpen", found.Facts.Error);
         if (health.Cause == HealthCause.ServiceUnreachable)
-            return Not(RemoteStatus.ServiceUnreachable, RemoteStatus.DescribeService(health.Reason!));
+            return Not(ReasonOf(health.Cause), RemoteStatus.DescribeService(health.Reason!));
         var needsResource = resource is not null || found.Entry.Port is not null;
         var ready = conditions.FirstOrDefault(c => c.Type == Ready);
         return needsResource && ready?.Status != "True" ? Not(Pending, $"Its PicoEndpoint is not ready yet ({ready?.Reason ?? "new"}).") : status;

@@ -127,7 +127,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
         foreach (var entry in status.Endpoints ?? [])
         {
             var isNews = before?.Endpoints?.Any(known => (known.Id, known.State) == (entry.Id, entry.State)) != true;
-            if (isNews && entry is { State: not CustomerFindings.Pending, Message: not null })
+            if (isNews && entry.State != CustomerFindings.Pending && entry.Message is not null)
                 events.Warning(target, entry.State, $"{entry.Id}: {entry.Message}");
         }
     }

@@ -17,16 +17,13 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
     /// <summary>The condition that says whether an agent is registered.</summary>
     public const string Connected = "Connected";
 
-    /// <summary>The reason while the agents cannot reach their service.</summary>
-    public const string ServiceUnreachable = "ServiceUnreachable";
-
     /// <summary>The message for <see cref="HealthCause.Unresponsive"/>.</summary>
     public const string NoAnswer = "Its agents are not responding: their machine, their network or your load balancer is down.";
 
     /// <summary>The PicoWorkloadCluster whose item has the endpoint's ID; null if there is none.</summary>
     public string? Cluster { get; init; }
 
-    /// <summary>The message for <see cref="ServiceUnreachable"/>. Once a service has been reached, only a client shows that it is back.</summary>
+    /// <summary>The message for <see cref="HealthCause.ServiceUnreachable"/>. Once a service has been reached, only a client shows that it is back.</summary>
     public static string DescribeService(string error) => $"{error.TrimEnd('.')}. This error is reported until a connection succeeds.";
 
     /// <summary>The status that the resource should have.</summary>
@@ -36,7 +33,7 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
         var health = facts.Assess(endpoint.Spec.EndpointId!);
         var (state, reason, message) = !Servers.IsReachable ? ("Unknown", "ServersUnreachable", Servers.Obstacle)
             : health.State == EndpointState.Offline ? ("False", "NotConnected", DescribeAbsence(endpoint, facts))
-            : health.Cause == HealthCause.Unresponsive ? ("False", "NotConnected", NoAnswer)
+            : health.Cause == HealthCause.Unresponsive ? ("False", FindingTable.Of(health.Cause).ConditionReason, NoAnswer)
             : ("True", "AgentsConnected", $"{facts.Agents} {(facts.Agents == 1 ? "agent is" : "agents are")} connected.");
         var status = StatusWriter.Write(endpoint, verdict, Programming, Readiness(facts, health, reason, message), urlTemplate, now);
         status.Conditions!.Add(StatusWriter.Condition(endpoint.Metadata, endpoint.Status?.Conditions, Connected, (state, reason, message), now));
@@ -71,7 +68,7 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
         if (Port is not null && facts.Error.Length > 0)
             return new("PortNotOpen", facts.Error, 0, facts.Agents);
         if (health.Cause == HealthCause.ServiceUnreachable)
-            return new(ServiceUnreachable, DescribeService(health.Reason!), 0, facts.Agents);
+            return new(FindingTable.Of(health.Cause).ConditionReason, DescribeService(health.Reason!), 0, facts.Agents);
         if (!health.IsReady)
             return new(reason, message, 0, 0);
         return Port is null || Port == facts.OpenPort

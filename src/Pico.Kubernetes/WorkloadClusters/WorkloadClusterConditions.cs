@@ -72,7 +72,8 @@ internal sealed class WorkloadClusterConditions(PicoWorkloadCluster cluster, Dat
             return Condition(Ready, "False", obstacle.Reason, obstacle.Message);
         if (health.State == WorkloadClusterState.Connected)
             return Condition(Ready, "True", Ready, $"{connected.Message} {warning?.Message}".TrimEnd());
-        return Condition(Ready, "False", health.Cause == HealthCause.Refused ? "Refused" : connected.Reason, connected.Message);
+        var reason = health.Cause == HealthCause.Refused ? FindingTable.Of(health.Cause).ConditionReason : connected.Reason;
+        return Condition(Ready, "False", reason, connected.Message);
     }
 
     private V1Condition Condition(string type, string status, string reason, string message) =>

@@ -66,7 +66,7 @@ public sealed class CustomerFactsTests
 
     [Fact]
     public void Cause_OfACustomer_HasARow() =>
-        Assert.Empty(HealthCauses.OfCustomers.Except(AgentWarnings.Causes).Except(TcpWarnings.Causes).Except(Table.Select(row => row.Data.Item3)));
+        Assert.Empty(FindingTable.About(FindingSubject.Site).Select(kind => kind.Cause).Except(Table.Select(row => row.Data.Item3)));
 
     [Theory]
     [InlineData(true, "In other words.", true)]

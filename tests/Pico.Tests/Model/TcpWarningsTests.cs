@@ -37,7 +37,7 @@ public sealed class TcpWarningsTests
 
         var warnings = TcpWarnings.Of(troubles);
 
-        Assert.Equal(TcpWarnings.Causes, warnings.Select(warning => warning.Cause));
+        Assert.Equal([HealthCause.ClientNotAdmitted, HealthCause.ConnectionsCut, HealthCause.NotHttp], warnings.Select(warning => warning.Cause));
         Assert.Matches(@"^ServiceAccount jobs/5 .* jobs/4 .* jobs/3 [^/]*\. And 3 more\.$", warnings[0].Reason);
         Assert.Equal(
             ("5 connections to db were dropped when a server failed or became unreachable.", Now.AddMinutes(-1)), (warnings[1].Reason, warnings[1].Since));

@@ -1,5 +1,4 @@
 using Pico.Model;
-using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Api;
 
@@ -48,7 +47,7 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Cause { get; } = new("cause", "Only customers whose status, endpoints or warnings report this cause.")
     {
-        Choices = [.. HealthCauses.OfCustomers.Select(MetricLabel.Of)],
+        Choices = [.. FindingTable.OfCustomers.Select(static kind => kind.Code)],
     };
 
     public static AdminParameter Selector { get; } = new("selector", "Only customers with these labels, such as tier=gold,region!=eu,!trial.");

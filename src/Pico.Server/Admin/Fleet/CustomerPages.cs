@@ -1,7 +1,6 @@
 using Pico.Model;
 using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Status;
-using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
@@ -10,6 +9,8 @@ internal sealed class CustomerPages(CustomerReporter customers)
 {
     /// <summary>The name that page cursors use for sorting by state. It must not change, because an older node may serve a client's next page.</summary>
     private const string ByState = "customer";
+
+    private static readonly HashSet<string> ProblemCodes = [.. FindingTable.OfCustomers.Where(static kind => kind.IsProblem).Select(static kind => kind.Code)];
 
     /// <summary>The supported query parameters.</summary>
     public static IReadOnlyList<AdminParameter> Parameters { get; } =
@@ -72,8 +73,8 @@ internal sealed class CustomerPages(CustomerReporter customers)
     {
         "offline" => 2 + PageSelection.Recency(customer.Since ?? customer.LastRefusal?.At),
         "degraded" => 1,
-        _ when customer.Cause == MetricLabel.Of(HealthCause.StillConnected) => 0.75,
-        _ when customer.Warnings!.Any(static warning => ProblemFinder.Warnings.Any(cause => MetricLabel.Of(cause) == warning.Cause)) => 0.5,
+        _ when customer.Cause == FindingTable.CodeOf(HealthCause.StillConnected) => 0.75,
+        _ when customer.Warnings!.Any(static warning => ProblemCodes.Contains(warning.Cause)) => 0.5,
         _ => 0,
     };
 }

@@ -26,7 +26,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
             Name = record.Name,
             Labels = record.Labels,
             State = MetricLabel.Of(health.State),
-            Cause = NameOf(health.Cause),
+            Cause = FindingTable.CodeOf(health.Cause),
             Reason = health.Reason,
             Warnings = [.. health.Warnings.Select(CustomerWarning.Of)],
             Since = health.Since,
@@ -44,8 +44,6 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
             Problems = facts.Problems,
         };
     }
-
-    private static string? NameOf(HealthCause cause) => cause == HealthCause.None ? null : MetricLabel.Of(cause);
 
     private static CustomerFacts FactsOf(CustomerRecord record, List<EndpointView> views, ClusterView cluster) =>
         new(record, cluster.Snapshot.PresenceOf(record.Name), [.. views.Select(FactsOf)])
@@ -67,7 +65,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
     private static PermittedEndpoint Describe(CustomerEndpoint entry, EndpointView view, EndpointHealth health)
     {
         var protocol = view.Protocol.Length > 0 ? view.Protocol : entry.Protocol?.ToLowerInvariant() ?? "";
-        return new PermittedEndpoint(entry.Id, protocol, entry.IsPublic, health.State, health.Reason, NameOf(health.Cause));
+        return new PermittedEndpoint(entry.Id, protocol, entry.IsPublic, health.State, health.Reason, FindingTable.CodeOf(health.Cause));
     }
 
     private List<EndpointView> Look(CustomerRecord record, ClusterView cluster) => [.. record.Endpoints.Select(entry => Look(entry.Id, cluster))];

@@ -1,5 +1,4 @@
 using Pico.Model;
-using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
@@ -74,13 +73,10 @@ public sealed record CustomerStatus
 public sealed record PermittedEndpoint(string Id, string Protocol, bool IsPublic, EndpointState State, string? Reason, string? Cause = null);
 
 /// <summary>A warning about a customer or an endpoint.</summary>
-/// <param name="Cause">
-/// <c>client_not_admitted</c>, <c>connections_cut</c>, <c>not_http</c>, <c>credential_expiring</c>, <c>cloned_agent</c>,
-/// <c>served_by_token</c> or <c>old_agent</c>.
-/// </param>
+/// <param name="Cause">The code of a row of <see cref="FindingTable"/>, such as <c>cloned_agent</c>.</param>
 /// <param name="Reason">A human-readable explanation.</param>
 public sealed record CustomerWarning(string Cause, string Reason)
 {
     /// <summary>Converts <paramref name="finding"/> to the Admin API's form.</summary>
-    internal static CustomerWarning Of(HealthFinding finding) => new(MetricLabel.Of(finding.Cause), finding.Reason);
+    internal static CustomerWarning Of(HealthFinding finding) => new(finding.Kind.Code, finding.Reason);
 }

@@ -16,11 +16,6 @@ internal sealed class ProblemFinder(
     /// <summary>Above this count, customers or endpoints that never connected are grouped, so that they do not hide other problems.</summary>
     private const int MaxUnseen = 3;
 
-    /// <summary>
-    /// The warnings that count as problems. Warnings about outdated agents, or agents that log in with tokens, are left out as intentional or too numerous.
-    /// </summary>
-    public static IReadOnlyList<HealthCause> Warnings { get; } = [.. TcpWarnings.Causes, HealthCause.CredentialExpiring, HealthCause.ClonedAgent];
-
     /// <summary>Sums up the cluster. <paramref name="unhealthy"/> are all endpoints that are not healthy.</summary>
     public ClusterSummary Summarize(ClusterView cluster, IReadOnlyList<NodeStatus> nodes, IReadOnlyList<EndpointView> unhealthy)
     {
@@ -92,26 +87,16 @@ internal sealed class ProblemFinder(
         return ExpiringCredential.FirstOfEachHolder(tokens).Select(static token => new ClusterProblem("token", token.Holder, "warning", token.Explain()));
     }
 
-    /// <summary>Merges the warnings of one customer or endpoint into one problem. Returns null if none is listed in <c>Warnings</c>.</summary>
+    /// <summary>Merges the warnings of one customer or endpoint into one problem. Returns null if all are mere notices.</summary>
     private static ClusterProblem? Join(string kind, string name, IEnumerable<HealthFinding> all)
     {
-        var warnings = all.Where(static warning => Warnings.Contains(warning.Cause)).ToList();
+        var warnings = all.Where(static warning => warning.Kind.IsProblem).ToList();
         var reason = string.Join(' ', warnings.Select(static warning => warning.Reason));
         return warnings is [var first, ..] ? new(kind, name, "warning", reason, first.Since) : null;
     }
 
-    private static ClusterProblem Of(ClusterFinding finding)
-    {
-        var (kind, state) = finding.Cause switch
-        {
-            HealthCause.EmptyKey => ("option", "warning"),
-            HealthCause.ListBroken => ("file", "failed"),
-            HealthCause.ListDiffers => ("file", "differs"),
-            HealthCause.CertificateEnding => ("certificate", "warning"),
-            _ => ("certificate", "failed"),
-        };
-        return new ClusterProblem(kind, finding.Subject, state, finding.Reason, finding.Since);
-    }
+    private static ClusterProblem Of(HealthFinding finding) =>
+        new(MetricLabel.Of(finding.Kind.Subject), finding.Name, finding.Kind.ProblemState, finding.Reason, finding.Since);
 
     private static ClusterProblem Of(EndpointStatus endpoint)
     {

@@ -68,7 +68,7 @@ internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)
             Source = report.Setup.IsResource ? "PicoWorkloadCluster" : "upstream.auth.issuers",
             State = MetricLabel.Of(health.State),
             IsProblem = health.IsProblem,
-            Cause = health.Cause == HealthCause.None ? null : MetricLabel.Of(health.Cause),
+            Cause = FindingTable.CodeOf(health.Cause),
             Reason = health.Reason,
             Warning = WarningOf(verdict),
             Since = health.Since,

@@ -80,7 +80,8 @@ internal sealed class CustomerMetrics
     {
         var warnings = _own.Presence().SelectMany(presence => _reporter.WarningsOf(presence, _customers.List));
         var counts = warnings.CountBy(static warning => warning.Cause).ToDictionary();
-        return AgentWarnings.Causes.Select(cause => new Measurement<int>(counts.GetValueOrDefault(cause), MetricLabel.Of("cause", cause)));
+        return FindingTable.About(FindingSubject.Agents)
+            .Select(kind => new Measurement<int>(counts.GetValueOrDefault(kind.Cause), new KeyValuePair<string, object?>("cause", kind.Code)));
     }
 
     private IEnumerable<CustomerTraffic> Busiest() => _own.Traffic()

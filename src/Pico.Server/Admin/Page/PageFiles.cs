@@ -1,5 +1,8 @@
 using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using Pico.Model;
 using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Page;
@@ -15,6 +18,9 @@ internal static class PageFiles
 
     /// <summary>Where its other files are.</summary>
     public const string Folder = "/page/";
+
+    /// <summary>The one module that is not embedded, but written from <see cref="FindingTable"/>.</summary>
+    private const string Findings = Folder + "findings.js";
 
     // Nothing but these files, and the Admin API: no inline script or style, no frame around it, no form to elsewhere.
     private const string Policy =
@@ -66,12 +72,21 @@ internal static class PageFiles
             using var stream = assembly.GetManifestResourceStream(resource)!;
             var content = new byte[stream.Length];
             stream.ReadExactly(content);
-            files[resource == "page/index.html" ? Home : $"/{resource}"] = new PageFile(
-                content, TypeOf(resource), $"\"{Convert.ToHexStringLower(SHA256.HashData(content).AsSpan(0, 12))}\"");
+            files[resource == "page/index.html" ? Home : $"/{resource}"] = Describe(resource, content);
         }
 
+        files[Findings] = Describe(Findings, Encoding.UTF8.GetBytes(WriteFindings()));
         return files;
     }
+
+    private static string WriteFindings()
+    {
+        var labels = FindingTable.OfCustomers.Select(static kind => $"  {kind.Code}: \"{JsonEncodedText.Encode(kind.Label)}\",\n");
+        return $"export const causeLabels = {{\n{string.Concat(labels)}}};\n";
+    }
+
+    private static PageFile Describe(string name, byte[] content) =>
+        new(content, TypeOf(name), $"\"{Convert.ToHexStringLower(SHA256.HashData(content).AsSpan(0, 12))}\"");
 
     private static string TypeOf(string name) => Path.GetExtension(name) switch
     {

@@ -1,14 +1,11 @@
 import { make } from "./dom.js";
+import { causeLabels } from "./findings.js";
 import { bytes, counted } from "./format.js";
 import { age, ago, dot, expiry, explained, linkTo, secondsSince, urlOf, version } from "./parts.js";
 import { Table } from "./table.js";
 
 const mostEndpoints = 6;
 const soon = 14 * 86400; // a secret that ends earlier is marked
-const badges = {
-  client_not_admitted: "client not allowed", connections_cut: "connections dropped", not_http: "not HTTP",
-  credential_expiring: "credential expiring", cloned_agent: "cloned agent", served_by_token: "served with a token", old_agent: "old agent",
-};
 
 const columns = [
   { name: "Customer", kind: "name", cell: nameOf },
@@ -22,6 +19,14 @@ const columns = [
 /** The customers, as the server orders them: by default trouble first. */
 export const customerTable = () => new Table("Customers", columns, (customer) => customer.name);
 
+/** The options of the filter by cause. */
+export const causeOptions = () => Object.entries(causeLabels)
+  .sort(([, first], [, second]) => first.localeCompare(second))
+  .map(([value, text]) => make("option", { value, text }));
+
+// A newer server can report a cause that this page does not know.
+const badgeOf = (cause) => causeLabels[cause]?.replace(/^./, (first) => first.toLowerCase()) ?? cause;
+
 // An offline customer shows what its last agent had.
 const factsOf = ({ agents, lastSeen: last }) => (agents.length ? agents : last ? [{ ...last, name: last.agent }] : []);
 
@@ -33,7 +38,7 @@ function nameOf(customer) {
   return [
     make("div", { class: "line" }, linkTo("customers", customer.name),
       ...(ends ? [make("span", { class: "badge", text: `secret: ${expiry(customer.expiresAt)}` })] : []),
-      ...(customer.warnings ?? []).map(({ cause, reason }) => make("span", { class: "badge", title: reason, text: badges[cause] ?? cause }))),
+      ...(customer.warnings ?? []).map(({ cause, reason }) => make("span", { class: "badge", title: reason, text: badgeOf(cause) }))),
     customer.reason ? make("div", { class: "sub why" }, ...explained(customer.reason)) : make("div", { class: "sub", text: agents }),
   ];
 }

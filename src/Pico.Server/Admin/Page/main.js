@@ -9,7 +9,7 @@
 
 import { agentTable } from "./agents.js";
 import { Cluster } from "./cluster.js";
-import { customerTable } from "./customers.js";
+import { causeOptions, customerTable } from "./customers.js";
 import { Details } from "./details.js";
 import { find, setAttribute, setText } from "./dom.js";
 import { Endpoints } from "./endpoints.js";
@@ -29,6 +29,7 @@ const patience = 150; // after the last key of a search
 const tabs = ["clusters", "customers", "agents", "endpoints", "tunnels"];
 
 startTheme();
+find("customer-cause").append(...causeOptions());
 const problems = new Problems();
 const totals = new Totals();
 const cluster = new Cluster();
