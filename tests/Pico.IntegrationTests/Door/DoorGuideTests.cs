@@ -4,7 +4,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Door;
 
-/// <summary>Runs the commands and programs of the door's pages, through a node that relays. <c>DoorClientTests</c> runs the one in C#.</summary>
+/// <summary>Runs the commands and samples of the door's page, through a node that relays. <c>DoorClientTests</c> runs the one in C#.</summary>
 public sealed class DoorGuideTests
 {
     internal static readonly Tool Java = new("java", "default-jdk-headless");
@@ -25,11 +25,11 @@ public sealed class DoorGuideTests
         Assert.Equal("acme", await network.OutputAsync(Guide.Script("Give a job a token")));
         var token = await network.OutputAsync(Guide.Script("Grant temporary access") + "echo $TOKEN");
         File.Copy(network.WikiTls.Certificate, network.Vendor.Folder.File("acme-ca.pem"));
-        Assert.Equal("acme acme acme acme", await network.OutputAsync(Guide.Script("curl"), token));
-        Assert.Equal("build host of acme", await network.OutputAsync(Guide.Script("ssh"), token));
-        network.Vendor.Folder.Write("wiki.py", Guide.Blocks("Python", "python")[0]);
+        Assert.Equal("acme acme acme acme", await network.OutputAsync(Guide.Sample("Proxy/curl.sh"), token));
+        Assert.Equal("build host of acme", await network.OutputAsync(Guide.Sample("Proxy/ssh.sh"), token));
+        network.Vendor.Folder.Write("wiki.py", Guide.Sample("Proxy/wiki.py"));
         Assert.Equal("acme", await network.OutputAsync($"{Tool.Python.Require()} wiki.py", token));
-        network.Vendor.Folder.Write("Wiki.java", Guide.Blocks("Java", "java")[0]);
+        network.Vendor.Folder.Write("Wiki.java", Guide.Sample("Proxy/Wiki.java"));
         Assert.Equal("acme", await network.OutputAsync(TrustWikiInJava(network) + Guide.Script("Java"), token));
 
         await network.Door.WaitForLogAsync("\"destination\":\"build.corp:22\"");

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Pico.IntegrationTests.Door;
 
-/// <summary>The code blocks of the door's page, or of another, as a reader would copy them.</summary>
+/// <summary>The code blocks of the door's page, or of another, and the samples that it links to, as a reader would copy them.</summary>
 internal static partial class Guide
 {
     /// <summary>The blocks in <paramref name="language"/> between <paramref name="heading"/> and the next heading. There is at least one.</summary>
@@ -17,6 +17,9 @@ internal static partial class Guide
 
     /// <summary>All shell blocks under <paramref name="heading"/>, as one script.</summary>
     public static string Script(string heading) => string.Concat(Blocks(heading));
+
+    /// <summary>The text of the file at <paramref name="path"/> in the folder <c>samples</c>.</summary>
+    public static string Sample(string path) => File.ReadAllText(Path.Combine(Repository.Root, "samples", path));
 
     [GeneratedRegex("^#+ ", RegexOptions.Multiline)]
     private static partial Regex Heading();

@@ -31,15 +31,12 @@ public sealed class ProxySettingTests
             var git = $"git clone -q {url}/repository.git {scheme} && git -C {scheme} log --format=%s";
             Assert.Equal("acme", await network.OutputAsync(variables + git, token));
 
-            network.Vendor.Folder.Write("Wiki.java", Guide.Blocks("Java", "java")[0].Replace("https://wiki.corp", url, StringComparison.Ordinal));
+            network.Vendor.Folder.Write("Wiki.java", Guide.Sample("Proxy/Wiki.java").Replace("https://wiki.corp", url, StringComparison.Ordinal));
             Assert.Equal("acme", await network.OutputAsync(DoorGuideTests.TrustWikiInJava(network) + Guide.Script("Java"), token));
         }
 
-        // One JVM serves both customers in turn, with the guide's class for each.
-        network.Vendor.Folder.Write("Both.java", """
-            import java.io.*;
-            import java.net.*;
-
+        // One JVM serves both customers in turn, with the sample's class for each. A source file's first class is its program.
+        network.Vendor.Folder.Write("Both.java", Guide.Sample("Proxy/Customer.java").Replace("class Customer", """
             class Both {
                 public static void main(String[] tokens) throws Exception {
                     Customer acme = new Customer("acme-net", tokens[0]), globex = new Customer("globex-net", tokens[1]);
@@ -49,7 +46,8 @@ public sealed class ProxySettingTests
                 }
             }
 
-            """ + Guide.Blocks("Java's HttpURLConnection", "java")[0]);
+            class Customer
+            """, StringComparison.Ordinal));
         var both = $"java -Djdk.http.auth.tunneling.disabledSchemes= Both.java $TOKEN {await network.MintAsync("--endpoints globex-net")}";
         Assert.Equal("acme globex acme acme globex acme", await network.OutputAsync(DoorGuideTests.TrustWikiInJava(network) + both, token));
         Assert.DoesNotContain("eyJ", network.Log, StringComparison.Ordinal);

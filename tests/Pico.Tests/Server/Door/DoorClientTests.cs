@@ -10,7 +10,7 @@ using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
 namespace Pico.Tests.Server.Door;
 
-/// <summary>.NET's <see cref="HttpClient"/> with the settings of the guide, through a node that relays.</summary>
+/// <summary>.NET's <see cref="HttpClient"/> with the settings of the sample, through a node that relays.</summary>
 public sealed class DoorClientTests
 {
     [Theory(Timeout = 180_000)]
@@ -54,12 +54,12 @@ public sealed class DoorClientTests
     }
 
     [Fact]
-    public void Guide_ShowsTheLinesOfThatTest()
+    public void Sample_CreatesItsClientAsThatTestDoes()
     {
-        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "door.md"));
+        var sample = File.ReadAllText(Path.Combine(Repository.Root, "samples", "Proxy", "Wiki.cs"));
         var source = File.ReadAllText(Path.Combine(Repository.Root, "tests", "Pico.Tests", "Server", "Door", $"{nameof(DoorClientTests)}.cs"));
 
-        var shown = page.Split("```csharp\n")[1].Split("```")[0];
+        var shown = Assert.Single(sample.Split("\n\n"), lines => lines.Contains("new HttpClient(", StringComparison.Ordinal));
 
         Assert.Contains(shown, source.Replace("\n        ", "\n", StringComparison.Ordinal), StringComparison.Ordinal);
     }
