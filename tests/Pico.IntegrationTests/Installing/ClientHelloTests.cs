@@ -39,9 +39,9 @@ public sealed class ClientHelloTests : IDisposable
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Agent_WithTheFileOfTheUpgradeNotes_OffersOnlyItsGroups()
+    public async Task Agent_WithTheFileOfTheManual_OffersOnlyItsGroups()
     {
-        var page = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "upgrade.md"), Stop);
+        var page = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "agent-network.md"), Stop);
 
         var hello = await ReadFirstHelloAsync(page.Split("```ini\n")[1].Split("```")[0]);
 
