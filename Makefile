@@ -20,7 +20,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 export DOTNET_SKIP_WORKLOAD_INTEGRITY_CHECK := 1
 
 .PHONY: run build build-basic build-quick lock $(TOOLS) test test-full test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak simulate
-.PHONY: format lint publish publish-agent publish-server kit images test-images released-images release docs site pictures manifests cluster-up cluster-down
+.PHONY: format lint publish publish-agent publish-server kit images test-images released-images released-names release docs site pictures manifests cluster-up cluster-down
 
 # `make run` and `make test` build without analyzers. That build has its own folder, so that no other build takes its unchecked files as up to date.
 # It fetches nothing for native code, so the lock files do not apply to it, in CI either.
@@ -174,7 +174,7 @@ images:
 # Only Debian can build a release. Elsewhere, or with IMAGES_FROM=publish, the images hold the programs of `make publish`.
 IMAGES_FROM ?= $(if $(or $(PICO_TEST_ARTIFACTS),$(shell grep -sx ID=debian /etc/os-release)),release,publish)
 # The releases that ClaimUpgradeTests, IssuerMigrationTests and UpgradeTests upgrade in CI.
-EARLIER_RELEASES ?= 4f1a9a1 0867d03 2336ede
+EARLIER_RELEASES ?= 4f1a9a1 0867d03 2336ede 600ad58
 ifeq ($(IMAGES_FROM),publish)
 test-images: tools-cluster build publish
 	@tests/images published "$(VERSION)" $(CONFIGURATION)
@@ -187,7 +187,11 @@ endif
 
 ## released-images: pico-server:COMMIT and pico-agent:COMMIT of each release, into the same folder, for UpgradeTests
 released-images:
-	@tests/images released $(basename $(notdir $(wildcard tests/Pico.Tests/Promise/*.json)))
+	@tests/images released $(shell sed -nE 's/.* const string .* = "([0-9a-f]{7})";/\1/p' tests/Pico.IntegrationTests/Released/ReleasedPrograms.cs)
+
+## released-names: at a release, adds the names in docs/reference.json to those that all later versions must keep; needs jq
+released-names:
+	@release/names docs/reference.json
 
 ## docs: the pages, and the parts of the runbook, that are generated from the code and the chart; after a change of the CRDs, `make manifests` comes first
 docs:

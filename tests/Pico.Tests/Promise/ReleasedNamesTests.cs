@@ -5,53 +5,41 @@ using Pico.Tests.Cli;
 namespace Pico.Tests.Promise;
 
 /// <summary>
-/// What users have written against a released version keeps its meaning: each file beside this one has the names of the version that it is called after, as docs/reference.json has today's.
-/// Names may be added there, never removed. Values stay, but the prose around them may change.
+/// What users have written against a released version keeps its meaning. released-names.jsonl has the names of all releases, as docs/reference.json
+/// has today's, and <c>make released-names</c> extends it. Names may be added, never removed. Values stay, but the prose around them may change.
 /// </summary>
 public sealed class ReleasedNamesTests
 {
-    private static readonly string Folder = Path.Combine(Repository.Root, "tests", "Pico.Tests", "Promise");
-
     // The defaults that have changed on purpose. CHANGELOG.md tells users of each.
     private static readonly string[] ChangedDefaults = ["/reconnect.max-delay/default was \"15s\" and is \"5s\""];
 
-    public static TheoryData<string> Releases { get; } = [.. Directory.EnumerateFiles(Folder, "*.json").Select(f => Path.GetFileNameWithoutExtension(f))];
-
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public async Task Names_OfAReleasedVersion_AreStillThere(string release)
+    [Fact]
+    public async Task Names_OfAllReleases_AreStillThere()
     {
-        var cancel = TestContext.Current.CancellationToken;
-        var then = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, release + ".json"), cancel));
-        var (_, output, _) = await CommandLine.RunAsync("reference-data", "--repository", Repository.Root);
+        var broken = FindBroken(await ReadCurrentAsync());
 
-        var broken = new List<string>();
-        Compare("", then, JsonNode.Parse(output), broken);
-        broken.RemoveAll(change => ChangedDefaults.Any(known => change.EndsWith(known, StringComparison.Ordinal)));
-
-        Assert.True(broken.Count == 0, $"Users of {release} rely on these names; give a new one beside the old one instead:\n{string.Join('\n', broken)}");
+        Assert.True(broken.Length == 0, $"Users rely on these names; give a new one beside the old one instead:\n{string.Join('\n', broken)}");
     }
 
     [Theory]
-    [InlineData("072ad27", "agentOptions/install/options/replace")]
-    [InlineData("072ad27", "agentOptions/status/options/json")]
-    [InlineData("072ad27", "picoCustomer/v1alpha1/spec.suspended")]
-    [InlineData("28da831", "agentOptions/install/options/if-wider")]
-    [InlineData("28da831", "picoCustomer/v1alpha1/status.heldIds")]
-    [InlineData("28da831", "resources/PicoCustomer/shortNames")]
-    [InlineData("6d46d44", "picoCustomer/v1alpha1/spec.clients")]
-    [InlineData("2336ede", "picoWorkloadCluster/v1alpha1/spec.namespaces")]
-    public async Task Name_ThatIsRemoved_IsMissed(string release, string path)
+    [InlineData("agentOptions/install/options/replace")]
+    [InlineData("agentOptions/status/options/json")]
+    [InlineData("agentOptions/install/options/if-wider")]
+    [InlineData("metrics/server/pico_requests_total")]
+    [InlineData("chart/clusterName")]
+    [InlineData("resources/PicoCustomer/shortNames")]
+    [InlineData("picoCustomer/v1alpha1/spec.suspended")]
+    [InlineData("picoCustomer/v1alpha1/status.heldIds")]
+    [InlineData("picoCustomer/v1alpha1/spec.clients")]
+    [InlineData("picoWorkloadCluster/v1alpha1/spec.namespaces")]
+    [InlineData("picoWorkloadCluster/v1alpha1/spec.endpoints")]
+    public async Task Name_ThatIsRemoved_IsMissed(string path)
     {
-        var then = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, release + ".json"), TestContext.Current.CancellationToken));
-        var now = JsonNode.Parse((await CommandLine.RunAsync("reference-data", "--repository", Repository.Root)).Out)!;
+        var now = await ReadCurrentAsync();
         var keys = path.Split('/');
         keys[..^1].Aggregate(now, (parent, key) => parent[key]!).AsObject().Remove(keys[^1]);
 
-        var broken = new List<string>();
-        Compare("", then, now, broken);
-
-        Assert.Contains($"/{path} is gone", broken);
+        Assert.Equal([$"/{path} is gone"], FindBroken(now));
     }
 
     [Theory]
@@ -82,6 +70,22 @@ public sealed class ReleasedNamesTests
 
     [Fact]
     public void EndpointSettings_AllOfThem_AreTaken() => Assert.All(EndpointBuilder.Settings, setting => Assert.True(new EndpointBuilder().TrySet(setting, "", out _)));
+
+    private static async Task<JsonNode> ReadCurrentAsync() =>
+        JsonNode.Parse((await CommandLine.RunAsync("reference-data", "--repository", Repository.Root)).Out)!;
+
+    private static string[] FindBroken(JsonNode now)
+    {
+        var broken = new List<string>();
+        foreach (var line in File.ReadLines(Path.Combine(Repository.Root, "tests", "Pico.Tests", "Promise", "released-names.jsonl")))
+        {
+            var parts = JsonNode.Parse(line)!.AsArray();
+            var then = parts.Reverse().Skip(1).Aggregate(parts[^1]?.DeepClone(), (value, key) => new JsonObject { [$"{key}"] = value });
+            Compare("", then, now, broken);
+        }
+
+        return [.. broken.Distinct().Where(change => !ChangedDefaults.Any(known => change.EndsWith(known, StringComparison.Ordinal)))];
+    }
 
     private static void Compare(string path, JsonNode? then, JsonNode? now, List<string> broken)
     {
