@@ -203,6 +203,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     [InlineData(ReleasedPrograms.Ninth)]
     [InlineData(ReleasedPrograms.Tenth)]
     [InlineData(ReleasedPrograms.Eleventh)]
+    [InlineData(ReleasedPrograms.Twelfth)]
     public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
     {
         const string Installed = "/etc/pico-agent/acme.yaml";
@@ -239,7 +240,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     public async Task Agent_OfTheLastRelease_IsUpgradedAndRolledBack_WithItsFileUnchanged()
     {
         const string Installed = "/etc/pico-agent/acme.yaml";
-        File.Copy((await ReleasedPrograms.GetAsync(ReleasedPrograms.Eleventh)).Programs!.Agent!, _root.File("/root/released"));
+        File.Copy((await ReleasedPrograms.GetAsync(ReleasedPrograms.Twelfth)).Programs!.Agent!, _root.File("/root/released"));
         WriteFile($"token: {_secret}");
         await RunAsync($"./released install acme.yaml; cp {Installed} first.yaml");
 

@@ -45,6 +45,7 @@ public sealed class MixedSessionTests
     [InlineData(ReleasedPrograms.Ninth)]
     [InlineData(ReleasedPrograms.Tenth)]
     [InlineData(ReleasedPrograms.Eleventh)]
+    [InlineData(ReleasedPrograms.Twelfth)]
     public async Task Connection_OfARelease_GoesOnWhileItsClusterIsUpgraded(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

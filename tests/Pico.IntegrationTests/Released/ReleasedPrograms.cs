@@ -41,10 +41,13 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the eleventh release, 0.10.0.</summary>
     public const string Eleventh = "2336ede";
 
+    /// <summary>The commit of the twelfth release, 0.11.0.</summary>
+    public const string Twelfth = "600ad58";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh];
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

@@ -19,6 +19,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Ninth)]
     [InlineData(ReleasedPrograms.Tenth)]
     [InlineData(ReleasedPrograms.Eleventh)]
+    [InlineData(ReleasedPrograms.Twelfth)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -54,6 +55,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Ninth)]
     [InlineData(ReleasedPrograms.Tenth)]
     [InlineData(ReleasedPrograms.Eleventh)]
+    [InlineData(ReleasedPrograms.Twelfth)]
     public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
