@@ -93,6 +93,8 @@ internal sealed partial class GeneralPath(
         var (endpointId, traffic) = (endpoint?.EndpointId ?? admission.Offline?.Id ?? "", endpoint?.Traffic ?? admission.Offline?.Traffic);
         observer.Metrics.RequestEnded(new RequestOutcome(endpointId, status, result.Error, startedAt, result.IsUpgraded, traffic, result.HeadAt));
         watch?.End(endpointId, status, result.Error, result.IsUpgraded);
+        if (GrpcStatus.IsUnfinishedCall(context))
+            await GrpcStatus.DelayResetAsync(context, time);
     }
 
     /// <summary>What tells the service that the client has left. Null for HTTP/2, whose clients cancel a request themselves.</summary>

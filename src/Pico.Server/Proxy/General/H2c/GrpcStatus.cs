@@ -17,6 +17,9 @@ internal static class GrpcStatus
     private const string MessageField = "grpc-message";
     private const string Unavailable = "14";
 
+    /// <summary>How long a call that has its status waits for the client to end its side. A load balancer has passed the status on by then.</summary>
+    private static readonly TimeSpan ResetDelay = TimeSpan.FromMilliseconds(250);
+
     /// <summary>True for gRPC's content types. False for gRPC-Web, whose status is part of the body.</summary>
     public static bool IsGrpc(ReadOnlySpan<char> contentType) =>
         contentType.StartsWith(MediaType, StringComparison.OrdinalIgnoreCase) && contentType[MediaType.Length..] is [] or ['+' or ';', ..];
@@ -48,6 +51,26 @@ internal static class GrpcStatus
         response.AppendTrailer(StatusField, Unavailable);
         response.AppendTrailer(MessageField, $"{ProxyErrors.Code(error)}: {cause}");
         return true;
+    }
+
+    /// <summary>True for a call whose client is still sending.</summary>
+    public static bool IsUnfinishedCall(HttpContext context) =>
+        IsCall(context.Request) && !context.Request.CheckTrailersAvailable() && !context.RequestAborted.IsCancellationRequested;
+
+    /// <summary>Ends the response at once, and then discards the rest of the request for at most <see cref="ResetDelay"/>. Never throws.</summary>
+    /// <remarks>
+    /// Kestrel resets a stream whose request outlasts its handler. If that reset arrives together with the status, HAProxy drops the status and cancels the call.
+    /// </remarks>
+    public static async Task DelayResetAsync(HttpContext context, TimeProvider time)
+    {
+        using var deadline = new CancellationTokenSource(ResetDelay, time);
+        await DiscardAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        async Task DiscardAsync()
+        {
+            await context.Response.CompleteAsync();
+            await context.Request.Body.CopyToAsync(Stream.Null, deadline.Token);
+        }
     }
 
     // gRPC percent-encodes a message's UTF-8, except for printable ASCII.
