@@ -92,6 +92,8 @@ internal static class ClusterFindings
     private static WorkloadClusterFinding ExplainWait(ClusterTerms waiting, ConfiguredIssuer issuer)
     {
         var message = "An issuer in auth.issuers has this name. Until that issuer is removed, only this resource's 'suspended' field applies.";
+        if (Array.Exists(waiting.Items, static item => item.IsPrivate))
+            message += " Its private items in spec.endpoints are offline until then.";
         if (!waiting.AcceptsAudience([issuer.Rules.Audience]))
             message += $" First set spec.audience to the issuer's audience, '{issuer.Rules.Audience}'.";
         if ((FindInSpec(waiting) ?? waiting.Keys?.Source.Sources.Select(FindInKeys).Single()) is { } fault)

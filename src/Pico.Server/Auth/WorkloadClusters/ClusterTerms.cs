@@ -11,10 +11,11 @@ internal sealed class ClusterTerms
 {
     /// <summary>Validates <paramref name="resource"/>.</summary>
     /// <param name="resource">The resource.</param>
+    /// <param name="exclusion">Why it is not in effect; null if it is.</param>
     /// <param name="keys">Its keys; null if they are not read.</param>
     /// <param name="port">What the upstream port asks of all resources.</param>
     /// <param name="time">The clock.</param>
-    public ClusterTerms(WorkloadClusterResource resource, ClusterKeySet? keys, ClusterPort port, TimeProvider time)
+    public ClusterTerms(WorkloadClusterResource resource, WorkloadClusterFinding? exclusion, ClusterKeySet? keys, ClusterPort port, TimeProvider time)
     {
         var spec = resource.Spec;
         var problems = FindGraveProblems(resource, port).ToList();
@@ -28,7 +29,10 @@ internal sealed class ClusterTerms
             Tokens = { Issuer = spec.Issuer, Audience = spec.Audience },
         };
         Resource = resource;
-        Items = [.. spec.Endpoints.Select(endpoint => new ClusterItem(this, endpoint, problems))];
+        Exclusion = exclusion;
+        // While the issuer of the same name is in effect, it keeps serving the IDs that will be public anyway.
+        var omitsPublicItems = exclusion == ClusterFindings.NameInUse && !spec.IsSuspended;
+        Items = [.. spec.Endpoints.Select(endpoint => new ClusterItem(this, endpoint, problems)).Where(item => item.IsPrivate || !omitsPublicItems)];
         Keys = keys;
         Problems = problems;
         Verifier = keys is null ? null : new TokenVerifier(Issuer.Tokens, keys.Source, time, Issuer) { MinClockSkew = port.ClockSkew };
@@ -40,7 +44,7 @@ internal sealed class ClusterTerms
     /// <summary>Its name and its valid rules.</summary>
     public IssuerOptions Issuer { get; }
 
-    /// <summary>The items of <c>spec.endpoints</c>, including invalid ones.</summary>
+    /// <summary>The items of <c>spec.endpoints</c> that reserve their IDs, including invalid ones.</summary>
     public ClusterItem[] Items { get; }
 
     /// <summary>Its keys; null if the spec has no valid source, or the server has no use for them.</summary>
@@ -56,7 +60,7 @@ internal sealed class ClusterTerms
     public bool IsClosed { get; }
 
     /// <summary>Why the resource is not in effect, whatever its spec says; null if it is.</summary>
-    public WorkloadClusterFinding? Exclusion { get; init; }
+    public WorkloadClusterFinding? Exclusion { get; }
 
     /// <summary>A text from the spec, fit for a message.</summary>
     public static string Show(string text) => PrintableText.Of(TokenVerifier.Cut(text));

@@ -193,7 +193,7 @@ internal sealed partial class WorkloadClusterBook : IAsyncDisposable
             return (known, known.Terms);
         // A resource that waits for its name admits nobody, but its status tells whether its keys will work.
         var needsKeys = exclusion is null || exclusion == ClusterFindings.NameInUse;
-        var terms = new ClusterTerms(resource, needsKeys ? KeysOf(resource, newUrls) : null, _port, _time) { Exclusion = exclusion };
+        var terms = new ClusterTerms(resource, exclusion, needsKeys ? KeysOf(resource, newUrls) : null, _port, _time);
         return (known ?? new(terms), terms);
     }
 

@@ -61,12 +61,18 @@ public sealed class ItemRulesTests : IAsyncDisposable
         Assert.Equal(isInvalid, _scene[name].Fault?.Message.Contains("has an invalid endpoint ID", StringComparison.Ordinal) ?? false);
     }
 
-    [Fact]
-    public async Task Resource_ThatWaitsForAnIssuersName_ClosesItsItems()
+    [Theory]
+    [InlineData(Web, false, true)]
+    [InlineData("{name: web, namespace: shop, public: true, port: 80}", false, true)]
+    [InlineData("{name: web, namespace: shop, public: true}", true, true)]
+    [InlineData("{name: web, namespace: shop, public: true}", false, null)]
+    public async Task Resource_ThatWaitsForAnIssuersName_ClosesItsItems_ButLeavesPublicOnesToTheIssuer(string item, bool isSuspended, bool? isClosed)
     {
-        await ApplyAsync("store-17", $"endpoints: [{Web}]", _scene.Issuer("store-17", _signer.Jwks));
+        await ApplyAsync("store-17", $"endpoints: [{item}]\nsuspended: {(isSuspended ? "true" : "false")}", _scene.Issuer("store-17", _signer.Jwks));
 
-        Assert.True(_scene.Gate.Clusters.FindItem("store-17-web")!.IsClosed);
+        Assert.Equal(isClosed, _scene.Gate.Clusters.FindItem("store-17-web")?.IsClosed);
+        var mentionsPrivateItems = _scene["store-17"].Waiting!.Message.Contains("private items in spec.endpoints are offline", StringComparison.Ordinal);
+        Assert.Equal(isClosed == true && !isSuspended, mentionsPrivateItems);
     }
 
     private async Task ApplyAsync(string name, string spec, params IssuerOptions[] issuers)
