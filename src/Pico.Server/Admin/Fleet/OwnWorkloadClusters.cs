@@ -101,7 +101,7 @@ internal sealed class OwnWorkloadClusters(
 
     // The caller holds _lock. An agent can arrive before the book announces its cluster.
     private WorkloadClusterHistory HistoryOf(WorkloadClusterSetup setup) =>
-        _histories.TryGetValue(setup.Name, out var history) ? history : _histories[setup.Name] = new(setup);
+        _histories.TryGetValue(setup.Name, out var history) ? history : _histories[setup.Name] = new(setup, changes, time);
 
     private void OnAdded(TunnelRecord tunnel)
     {
@@ -164,7 +164,7 @@ internal sealed class OwnWorkloadClusters(
             var refusal = new Refusal(time.GetUtcNow(), reason, refused.Address);
             var isNews = history.RecordRefusal(refusal);
             if (refused.Tunnel is { } tunnel)
-                isNews |= history.RecordRefusedRegistration(tunnel, refusal);
+                isNews |= history.RecordRefusedRegistration(tunnel, refused.Endpoints?.FirstOrDefault(), refusal);
             if (!isNews)
                 return;
         }

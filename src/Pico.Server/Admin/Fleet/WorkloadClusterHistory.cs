@@ -4,11 +4,11 @@ using Pico.Server.Upstreams;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>What this server remembers of one workload cluster. <see cref="OwnWorkloadClusters"/> uses it under its lock.</summary>
-internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup)
+internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup, FleetChanges changes, TimeProvider time)
 {
     // Each with the setup that admitted it, since the end of a deleted resource's tunnel says nothing about a new resource of that name.
     private readonly Dictionary<TunnelRecord, WorkloadClusterSetup> _tunnels = [];
-    private readonly Dictionary<TunnelRecord, Refusal> _refusedRegistrations = []; // the first of each tunnel
+    private readonly Dictionary<TunnelRecord, RegistrationRefusal> _refusedRegistrations = [];
     private WorkloadClusterReport _known = new(setup);
     private DateTimeOffset _refusalRepeatedAt;
     private DateTimeOffset? _lastConnectedAt;
@@ -42,19 +42,31 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup)
     public void Remove(TunnelRecord tunnel)
     {
         _tunnels.Remove(tunnel);
-        _refusedRegistrations.Remove(tunnel);
+        ForgetRefusal(tunnel);
     }
 
-    /// <summary>Records that a tunnel was refused an endpoint. Returns true if that is its first refusal.</summary>
-    public bool RecordRefusedRegistration(TunnelRecord tunnel, Refusal refusal) =>
-        _tunnels.ContainsKey(tunnel) && tunnel.IsInUse && _refusedRegistrations.TryAdd(tunnel, refusal);
+    /// <summary>Records that a tunnel was refused an endpoint. Returns true if that now explains why the tunnel serves nothing.</summary>
+    public bool RecordRefusedRegistration(TunnelRecord tunnel, string? endpointId, Refusal refusal)
+    {
+        if (!_tunnels.ContainsKey(tunnel) || !tunnel.IsInUse || !tunnel.Upstreams.IsEmpty)
+            return false;
+        if (_refusedRegistrations.GetValueOrDefault(tunnel) is { Current: not null } known)
+        {
+            known.RecordRetry(endpointId);
+            return false;
+        }
+
+        ForgetRefusal(tunnel);
+        _refusedRegistrations[tunnel] = new(endpointId, refusal, time, changes.Raise);
+        return true;
+    }
 
     /// <summary>Records that a tunnel has an endpoint, which settles its earlier refusal. One that still holds will recur.</summary>
     public void RecordRegistration(TunnelRecord tunnel, string endpointId)
     {
         // An upstream that is being revoked stays in the routes a moment longer than in its tunnel.
         if (_refusedRegistrations.ContainsKey(tunnel) && tunnel.Upstreams.Any(entry => entry.Value.EndpointId == endpointId))
-            _refusedRegistrations.Remove(tunnel);
+            ForgetRefusal(tunnel);
     }
 
     /// <summary>Records that a tunnel has ended or become unresponsive. One that does both has the same time twice, and counts once.</summary>
@@ -134,7 +146,13 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup)
         return new(merged, health);
     }
 
-    private Refusal? RefusalOf(TunnelRecord tunnel) => _refusedRegistrations.GetValueOrDefault(tunnel);
+    private Refusal? RefusalOf(TunnelRecord tunnel) => _refusedRegistrations.GetValueOrDefault(tunnel)?.Current;
+
+    private void ForgetRefusal(TunnelRecord tunnel)
+    {
+        if (_refusedRegistrations.Remove(tunnel, out var refusal))
+            refusal.Dispose();
+    }
 
     private static DateTimeOffset? ResponsiveSince(TunnelRecord tunnel) => tunnel.LongSilence.RecoveredAt ?? tunnel.ConnectedAt;
 

@@ -124,6 +124,42 @@ public sealed class ClusterEndpointsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Refusal_BesideAServedEndpoint_DoesNotExplainItsWithdrawal_UnlessItRecurs()
+    {
+        _scene.Apply("edge");
+        var agent = await _scene.ConnectAsync("edge", "edge-web");
+        Assert.NotNull(await agent.RegisterAsync("mistyped"));
+
+        await agent.Tunnel.DeregisterAsync(1, TestContext.Current.CancellationToken);
+
+        Assert.Null((await _scene.StatusAsync("edge", status => status.EndpointCount == 0)).Warning);
+        Assert.NotNull(await agent.RegisterAsync("mistyped"));
+        await _scene.StatusAsync("edge", status => status.Warning is not null);
+    }
+
+    [Fact]
+    public async Task Refusal_ThatIsNotRetried_Expires()
+    {
+        var time = new HeldTimers(typeof(RegistrationRefusal));
+        await using var scene = new ClusterScene(time: time);
+        await scene.AddServersAsync(1);
+        scene.Apply("edge");
+        var agent = await scene.ConnectAsync("edge");
+        for (var retry = 0; retry < 4; retry++)
+        {
+            var armed = time.Clock.WhenNextTimerAsync(typeof(RegistrationRefusal));
+            Assert.NotNull(await agent.RegisterAsync("mistyped"));
+            await armed;
+            time.Clock.Advance(TimeSpan.FromSeconds(45));
+            Assert.NotNull((await scene.StatusAsync("edge", _ => true)).Warning);
+        }
+
+        time.Clock.Advance(TimeSpan.FromSeconds(45));
+
+        await scene.StatusAsync("edge", status => status.Warning is null);
+    }
+
+    [Fact]
     public async Task Cluster_WhoseRulesAreNarrowedToNothingThatItServes_HasAWarning()
     {
         _scene.Apply("edge", ids: "catalog");

@@ -13,7 +13,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tests.Cli.Status;
 
 /// <summary>Real servers with PicoWorkloadClusters. Agents connect to the last server, and the first is asked.</summary>
-internal sealed class ClusterScene(Action<ServerOptions>? configure = null) : IAsyncDisposable
+internal sealed class ClusterScene(Action<ServerOptions>? configure = null, TimeProvider? time = null) : IAsyncDisposable
 {
     private readonly List<TestServer> _servers = [];
     private readonly List<TestAgent> _agents = [];
@@ -43,7 +43,7 @@ internal sealed class ClusterScene(Action<ServerOptions>? configure = null) : IA
     {
         for (var i = 0; i < count; i++)
         {
-            _servers.Add(await TestServer.StartAsync(Configure));
+            _servers.Add(await TestServer.StartAsync(Configure, time: time));
             await TestCluster.WaitUntilJoinedAsync(_servers);
         }
     }
