@@ -26,6 +26,33 @@ public sealed class WebServerMistakesTests(SharedServer shared) : IDisposable
         Assert.Contains("https://", check, StringComparison.Ordinal);
     }
 
+    [Theory(Timeout = 180_000)]
+    [InlineData(421)]
+    [InlineData(403)]
+    public async Task Service_WithoutTls_ThatAcceptsOnlyItsOwnHost_GetsTheAdviceThatWorks(int status)
+    {
+        await using var nginx = await NginxService.StartAsync($"if ($http_host != 127.0.0.1:$server_port) {{ return {status}; }} return 200 site;");
+        var server = await shared.StartedAsync();
+        var address = $"http://127.0.0.1:{nginx.Port}";
+        await using var agent = await AgentProcess.StartAsync(server.Upstream, $"own-{status}/{address},local-{status}/{address}?host=local");
+
+        var check = await CheckAsync(server, $"own-{status}");
+
+        Assert.Matches($@"\? +service +GET / returned {status} .*'{server.Proxy.Authority}'.*\n.*\?host=local", check);
+        Assert.DoesNotContain("server-name", check, StringComparison.Ordinal);
+        Assert.Matches(@"ok +service +GET / returned 200 after [\d.,]+ ms\n", await CheckAsync(server, $"local-{status}"));
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Check_WithoutAPublicName_SaysWhichHostItHasSent()
+    {
+        await using var nginx = await NginxService.StartAsync("return 200 site;");
+        var server = await shared.StartedAsync();
+        await using var agent = await AgentProcess.StartAsync(server.Upstream, $"any-host/127.0.0.1:{nginx.Port}");
+
+        Assert.Matches($"ok +service .*Host header '{server.Proxy.Authority}'", await CheckAsync(server, "any-host"));
+    }
+
     [Fact(Timeout = 180_000)]
     public async Task Nginx_ThatRejectsOtherNames_IsReachedWithTheSettingThatTheLogNames()
     {

@@ -11,7 +11,7 @@ namespace Pico.Cli.Status.Checking;
 /// The last step. (1) A request for an invalid endpoint confirms that this is a Pico proxy port. (2) The response to a real request shows where on
 /// the path it failed.
 /// </summary>
-internal sealed class RealRequest(StatusCheckSettings settings, string token, TimeProvider time)
+internal sealed class RealRequest(StatusCheckSettings settings, string token, ServiceResponse judge, TimeProvider time)
 {
     private const int MaxProblem = 64 * 1024;
     private const string Service = ServiceStep.Name;
@@ -67,7 +67,7 @@ internal sealed class RealRequest(StatusCheckSettings settings, string token, Ti
             if (CodeOf(response) is { Length: > 0 } code)
                 return Explain(
                     code, $"GET {settings.Path} returned {(int)response.StatusCode} {code}", Detail(await response.Content.ReadAsStringAsync(deadline.Token)));
-            return ServiceResponse.Judge(address, response, $"GET {settings.Path} returned {(int)response.StatusCode} after {took} ms");
+            return judge.Judge(address, response, $"GET {settings.Path} returned {(int)response.StatusCode} after {took} ms");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -39,7 +39,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
         if (token.Length == 0 && _endpoint.NeedsToken == true)
             return JudgeUntried(Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client token", AdviseToken()));
 
-        var request = new RealRequest(settings, token, time);
+        var request = new RealRequest(settings, token, new ServiceResponse(_endpoint), time);
         var connection = new RealConnection(settings, token, _endpoint.TakesDestinations, time);
         var finding = _endpoint.Protocol == "tcp" ? await connection.OpenAsync(request: null, cancellationToken)
             : NeedsForward(token) ? await connection.OpenAsync(request, cancellationToken)

@@ -37,6 +37,7 @@ internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable rout
             Warnings = cluster?.WarningsOf(view.Id).Select(CustomerWarning.Of).ToList(),
             TakesDestinations = endpoint is null ? null : TakesDestinations(endpoint),
             NeedsToken = endpoint is null ? null : NeedsToken(endpoint),
+            IsServicePlain = endpoint?.IsPlain,
         };
     }
 

@@ -63,6 +63,9 @@ public sealed record EndpointStatus
     /// <summary>True if a client of the proxy port needs a token for it. Null while it is offline, and in a list of endpoints.</summary>
     public bool? NeedsToken { get; init; }
 
+    /// <summary>True if all of its agents say that they reach the service without TLS. Null while it is offline, and in a list of endpoints.</summary>
+    public bool? IsServicePlain { get; init; }
+
     /// <summary>The customer whose record has it; null if none has, and without <c>scope=cluster</c>.</summary>
     public string? Customer { get; init; }
 
