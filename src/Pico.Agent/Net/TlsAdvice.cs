@@ -27,11 +27,26 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
     private const int SchannelAlert = unchecked((int)0x80090326);
     private const int SchannelNoCommonCipher = unchecked((int)0x80090331);
 
+    private const string AllowWeakKeys = "'CipherString = DEFAULT:@SECLEVEL=0'";
+    private const string AllowOldVersions = $"'MinProtocol = TLSv1' and {AllowWeakKeys}";
+
+    /// <summary>OpenSSL's errors for old devices that no choice of cipher suites mends.</summary>
+    private static readonly (string Error, string Cause, string Setting)[] Outdated =
+    [
+        ("unsafe legacy renegotiation", "it lacks secure renegotiation (RFC 5746)", "'Options = UnsafeLegacyServerConnect'"),
+        ("dh key too small", "its Diffie-Hellman key is too short", AllowWeakKeys),
+        ("wrong signature type", "it signs the handshake with SHA-1", AllowWeakKeys),
+        ("legacy sigalg", "it supports only TLS 1.0 or 1.1", AllowOldVersions),
+        ("unsupported protocol", "it supports only TLS 1.0 or 1.1", AllowOldVersions),
+        ("alert protocol version", "it may support only TLS 1.0 or 1.1", AllowOldVersions),
+    ];
+
     public static TlsAdvice Service { get; } =
         new("add ?ca=FILE, or ?insecure=true for testing", "add ?server-name=NAME", "http://")
         {
             Ciphers = OperatingSystem.IsWindows() ? WindowsCiphers : "add ?ciphers=legacy",
             Client = "add ?client-certificate=FILE&client-key=FILE",
+            Bypass = "use tcp://, so that clients do the TLS handshake themselves, or ",
         };
 
     public static TlsAdvice Server { get; } = new(
@@ -54,6 +69,9 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
     public string Ciphers { get; init; } = OperatingSystem.IsWindows()
         ? WindowsCiphers
         : "allow them with CipherString=DEFAULT in OpenSSL's configuration (OPENSSL_CONF)";
+
+    /// <summary>The beginning of the remedy for outdated TLS, if the agent can leave the handshake to others.</summary>
+    public string Bypass { get; init; } = "";
 
     /// <summary>How a client certificate is given.</summary>
     public string Client { get; init; } = "add --server-tls.certificate-file FILE and --server-tls.key-file FILE";
@@ -79,6 +97,9 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
                 ? "it rejected the handshake: it may require a client certificate or a different server name, or it may not support any AES cipher suite"
                 : $"it rejected the handshake. It may require a client certificate. Or it may support only older cipher suites: {Ciphers}");
         }
+
+        if (Array.Find(Outdated, outdated => Says(outdated.Error)) is { Cause: { } weakness, Setting: var setting })
+            return new(TlsFault.Handshake, $"{weakness}, which OpenSSL refuses: {Bypass}set {setting} in OpenSSL's configuration (OPENSSL_CONF)");
 
         // nginx sends the first alert for a name that it does not serve, and Caddy the second.
         if (Says("unrecognized name"))

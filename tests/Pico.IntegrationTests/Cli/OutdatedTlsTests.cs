@@ -1,0 +1,58 @@
+using System.Text.RegularExpressions;
+using Pico.IntegrationTests.Fixtures;
+
+namespace Pico.IntegrationTests.Cli;
+
+/// <summary>An old device's TLS is refused by OpenSSL, and the agent names the setting that admits it.</summary>
+public sealed class OutdatedTlsTests(SharedServer shared) : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory(Timeout = 180_000)]
+    [InlineData("tls10", "only TLS 1.0 or 1.1")]
+    [InlineData("dh1024", "Diffie-Hellman key is too short")]
+    public async Task Device_WithOutdatedTls_IsReachedWithTheAdvisedSettings(string id, string cause)
+    {
+        var (port, key, certificate) = (Ports.Free(), _folder.File("key"), _folder.File("certificate"));
+        // OpenSSL chooses a Diffie-Hellman key as strong as the certificate's.
+        var size = id == "dh1024" ? "rsa:1024" : "rsa:2048";
+        (await Command.RunAsync(Tool.OpenSsl, ["req", "-x509", "-newkey", size, "-nodes", "-subj", "/CN=device", "-keyout", key, "-out", certificate])).Succeeded();
+        string[] tls = id == "dh1024" ? ["-tls1_2", "-cipher", "DHE-RSA-AES128-GCM-SHA256:@SECLEVEL=0"] : ["-tls1", "-cipher", "DEFAULT:@SECLEVEL=0"];
+        await using var device = BackgroundProcess.Start(
+            Tool.OpenSsl.Require(), ["s_server", "-accept", $"127.0.0.1:{port}", "-www", "-cert", certificate, "-key", key, .. tls]);
+        await device.WaitUntilAsync("openssl listens", () => TcpProbe.Listens(port));
+
+        await using var refused = await LaunchAsync(id, port, settings: []);
+        await refused.Process.WaitForLogAsync($"{cause}, which OpenSSL refuses: use tcp://");
+
+        var advice = refused.Process.Log.Split('\n').First(line => line.Contains(cause, StringComparison.Ordinal));
+        await using var admitted = await LaunchAsync(id, port, [.. Regex.Matches(advice, @"'(\w+ = [^']+)'").Select(match => match.Groups[1].Value)]);
+        await admitted.Process.WaitForLogAsync("is healthy");
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Device_WithoutSecureRenegotiation_IsNamed()
+    {
+        // A ServerHello of TLS 1.2 with TLS_RSA_WITH_AES_128_CBC_SHA, and without any extension.
+        byte[] hello = [0x16, 3, 3, 0, 42, 2, 0, 0, 38, 3, 3, .. new byte[32], 0, 0, 0x2F, 0];
+        await using var device = RawService.Start(async connection =>
+        {
+            await connection.SendAsync(hello);
+            await connection.ReadToEndAsync();
+        });
+
+        await using var agent = await LaunchAsync("rfc5746", device.Port, settings: []);
+
+        await agent.Process.WaitForLogAsync("it lacks secure renegotiation (RFC 5746), which OpenSSL refuses: use tcp://");
+    }
+
+    private async Task<AgentProcess> LaunchAsync(string id, int port, string[] settings)
+    {
+        var file = _folder.Write($"{settings.Length}.cnf", $"openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\n{string.Join('\n', settings)}\n");
+        var surroundings = Surroundings.Here with { Environment = new Dictionary<string, string> { ["OPENSSL_CONF"] = file } };
+        var address = $"https://127.0.0.1:{port}?insecure=true&ciphers=legacy&health=/&health-timeout=1m&health-interval=1m";
+        return AgentProcess.Launch((await shared.StartedAsync()).Upstream, $"{id}/{address}", surroundings);
+    }
+}
