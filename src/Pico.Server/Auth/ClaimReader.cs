@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Pico.Options;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Auth;
 
@@ -97,7 +98,7 @@ internal static class ClaimReader
         if (IsContainer(folded))
             return NarrowByContainer(reading, claim, isExact: isLast && claim.Name == TokenClaims.Pico, isPiko);
         if (FindJoined(folded) is { } meant)
-            return Narrow(reading, meant, Quote(claim.Name), claim.Value, isPiko, PatternsOf);
+            return Narrow(reading, meant, Quote(claim.Name), claim.Value, isPiko, IdsOf);
         var found = WrappedClaim.FindAll(claim);
         if (LooksLikeOurs(claim.Name) && found.TrueForAll(wrapped => wrapped.Meant is null))
             return Warn(reading, Unknown(Quote(claim.Name)));
@@ -106,7 +107,7 @@ internal static class ClaimReader
 
     private static ClaimReading NarrowByWrapped(ClaimReading reading, WrappedClaim claim) => claim.Meant is null
         ? Warn(reading, Unknown(Quote(claim.Path)))
-        : Narrow(reading, claim.Meant, Quote(claim.Path), claim.Value, isPiko: false, WrappedClaim.ReadEndpoints);
+        : Narrow(reading, claim.Meant, Quote(claim.Path), claim.Value, isPiko: false, WrappedClaim.ReadIds);
 
     // True for names that seem meant for Pico, such as pico_endpoint_ids, or https://example.com/pico from an issuer that puts its own claims under a URL.
     private static bool LooksLikeOurs(string name) =>
@@ -126,7 +127,7 @@ internal static class ClaimReader
                 continue;
             var isRepeated = container.Name == TokenClaims.Pico && claim.Name == meant;
             var written = $"{(isRepeated ? "an earlier " : "")}{Quote(claim.Name)} in {Quote(container.Name)}";
-            reading = meant is null ? Warn(reading, Unknown(written)) : Narrow(reading, meant, written, claim.Value, isPiko, PatternsOf);
+            reading = meant is null ? Warn(reading, Unknown(written)) : Narrow(reading, meant, written, claim.Value, isPiko, IdsOf);
         }
 
         return reading;
@@ -135,19 +136,21 @@ internal static class ClaimReader
     // Null, a limit of 0 and a cutOff of false restrict nothing, since serializers write them for unset members.
     // Nor does an empty list in the claims of Piko, another tunnel, where it permits every endpoint.
     private static ClaimReading Narrow(
-        ClaimReading reading, string meant, string written, JsonElement value, bool isPiko, Func<JsonElement, EndpointPatterns?> readEndpoints)
+        ClaimReading reading, string meant, string written, JsonElement value, bool isPiko, Func<JsonElement, string[]?> readIds)
     {
         var isUnset = value.ValueKind == JsonValueKind.Null || (isPiko && value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0);
         var narrowed = isUnset ? reading : meant switch
         {
-            TokenClaims.Endpoints => readEndpoints(value) is { } patterns ? reading with { Endpoints = reading.Endpoints.NarrowedBy(patterns) } : null,
+            TokenClaims.Endpoints =>
+                EndpointPatterns.ParseOrNull(readIds(value)) is { } patterns ? reading with { Endpoints = reading.Endpoints.NarrowedBy(patterns) } : null,
             TokenClaims.MaxStreams => LimitOf(value) is { } limit ? reading with { MaxStreams = Least(reading.MaxStreams, limit) } : null,
             TokenClaims.RateLimit => LimitOf(value) is { } limit ? reading with { RateLimit = Least(reading.RateLimit, limit) } : null,
             _ => SwitchOf(value) is { } isOn ? reading with { CutsOff = reading.CutsOff || isOn } : null,
         };
         var (result, effect) = (narrowed, meant) switch
         {
-            (null, TokenClaims.Endpoints) => (reading with { Endpoints = EndpointPatterns.None }, "is invalid, so the token permits no endpoints"),
+            (null, TokenClaims.Endpoints) =>
+                (reading with { Endpoints = EndpointPatterns.None }, $"is invalid, so the token permits no endpoints{NameInvalidId(readIds(value))}"),
             (null, _) => (reading, "is invalid, so it restricts nothing"),
             (_, TokenClaims.Endpoints) => (narrowed, "is a nonstandard spelling, so it can only restrict access and cannot grant access to private endpoints"),
             _ => (narrowed, "is a nonstandard spelling"),
@@ -235,11 +238,11 @@ internal static class ClaimReader
             ? [.. list.EnumerateArray().Select(item => item.GetString()!)]
             : null;
 
-    private static EndpointPatterns? PatternsOf(JsonElement value)
-    {
-        var texts = value.ValueKind == JsonValueKind.String ? [value.GetString()!] : TextsOf(value);
-        return texts is not null && EndpointPatterns.TryParse(texts, out var patterns, out _) ? patterns : null;
-    }
+    private static string[]? IdsOf(JsonElement value) => value.ValueKind == JsonValueKind.String ? [value.GetString()!] : TextsOf(value);
+
+    private static string NameInvalidId(string[]? ids) => ids?.FirstOrDefault(static id => EndpointPatterns.ParseOrNull([id]) is null) is { } invalid
+        ? $" ({Quote(invalid)} is no endpoint ID, which must be {EndpointId.Rule})"
+        : "";
 
     private static string? TextOf(JsonElement value) => value.ValueKind is JsonValueKind.String or JsonValueKind.Number ? value.ToString() : null;
 

@@ -57,6 +57,9 @@ internal sealed class EndpointPatterns
         return true;
     }
 
+    /// <summary>Reads <paramref name="values"/>; null if they are null or invalid.</summary>
+    public static EndpointPatterns? ParseOrNull(string[]? values) => values is not null && TryParse(values, out var patterns, out _) ? patterns : null;
+
     /// <summary>True if <paramref name="endpointId"/>, in either case, is among them. Allocates nothing.</summary>
     public bool Permit(ReadOnlySpan<char> endpointId)
     {

@@ -25,17 +25,16 @@ internal sealed record WrappedClaim(string Path, string? Meant, JsonElement Valu
     }
 
     /// <summary>
-    /// Reads a list of endpoints; null if it is invalid. Some issuers support only strings, so a string may hold a JSON array, or IDs separated by
+    /// Reads a list of IDs; null if it is no list. Some issuers support only strings, so a string may hold a JSON array, or IDs separated by
     /// commas or spaces.
     /// </summary>
-    public static EndpointPatterns? ReadEndpoints(JsonElement value)
+    public static string[]? ReadIds(JsonElement value)
     {
         var list = ParseIfJson(value);
         JsonElement[] items = list.ValueKind == JsonValueKind.Array ? [.. list.EnumerateArray()] : [list];
         if (Array.Exists(items, item => item.ValueKind != JsonValueKind.String))
             return null;
-        string[] ids = [.. items.SelectMany(item => item.GetString()!.Split(Separators, StringSplitOptions.RemoveEmptyEntries))];
-        return EndpointPatterns.TryParse(ids, out var patterns, out _) ? patterns : null;
+        return [.. items.SelectMany(item => item.GetString()!.Split(Separators, StringSplitOptions.RemoveEmptyEntries))];
     }
 
     private static void VisitMember(string parent, JsonProperty member, int depth, List<WrappedClaim> found)
@@ -93,7 +92,7 @@ internal sealed record WrappedClaim(string Path, string? Meant, JsonElement Valu
     {
         var name = string.Concat(suffix.Where(char.IsLetterOrDigit)).ToLowerInvariant();
         // An application's "Pico endpoint" can also be the URL of the servers.
-        if (name == "endpoint" && ReadEndpoints(value) is null)
+        if (name == "endpoint" && EndpointPatterns.ParseOrNull(ReadIds(value)) is null)
             return null;
         return TokenClaims.Find(name);
     }

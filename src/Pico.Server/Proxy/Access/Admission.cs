@@ -20,6 +20,16 @@ namespace Pico.Server.Proxy.Access;
 /// </summary>
 internal static class Admission
 {
+    /// <summary>Piko's header for the endpoint ID. It only explains a refusal: gateways do not clear it, so routing by it would bypass their rules.</summary>
+    public const string PikoHeader = "x-piko-endpoint";
+
+    /// <summary>True if a request that Host has routed may have got <paramref name="verdict"/> because it meant another endpoint.</summary>
+    public static bool MayBeMisrouted(in AdmissionVerdict verdict) => verdict is
+    {
+        Problem: ProblemCase.Usual,
+        Error: ProxyError.MissingEndpoint or ProxyError.InvalidEndpoint or ProxyError.NoAvailableUpstreams or ProxyError.EndpointNotPermitted,
+    };
+
     /// <summary>True if the caller must verify the client's token before it calls <see cref="Decide"/>.</summary>
     public static bool NeedsToken(in AdmissionFacts facts)
     {

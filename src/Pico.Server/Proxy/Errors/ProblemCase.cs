@@ -41,4 +41,7 @@ internal enum ProblemCase : byte
 
     /// <summary>An HTTP/2 service does not accept WebSockets over HTTP/2.</summary>
     NoHttp2WebSockets,
+
+    /// <summary>The request names its endpoint in the header of Piko, another tunnel.</summary>
+    PikoHeader,
 }

@@ -78,7 +78,7 @@ internal static class ProblemRemedies
             "Call the service directly. If it needs more time, set [`response-timeout`](endpoints.md#timeouts)."),
         ProxyError.LoopDetected => (
             "The service routes back to Pico. The request passed through the same endpoint four times, or through sixteen endpoints in total.",
-            "Correct the endpoint's address. If the service is a proxy, it must not forward to its own public hostname."),
+            "Correct the endpoint's address. If the service is a proxy, it must not forward to its own public hostname, and must remove `x-pico-endpoint`."),
         ProxyError.RateLimited => (
             "The request exceeds a [per-client or rate limit](sizing.md#limits), `pico.rateLimit` in the agents' tokens, or a [limit in the job's "
             + "token](door.md#set-rate-and-connection-limits).",

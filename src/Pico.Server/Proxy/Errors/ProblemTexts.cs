@@ -1,4 +1,5 @@
 using Pico.Server.Errors;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.Errors;
@@ -44,6 +45,9 @@ internal static class ProblemTexts
             "The agent could not be reached",
             "The connection to the agent, or to the server that holds its tunnel, is down. The service may be healthy. "
             + "Run 'pico status', and check that the servers reach each other's gossip port over TCP."),
+        ProblemCase.PikoHeader => (
+            Title(error),
+            $"Pico ignores the request's {Admission.PikoHeader} header, and has routed it by Host. Send x-pico-endpoint instead. {Detail(error)}"),
         _ => (Title(error), Detail(error)),
     };
 
@@ -117,7 +121,8 @@ internal static class ProblemTexts
             + "responsive and reachable from its agent, or increase the endpoint's response-timeout.",
         ProxyError.LoopDetected =>
             "The service repeatedly sent the request back to its own endpoint. Check the address that the agent forwards to: it must point to the service, "
-            + "not to Pico's proxy port or anything that routes there.",
+            + "not to Pico's proxy port or anything that routes there. A service that passes a request on to another endpoint must remove the "
+            + "x-pico-endpoint header, which takes precedence over Host.",
         ProxyError.RateLimited =>
             "A rate or concurrency limit was exceeded for the client, its token or the endpoint. "
             + "Wait as long as the Retry-After header specifies, then retry.",

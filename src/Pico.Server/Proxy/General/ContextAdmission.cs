@@ -84,7 +84,8 @@ internal readonly record struct ContextAdmission(
             DoorRequest.HideLogin(headers);
         }
 
-        var routingError = endpoints.Find(headers, pass?.EndpointId ?? port?.EndpointId, out var name, out var endpoint);
+        var boundId = pass?.EndpointId ?? port?.EndpointId;
+        var routingError = endpoints.Find(headers, boundId, out var name, out var endpoint);
         var policy = endpoint?.Policy ?? EndpointPolicy.None;
         var hops = endpoint is null ? default : RequestPassage.CountHops(headers, endpoint.EndpointId);
         var facts = access.FactsOf(port, name.Span, endpoint, policy, hops.IsLoop ? ProxyError.LoopDetected : routingError);
@@ -109,7 +110,7 @@ internal readonly record struct ContextAdmission(
         {
             Offline = verdict.Offline,
             Pass = pass,
-            Problem = verdict.Problem,
+            Problem = boundId is null && Admission.MayBeMisrouted(verdict) && HasOnlyPikoHeader(headers) ? ProblemCase.PikoHeader : verdict.Problem,
             Note = verdict.Error == ProxyError.None ? default : access.Explain(facts, verdict),
         });
     }
@@ -139,6 +140,9 @@ internal readonly record struct ContextAdmission(
             return new(ProxyError.ClientGone, EndpointPolicy.None);
         }
     }
+
+    private static bool HasOnlyPikoHeader(IHeaderDictionary headers) =>
+        headers.ContainsKey(Admission.PikoHeader) && !headers.ContainsKey(EndpointResolver.HeaderName);
 
     private static bool IsPreflight(HttpContext context) =>
         context.Request is { Method: "OPTIONS", Headers: { Origin.Count: > 0, AccessControlRequestMethod.Count: > 0, Upgrade.Count: 0 } }

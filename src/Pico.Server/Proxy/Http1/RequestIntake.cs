@@ -285,6 +285,9 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
         if (error != ProxyError.None)
         {
             (Problem, note) = (verdict.Problem, watch.IsWanted ? access.Explain(facts, verdict) : default);
+            var isRoutedByHost = client.EndpointId is null && !Request.Has(head, EndpointResolver.HeaderName);
+            if (isRoutedByHost && Admission.MayBeMisrouted(verdict) && Request.Has(head, Admission.PikoHeader))
+                Problem = ProblemCase.PikoHeader;
             return Refuse(error);
         }
 

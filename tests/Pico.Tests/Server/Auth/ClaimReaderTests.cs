@@ -20,6 +20,8 @@ public sealed class ClaimReaderTests
     [InlineData("{'pico': {'endpoints': ['shop']}, 'pico.endpoints': ['*']}", "shop", "can only restrict")]
     [InlineData("{'Pico': {'Endpoints': []}}", "no endpoint", "'Endpoints'")]
     [InlineData("{'pico.endpoints': 'shop,bank'}", "no endpoint", "is invalid, so the token permits no endpoint")]
+    [InlineData("{'piko': {'endpoints': ['shop', 'my_app']}}", "no endpoint", "'my_app' is no endpoint ID")]
+    [InlineData("{'ext': {'pico': {'endpoints': 'shop, my_app'}}}", "no endpoint", "'my_app' is no endpoint ID")]
     [InlineData("{'pico': {'Endpoints': ['shop', 7]}}", "no endpoint", "is invalid")]
     [InlineData("{'piko': {'endpoints': []}}", Every, "'piko'")]
     [InlineData("{'Pico': {'Endpoints': null}}", Every, "'Endpoints'")]

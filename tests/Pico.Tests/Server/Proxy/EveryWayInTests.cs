@@ -156,6 +156,30 @@ public sealed class EveryWayInTests
         Assert.Contains("proxy.max-response-head-size", await large.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
     }
 
+    [Theory(Timeout = 120_000)]
+    [InlineData("nobody.test", "x-piko-endpoint: orders", "no_available_upstreams", "x-piko-endpoint")]
+    [InlineData("localhost", "X-Piko-Endpoint: orders", "missing_endpoint", "x-piko-endpoint")]
+    [InlineData("nobody.test", "x-piko-endpoint: orders\nx-pico-endpoint: nobody", "no_available_upstreams", "\"detail\":\"No agent")]
+    [InlineData("nobody.test", "x-other: orders", "no_available_upstreams", "\"detail\":\"No agent")]
+    [InlineData("orders.test", "CDN-Loop: pico;endpoint=orders, pico;endpoint=orders, pico;endpoint=orders, pico;endpoint=orders", "loop", "x-pico-endpoint")]
+    public async Task Refusal_OnBothPaths_NamesTheHeaderThatMayHaveCausedIt(string host, string fields, string code, string detail)
+    {
+        await using var ways = await StartAsync(hasAuth: false);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        http.DefaultRequestHeaders.Host = host;
+        foreach (var field in fields.Split('\n').Select(line => line.Split(": ")))
+            http.DefaultRequestHeaders.Add(field[0], field[1]);
+
+        foreach (var version in (Version[])[HttpVersion.Version11, HttpVersion.Version20])
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{ways.Proxy}/") { Version = version, VersionPolicy = http.DefaultVersionPolicy };
+            using var response = await http.SendAsync(request, Stop);
+
+            Assert.StartsWith(code, response.Headers.GetValues("x-pico-error").Single(), StringComparison.Ordinal);
+            Assert.Contains(detail, await response.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+        }
+    }
+
     private static string Bearer(string token) => $"Authorization: Bearer {token}\r\n";
 
     /// <summary>A request without its token and its empty line. The properties say where its outcome differs.</summary>
