@@ -1,9 +1,10 @@
+using Microsoft.Extensions.Logging;
 using Pico.Agent.Forwarding;
 
 namespace Pico.Agent.Endpoints;
 
 /// <summary>One endpoint that is served now: what was asked for, how to reach it, and whether it is well.</summary>
-internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider time)
+internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider time, ILogger? logger = null)
 {
     // Written by the health monitor's loop alone.
     private volatile bool _isHealthy = wasHealthy || spec.Health is null;
@@ -11,7 +12,7 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
 
     public EndpointSpec Spec { get; } = spec;
 
-    public ServiceConnector Connector { get; } = new(spec, time);
+    public ServiceConnector Connector { get; } = new(spec, time, logger);
 
     /// <summary>What its streams run under.</summary>
     public Lease Lease { get; init; } = new(spec);

@@ -106,7 +106,8 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
         SetTimer();
     }
 
-    private Endpoint Create(EndpointSpec spec, bool wasHealthy, Lease lease) => new(spec, wasHealthy, time) { Lease = lease, Outage = new(time, SignalChange) };
+    private Endpoint Create(EndpointSpec spec, bool wasHealthy, Lease lease) =>
+        new(spec, wasHealthy, time, logger) { Lease = lease, Outage = new(time, SignalChange) };
 
     private TimeSpan? LeftOfUntil => _expiries.NextUntil - time.GetUtcNow();
 

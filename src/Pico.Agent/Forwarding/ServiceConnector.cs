@@ -1,5 +1,6 @@
-using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Options;
@@ -9,13 +10,13 @@ using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Forwarding;
 
-/// <summary>Connects to one service. Its name is resolved again after a short while; the address that answered last is tried first.</summary>
-internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
+/// <summary>Connects to one service. Its name is resolved again after a short while, and <see cref="AddressPreference"/> chooses among its addresses.</summary>
+internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time, ILogger? logger = null)
 {
     private static readonly TimeSpan CacheLifetime = TimeSpan.FromSeconds(5);
 
     private readonly ResolvedName _name = new(spec.Host, CacheLifetime, time);
-    private volatile IPAddress? _lastGood; // a lost update costs one vain try
+    private readonly AddressPreference _preference = new(time, logger ?? NullLogger.Instance);
 
     /// <summary>Resolves the service's name if no address is known. Throws like <see cref="ResolvedName.GetAsync"/>.</summary>
     /// <param name="deadline">The caller's timer. It is extended for the look-up, and then restarted.</param>
@@ -50,15 +51,15 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
     /// <summary>Throws if the service's port takes no connection. The service does not notice the try (<see cref="SilentProbe"/>).</summary>
     public async Task ProbeAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (await TryProbeLastLoopbackAsync(cancellationToken))
+        if (await TryProbeUsualLoopbackAsync(cancellationToken))
             return;
         using var socket = await ConnectAsync(timeout, SilentProbe.Prepare, cancellationToken);
     }
 
     /// <summary>An idle sidecar probes localhost regularly. Resolving that name and racing its addresses would wake the thread pool each time.</summary>
-    private async Task<bool> TryProbeLastLoopbackAsync(CancellationToken cancellationToken)
+    private async Task<bool> TryProbeUsualLoopbackAsync(CancellationToken cancellationToken)
     {
-        if (spec.Host != "localhost" || _lastGood is not { } address)
+        if (spec.Host != "localhost" || _preference.First is not { } address)
             return false;
         try
         {
@@ -68,16 +69,13 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time)
         }
         catch (Exception e) when (e is SocketException or TimeoutException)
         {
-            return false; // the service may have moved to the other loopback address
+            return false; // the service may be busy, or have moved to the other loopback address
         }
     }
 
     private async ValueTask<Socket> ConnectAsync(TimeSpan timeout, Action<Socket>? prepare, CancellationToken cancellationToken)
     {
         var addresses = await _name.GetAsync(timeout, cancellationToken);
-        var socket = await TcpConnector.ConnectAsync(addresses, spec.Port, timeout, time, cancellationToken, prepare, _lastGood);
-        if (addresses.Length > 1)
-            _lastGood = ((IPEndPoint)socket.RemoteEndPoint!).Address;
-        return socket;
+        return await _preference.ConnectAsync(addresses, spec.Port, timeout, prepare, cancellationToken);
     }
 }

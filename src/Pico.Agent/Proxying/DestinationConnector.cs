@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
 using Pico.Options.Addresses;
@@ -10,7 +12,7 @@ namespace Pico.Agent.Proxying;
 
 /// <summary>
 /// Connects to the destinations of proxy endpoints. Each call checks every address against the allow list, and dials only the allowed ones.
-/// The address that answered last is tried first.
+/// <see cref="AddressPreference"/> chooses among those.
 /// </summary>
 /// <param name="ownPort">The number of the agent's own port; null if it has none.</param>
 /// <param name="time">The clock.</param>
@@ -21,7 +23,10 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
     private const int MaxKnown = 1024;
 
     private readonly DestinationNames _names = new(time, resolve ?? Dns.GetHostAddresses);
-    private readonly Dictionary<Destination, Known> _known = []; // under its own lock
+    private readonly Dictionary<Destination, AddressPreference> _known = []; // under its own lock
+
+    /// <summary>Gets the warning that a destination has changed its loopback address.</summary>
+    public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>
     /// Returns a connection to an allowed address of the destination.
@@ -46,17 +51,14 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
 
         var known = Find(destination);
         using var slot = takeSlot is null ? new ConnectSlots.Slot([]) : await takeSlot(known);
-        var socket = await TcpConnector.ConnectAsync(
-            allowed, destination.Port, timeout, time, cancellationToken, TcpConnector.Admitting(SocketPriority.Low, budget), known.Winner);
-        if (allowed.Length > 1)
-            known.Winner = (socket.RemoteEndPoint as IPEndPoint)?.Address;
+        var socket = await known.ConnectAsync(allowed, destination.Port, timeout, TcpConnector.Admitting(SocketPriority.Low, budget), cancellationToken);
         return new SocketConnection(socket, budget);
     }
 
     /// <inheritdoc/>
     public void Dispose() => _names.Dispose();
 
-    private Known Find(Destination destination)
+    private AddressPreference Find(Destination destination)
     {
         lock (_known)
         {
@@ -64,7 +66,7 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
                 return known;
             if (_known.Count >= MaxKnown)
                 _known.Clear();
-            return _known[destination] = new Known();
+            return _known[destination] = new(time, Logger);
         }
     }
 
@@ -101,11 +103,5 @@ internal sealed class DestinationConnector(Func<int?> ownPort, TimeProvider time
         {
             return e.SocketErrorCode != SocketError.AddressNotAvailable;
         }
-    }
-
-    private sealed class Known
-    {
-        /// <summary>The address that answered last. A lost update only wastes one attempt.</summary>
-        public IPAddress? Winner { get; set; }
     }
 }
