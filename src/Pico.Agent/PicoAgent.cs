@@ -87,7 +87,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         _credentials = options.Credentials ?? new CredentialSource(options.Token, options.TokenFile, time, _logger);
         var dialer = new TunnelDialer(options.Servers, TunnelPath, connector, _credentials, time);
         _readiness = new Readiness(time);
-        _destinations = new DestinationConnector(() => LocalAddress?.Port, time);
+        _destinations = new DestinationConnector(() => LocalAddress?.Port, time) { Logger = _logger };
         _connections = options.ConnectionLog.Length > 0 ? new ConnectionLog(options.ConnectionLog, time, _logger) : null;
         var (agentId, tunnelOptions) = (Guid.NewGuid().ToString("N"), DialedTunnels.CreateOptions(options) with { Timers = TimerThread.For(time) });
         _forwarder = new StreamForwarder(splicer, _traffic, _destinations, _connections, options, time, _logger)
@@ -172,10 +172,10 @@ public sealed partial class PicoAgent : IAsyncDisposable
         while (!done.IsCompleted)
         {
             await Task.WhenAny(done, Task.WhenAll(_tunnels.Sessions.Select(s => s.WhenOnlyTcpIsLeftAsync(cancellationToken))));
-            var bytes = _traffic.ToService + _traffic.FromService;
+            var bytes = _traffic.Moved;
             await done.WaitAsync(IdleAfter, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
-            if (bytes == _traffic.ToService + _traffic.FromService && Array.TrueForAll(_tunnels.Sessions, static s => s.HasOnlyTcpLeft))
+            if (bytes == _traffic.Moved && Array.TrueForAll(_tunnels.Sessions, static s => s.HasOnlyTcpLeft))
                 return;
         }
     }
@@ -270,7 +270,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
     private partial void LogDraining(double seconds, double aloneSeconds);
 
     [LoggerMessage(3006, LogLevel.Information,
-        "Withdrawing the endpoints. Open requests and connections have up to {Seconds} s to finish. Press Ctrl-C again to stop immediately")]
+        "Withdrawing the endpoints. Open requests and busy connections have up to {Seconds} s to finish. Press Ctrl-C again to stop immediately")]
     private partial void LogWithdrawing(double seconds);
 
     [LoggerMessage(3003, LogLevel.Information, "The agent has stopped")]

@@ -27,7 +27,7 @@ public static class AgentVerb
                 "Opens outbound tunnels to a Pico server, registers endpoints and forwards their traffic to your services: HTTP, WebSocket, "
                 + "gRPC (h2c://, h2://) or TCP (tcp://). The agent always reconnects. SIGTERM drains the agent: other agents take over while "
                 + "requests in flight finish. Without other agents, it keeps serving until those requests finish. "
-                + "Ctrl-C at a terminal withdraws the endpoints at once, and lets open connections finish.",
+                + "Ctrl-C at a terminal withdraws the endpoints at once, lets open requests and transfers finish, and then closes idle connections.",
             Examples =
             [
                 ("Forward requests for my-endpoint to port 4000 on this host", $"{program} agent my-endpoint/4000 --server wss://pico.example.com:8001"),

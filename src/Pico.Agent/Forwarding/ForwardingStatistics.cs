@@ -24,6 +24,9 @@ internal sealed class ForwardingStatistics
     /// <summary>Bytes received from services.</summary>
     public long FromService => Interlocked.Read(ref _fromService);
 
+    /// <summary>Bytes in both directions.</summary>
+    public long Moved => ToService + FromService;
+
     public void CountAccepted()
     {
         Interlocked.Increment(ref _accepted);

@@ -27,6 +27,9 @@ internal sealed partial class StreamForwarder(
     /// <summary>Counts replaced tunnels in the memory that streams share.</summary>
     public FormerTunnelMemory FormerTunnels => field ??= new(options.Memory, _room, _sockets);
 
+    /// <summary>What all streams have carried.</summary>
+    public ForwardingStatistics Traffic => statistics;
+
     /// <summary>The connections that outlive their streams.</summary>
     public required SessionTable Sessions { get; init; }
 

@@ -30,7 +30,7 @@ internal sealed partial class TunnelSet(
     /// <summary>If set, it decides when streams are cut, and the end of the grace period only releases the pod's hooks.</summary>
     public PodTermination? Pod { get; init; }
 
-    /// <summary>True if no restart follows the stop. The endpoints are then withdrawn at once, and all streams get the grace period.</summary>
+    /// <summary>True if no restart follows the stop. The endpoints are then withdrawn at once, and all busy streams get the grace period.</summary>
     public bool IsStoppingForGood { get; set; }
 
     /// <summary>The connections that outlive their tunnels.</summary>
@@ -115,7 +115,14 @@ internal sealed partial class TunnelSet(
         Task[] finishing;
         lock (_lock)
             finishing = [.. _finishing];
-        await Task.WhenAll(finishing);
+        var finished = Task.WhenAll(finishing);
+        if (IsStoppingForGood && await WhenOnlyIdleStreamsRemainAsync(finished))
+        {
+            LogIdle();
+            await over.CancelAsync();
+        }
+
+        await finished;
     }
 
     /// <summary>How a slot's next dial waits. Only the agent's first is brief, so that whoever has started it soon reads what is wrong.</summary>
@@ -212,6 +219,26 @@ internal sealed partial class TunnelSet(
     };
 
     /// <summary>
+    /// True once only long streams remain and none has moved a byte for a while; false if all streams finish first.
+    /// An idle WebSocket or a pooled connection never finishes, and somebody waits at the terminal.
+    /// </summary>
+    private async Task<bool> WhenOnlyIdleStreamsRemainAsync(Task finished)
+    {
+        while (true)
+        {
+            var moved = forwarder.Traffic.Moved;
+            await finished.WaitAsync(DrainTimes.LongStreamGrace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (finished.IsCompleted)
+                return false;
+            if (moved == forwarder.Traffic.Moved && Array.TrueForAll(Sessions, IsIdle))
+                return true;
+        }
+
+        // A download to a slow client moves in bursts, between which its window is closed.
+        static bool IsIdle(TunnelSession session) => Array.TrueForAll(session.Streams, static kind => kind.IsLong) && !session.Tunnel.HasBlockedStream;
+    }
+
+    /// <summary>
     /// A tunnel that was left for a new token serves its streams until its own token has expired. Any other has no deadline, since its node
     /// decides when its credential or its drain is over. An agent that stops has its grace period.
     /// </summary>
@@ -259,4 +286,7 @@ internal sealed partial class TunnelSet(
 
     [LoggerMessage(3323, LogLevel.Warning, "Aborted {Count} stream(s) that did not finish in time on the tunnel to server {Node}")]
     private partial void LogCut(string node, int count);
+
+    [LoggerMessage(3326, LogLevel.Information, "Only idle WebSockets, event streams or TCP connections remain. Closing them")]
+    private partial void LogIdle();
 }

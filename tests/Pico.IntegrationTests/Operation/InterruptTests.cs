@@ -76,6 +76,33 @@ public sealed class InterruptTests : IAsyncLifetime
         Assert.Equal(0, await agent.WaitForExitAsync(Patience));
     }
 
+    [Fact(Timeout = 240_000)]
+    public async Task CtrlC_AtATerminal_ClosesAnIdleConnection_ButWaitsForASlowReader()
+    {
+        var dump = new byte[64 << 20];
+        await using var echo = RawService.Echoing();
+        await using var source = RawService.Start(connection => connection.SendAsync(dump));
+        var (idlePort, slowPort) = (Ports.Free(), Ports.Free());
+        await using var server = await ServerProcess.StartAsync("--proxy.ports", $"idle=127.0.0.1:{idlePort}?open=true,slow=127.0.0.1:{slowPort}?open=true");
+        await using var withIdle = await StartAgentAsync(server, "terminal", $"idle/tcp://127.0.0.1:{echo.Port}");
+        await using var withSlow = await StartAgentAsync(server, "terminal", $"slow/tcp://127.0.0.1:{source.Port}");
+        await using var slow = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{slowPort}"));
+        var received = await slow.ReadAsync(new byte[1]);
+        await using var idle = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{idlePort}"));
+        await idle.SendAsync("x");
+        await idle.ReadToAsync("x");
+
+        withSlow.Signal(User1);
+        await withSlow.WaitForLogAsync("Press Ctrl-C again");
+        withIdle.Signal(User1);
+
+        Assert.Equal(0, await withIdle.WaitForExitAsync(Patience));
+        var buffer = new byte[1 << 20];
+        while (await slow.ReadAsync(buffer) is > 0 and var count)
+            received += count;
+        Assert.Equal(dump.Length, received);
+    }
+
     [Theory(Timeout = 240_000)]
     [InlineData(null, Terminate)]
     [InlineData(null, Interrupt)]
@@ -102,14 +129,14 @@ public sealed class InterruptTests : IAsyncLifetime
         Assert.Empty(load.Failures);
     }
 
-    private async Task<BackgroundProcess> StartAgentAsync(ServerProcess server, string? place)
+    private async Task<BackgroundProcess> StartAgentAsync(ServerProcess server, string? place, string? endpoint = null)
     {
-        string[] arguments = [$"web/127.0.0.1:{_service.Port}", "--server", $"ws://{server.Upstream.Authority}", "--grace-period", "1h"];
+        string[] arguments = [endpoint ?? $"web/127.0.0.1:{_service.Port}", "--server", $"ws://{server.Upstream.Authority}", "--grace-period", "1h"];
         IReadOnlyList<string> program = PicoProgram.NativeAgent is { } native ? [native] : PicoProgram.Pico;
         var agent = place is null
             ? PicoProgram.Start("agent", arguments)
             : BackgroundProcess.Start(Tool.Python.Require(), ["-c", AtTerminal, place, .. PicoProgram.DefaultSignals, .. program, "agent", .. arguments]);
-        await agent.WaitForLogAsync("Registered web/");
+        await agent.WaitForLogAsync("Registered ");
         return agent;
     }
 }
