@@ -8,6 +8,8 @@ namespace Pico.IntegrationTests.Released;
 [Slow(OnlyWaits = true)]
 public sealed class MixedItemTests
 {
+    private const int Terminate = 15;
+
     [Fact(Timeout = 900_000)]
     public async Task Items_BesideAServerOfTheTwelfthRelease_HaveTheSameAccessAtBoth()
     {
@@ -31,7 +33,7 @@ public sealed class MixedItemTests
                 Assert.Equal(HttpStatusCode.BadGateway, await scene.GetAsync(server, "store-admin"));
             }
 
-            agent.Process.Terminate();
+            agent.Process.Signal(Terminate);
             await agent.Process.WaitForExitAsync(ChainScene.Patience);
         }
 
