@@ -8,28 +8,23 @@ namespace Pico.Server.Auth.WorkloadClusters;
 /// <summary>Says for the status what is wrong with each workload cluster's definition. It has no side effects.</summary>
 internal static class ClusterFindings
 {
-    /// <summary>The reason for a cluster whose key goes to another issuer.</summary>
-    public const string KeyInUse = "KeyInUse";
-
-    /// <summary>The reason for a cluster that keeps its agents although another issuer has its key.</summary>
-    public const string KeyShared = "KeyShared";
-
     /// <summary>A key server or a spec can cause any number of problems, and each status report carries the message.</summary>
     private const int MaxDetailLength = 600;
 
     /// <summary>For each resource of a port that asks for no token.</summary>
-    public static WorkloadClusterFinding AuthenticationOff { get; } = new(
-        "AuthenticationOff",
+    public static WorkloadClusterFinding AuthenticationOff { get; } = WorkloadClusterFinding.Of(
+        HealthCause.AuthenticationOff,
         "The upstream port requires no token, so this resource has no effect, and any agent can connect. "
         + "Set auth.serviceAccounts.enabled in the chart, or give the port a key.");
 
     /// <summary>For the newest resources, if there are too many.</summary>
-    public static WorkloadClusterFinding OverLimit { get; } = new(
-        "OverLimit", $"The servers accept only the oldest {WorkloadClusterResource.MaxCount} PicoWorkloadClusters. Delete those that are no longer needed.");
+    public static WorkloadClusterFinding OverLimit { get; } = WorkloadClusterFinding.Of(
+        HealthCause.OverLimit,
+        $"The servers accept only the oldest {WorkloadClusterResource.MaxCount} PicoWorkloadClusters. Delete those that are no longer needed.");
 
     /// <summary>For a resource with the name of an issuer in the options.</summary>
-    public static WorkloadClusterFinding NameInUse { get; } = new(
-        "NameInUse", "An issuer in the servers' options has this name. Give the resource another name.");
+    public static WorkloadClusterFinding NameInUse { get; } = WorkloadClusterFinding.Of(
+        HealthCause.NameInUse, "An issuer in the servers' options has this name. Give the resource another name.");
 
     /// <summary>Describes each workload cluster once. An issuer and the resource that waits for its name are one cluster.</summary>
     /// <param name="configured">The issuers in the options, in their order of precedence.</param>
@@ -73,19 +68,21 @@ internal static class ClusterFindings
         isFault ? setup with { Fault = setup.Fault ?? finding } : setup with { Warning = setup.Warning ?? finding };
 
     private static WorkloadClusterFinding? FindInSpec(ClusterTerms terms) =>
-        terms.Problems.Count == 0 ? null : new("InvalidSpec", $"The resource is invalid: {Join(terms.Problems)}.");
+        terms.Problems.Count == 0 ? null : WorkloadClusterFinding.Of(HealthCause.InvalidSpec, $"The resource is invalid: {Join(terms.Problems)}.");
 
     private static WorkloadClusterFinding? FindInKeys(KeySource source)
     {
         if (source.Failure is { } failure)
         {
             var kept = source.Keys.Count > 0 ? " The previous keys stay in use." : "";
-            return new(source is RemoteKeySource ? "KeysUnreachable" : "InvalidKeys", $"Cannot read the keys from {source.Name}: {Join([failure])}.{kept}");
+            var cause = source is RemoteKeySource ? HealthCause.KeysUnreachable : HealthCause.InvalidKeys;
+            return WorkloadClusterFinding.Of(cause, $"Cannot read the keys from {source.Name}: {Join([failure])}.{kept}");
         }
 
         return source.IsUnread || source.Keys.Count > 0
             ? null
-            : new("InvalidKeys", $"There is no usable key in {source.Name}: {Join(source.Skipped.DefaultIfEmpty("it is empty or missing"))}.");
+            : WorkloadClusterFinding.Of(
+                HealthCause.InvalidKeys, $"There is no usable key in {source.Name}: {Join(source.Skipped.DefaultIfEmpty("it is empty or missing"))}.");
     }
 
     // A mistake in the resource would otherwise show only after the issuer is gone.

@@ -38,10 +38,10 @@ internal sealed class KeyRivals
         // A cluster has one fault. As a warning, the rival is reported beside the mistake.
         isShutOut = winners.Length > 0 && !winners.Contains(holder) && !holder.HasMistakes;
         if (winners.Where(winner => winner != holder).MinBy(static winner => winner.IsSuspended) is { } first)
-            return new(ClusterFindings.KeyInUse, ExplainWinner(first)) { IsRivalSuspended = first.IsSuspended };
+            return WorkloadClusterFinding.Of(HealthCause.KeyInUse, ExplainWinner(first)) with { IsRivalSuspended = first.IsSuspended };
         if (FindOther(holder, holder.Overlaps) is { } second)
-            return new(ClusterFindings.KeyShared, ExplainLoser(second));
-        return FindOther(holder, holder.SharesPodsWith) is { } twin ? new(ClusterFindings.KeyShared, ExplainAudiences(twin)) : null;
+            return WorkloadClusterFinding.Of(HealthCause.KeyShared, ExplainLoser(second));
+        return FindOther(holder, holder.SharesPodsWith) is { } twin ? WorkloadClusterFinding.Of(HealthCause.KeyShared, ExplainAudiences(twin)) : null;
     }
 
     private static Holder HolderOf(ClusterTerms terms) => new(terms.Issuer, terms.Issuer.Tokens, [.. (terms.Keys?.Current ?? []).Select(key => key.Thumbprint)])

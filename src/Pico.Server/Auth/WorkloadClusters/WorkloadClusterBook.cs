@@ -272,7 +272,7 @@ internal sealed partial class WorkloadClusterBook : IAsyncDisposable
         foreach (var finding in new[] { after.Fault, after.Warning }.Except([before?.Fault, before?.Warning]).OfType<WorkloadClusterFinding>())
         {
             // An issuer in the options logs the trouble with its keys itself.
-            if (after.IsResource || finding.Reason is ClusterFindings.KeyInUse or ClusterFindings.KeyShared)
+            if (after.IsResource || finding.FindKind()?.Cause is HealthCause.KeyInUse or HealthCause.KeyShared)
                 LogFinding(_logger, after.Name, finding.Reason, finding.Message);
         }
     }
