@@ -14,8 +14,11 @@ public sealed class WaitingClient : IAsyncDisposable
     /// <summary>A FIN within this time is a half-close. TCP shows the same FIN for a client that gives up, but that comes later.</summary>
     public static readonly TimeSpan HalfCloseTime = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The delay before watching starts. Most waits are shorter, and cost only a timer.</summary>
-    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(50);
+    /// <summary>
+    /// The delay before watching starts. It exceeds the round trip to most distant agents, so their connections cost only a timer.
+    /// It must stay well below <see cref="HalfCloseTime"/>, because a FIN that arrives before the watch starts counts as a half-close.
+    /// </summary>
+    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Polling is needed, because no event signals a reset that follows unread bytes or a FIN.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
