@@ -11,3 +11,7 @@ metadata: {name: sync, namespace: jobs}
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: ops, namespace: jobs}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: prometheus, namespace: jobs}

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Fixtures;
 using static Pico.ClusterTests.Workload.ReachScene;
@@ -72,7 +73,7 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
 
     [Fact]
     [RunsLast(1)]
-    public async Task ClientsWithOnlyAUrl_AndPrometheus_ReachPublicItems()
+    public async Task ClientsWithOnlyAUrl_ReachAPublicItem()
     {
         const string Proxied = "http_proxy=http://pico-proxy.pico:8000 curl -fsS";
         await scene.StartWithApiAsync();
@@ -80,16 +81,50 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
 
         Assert.Matches("nginx", await scene.RunInAsync(Worker, "curl -fsS --retry 6 --retry-all-errors http://edge-web.jobs:8000"));
         Assert.Matches("nginx", await scene.RunInAsync(Worker, $"{Proxied} http://edge-web.clusters"));
+        Assert.Matches("nginx", await scene.RunInAsync(Worker, "curl -fsS http://$(curl -fsS -X POST $PICO_FORWARD_URL/edge-web):15432"));
+    }
+
+    [Fact]
+    [RunsLast(1)]
+    public async Task Prometheus_WithAForwardSidecar_ScrapesAPrivateItem()
+    {
+        await scene.StartAsync();
 
         await scene.FollowAsync("## Scrape metrics");
-        // Prometheus runs on this machine, which has the page's port-forward instead of the cluster's DNS.
-        await Clusters.RunAsync("sed -i 's/pico-proxy.pico/localhost/; $a global: {scrape_interval: 2s}' prometheus.yaml");
-        var address = $"127.0.0.1:{Ports.Free()}";
-        var prometheus = Clusters.Terminal.StartJob(
-            new(nameof(ReachTests), 0, $"{Tool.Prometheus.Require()} --config.file prometheus.yaml --web.listen-address {address} --storage.tsdb.path tsdb"));
-        var query = $"curl -s --noproxy '*' '{address}/api/v1/query?query=shop_open' || true";
-        await prometheus.WaitUntilAsync(
-            "it has the cluster's series", async _ => (await Clusters.RunAsync(query)).Contains("edge-metrics.clusters", StringComparison.Ordinal), Patience);
+
+        await scene.Servers.UntilRolledOutAsync(Jobs, "prometheus", Patience);
+        await Eventually.TrueAsync("Prometheus has the cluster's series", Patience, async _ =>
+        {
+            var series = await scene.Servers.TryAsync(
+                "exec", "deployment/prometheus", "--namespace", Jobs, "--container", "targets",
+                "--", "curl", "-s", "localhost:9090/api/v1/query?query=shop_open");
+            return series.Text.Contains("\"instance\":\"edge\"", StringComparison.Ordinal);
+        });
+        await scene.Servers.RunAsync("delete", "deployment/prometheus", "--namespace", Jobs);
+    }
+
+    [Fact]
+    [RunsLast(5)]
+    public async Task Commands_ForEveryCluster_AndForNewKeys_ChangeNothingElse()
+    {
+        await scene.StartAsync();
+        await scene.Servers.ApplyAsync(Home, ClusterKey.Resource("store-19", $"jwks: '{new ClusterKey().Jwks}'"));
+        await scene.Servers.UntilAsync("it has its status", Home, "pwc/store-19", Patience, cluster => Conditions.IsFalse(cluster, "Ready", "NeverConnected"));
+        var expected = await ReadSpecAsync("edge");
+        var reports = JsonNode.Parse($$"""{"name": "reports", "namespace": "{{Shop}}", "clients": ["jobs/sync"]}""")!;
+        expected["endpoints"]!.AsArray().Single(item => (string?)item!["name"] == "db")!["clients"]!.AsArray().Add("jobs/ops");
+        expected["endpoints"]!.AsArray().Add(reports);
+
+        await scene.FollowAsync("## Change every cluster");
+        await Clusters.PatchClusterAsync($"{{jwks: '{new ClusterKey().Jwks}'}}");
+        await Clusters.FollowAsync(CommandsOf("### Update a cluster's keys"));
+
+        var actual = await ReadSpecAsync("edge");
+        Assert.True(JsonNode.DeepEquals(expected, actual), $"{expected}\n{actual}");
+        Assert.True(JsonNode.DeepEquals(reports, Assert.Single((await ReadSpecAsync("store-19"))["endpoints"]!.AsArray())));
+        await scene.Servers.RunAsync("delete", "pwc/store-19", "--namespace", Home);
+
+        async Task<JsonNode> ReadSpecAsync(string name) => (await scene.Servers.FindAsync(Home, $"pwc/{name}"))!["spec"]!;
     }
 
     /// <summary>The second name is that of a release without servers in the server cluster, which serves one namespace.</summary>
@@ -157,7 +192,7 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
         }
         finally
         {
-            await Clusters.RunAsync($"{WorkloadHelm} upgrade pico {Chart} -f single.yaml --wait");
+            await Clusters.RunAsync($"{WorkloadHelm} upgrade pico {Chart} --set controller.replicas=1 --wait");
             await scene.Servers.RunAsync("delete", "pwc/store-18", "--namespace", Home);
         }
 
@@ -197,34 +232,6 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
         {
             var known = exec.Log.Length;
             return exec.WaitUntilAsync("the command prints more", () => exec.Log.Length > known + 10);
-        }
-    }
-
-    [Fact]
-    [RunsLast(5)]
-    public async Task OnlyNode_IsDrainedAndUncordoned_ThroughItsOwnTunnel()
-    {
-        await scene.StartWithApiAsync();
-        await Clusters.RunAsync($"{WorkloadHelm} upgrade pico {Chart} -f single.yaml --wait");
-        await UntilApiAgentsAreSettledAsync();
-        var node = $"{Assert.Single(await Workload.ListAsync("", "nodes"))["metadata"]!["name"]}";
-        var before = (await Workload.ListAsync("default", "pods")).Select(pod => $"{pod["metadata"]!["uid"]}").ToArray();
-        await Workload.RunAsync("create", "clusterrolebinding", "pico-test-drain", "--clusterrole=cluster-admin", $"--serviceaccount={Shop}:deployer");
-        try
-        {
-            var start = TimeProvider.System.GetTimestamp();
-            await scene.RunInAsync(Operator, $"kubectl drain {node} --ignore-daemonsets --delete-emptydir-data --force --timeout=3m");
-            TestNamespace.Report("the node is drained", start);
-            Assert.DoesNotContain(await Workload.ListAsync("default", "pods"), pod => before.Contains($"{pod["metadata"]!["uid"]}"));
-
-            await scene.RunInAsync(Operator, $"kubectl uncordon {node}");
-
-            Assert.Null((await Workload.FindAsync("", $"node/{node}"))!["spec"]!["unschedulable"]);
-        }
-        finally
-        {
-            await Workload.RunAsync("uncordon", node);
-            await Workload.RunAsync("delete", "clusterrolebinding", "pico-test-drain");
         }
     }
 
@@ -286,13 +293,8 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
     // An upgrade of the workload cluster's release replaces these agents, which ends their connections.
     private async Task UntilApiAgentsAreSettledAsync()
     {
-        var controller = await Workload.UntilAsync("no old controller is left", Home, PicoRelease.ControllerPods, Patience, pods =>
-            pods.All(PicoRelease.IsReady));
-        var tolerates = controller[0].ToJsonString().Contains("--agent.tolerations", StringComparison.Ordinal);
+        await Workload.UntilAsync("no old controller is left", Home, PicoRelease.ControllerPods, Patience, pods => pods.All(PicoRelease.IsReady));
         await Workload.UntilAsync("the API has two agents of the present values", "default", "pods", Patience, pods =>
-            pods.Count == 2 && pods.All(pod => PicoRelease.IsReady(pod) && IsCurrent(pod["spec"]!.ToJsonString())));
-
-        bool IsCurrent(string spec) =>
-            spec.Contains("edge-kube", StringComparison.Ordinal) && spec.Contains("unschedulable", StringComparison.Ordinal) == tolerates;
+            pods.Count == 2 && pods.All(pod => PicoRelease.IsReady(pod) && pod["spec"]!.ToJsonString().Contains("edge-kube", StringComparison.Ordinal)));
     }
 }

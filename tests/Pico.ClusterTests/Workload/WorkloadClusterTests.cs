@@ -49,11 +49,11 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         Assert.Equal(before, await ResourceVersionAsync());
     }
 
-    /// <summary>The guide's loop runs over other contexts here, so it adds a clone of <c>edge</c> and the server cluster itself.</summary>
+    /// <summary>The guide's loop runs over other contexts here, so it adds the server cluster itself, and a clone of <c>edge</c> with a numeric name.</summary>
     [Fact]
     public async Task Clusters_FromTheTemplate_WhoseKeysAreInUse_SaySo_AndRestartNoServer()
     {
-        string[] rivals = ["clone", "my-server-cluster"];
+        string[] rivals = ["1042", "my-server-cluster"];
         await scene.StartAsync();
         var servers = await scene.Pico.ServersAsync();
 
