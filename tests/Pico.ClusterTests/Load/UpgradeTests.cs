@@ -22,13 +22,15 @@ public sealed class UpgradeTests(PicoRelease pico)
     private const string Ninth = "4f1a9a1";
     private const string Tenth = "0867d03";
     private const string Eleventh = "2336ede";
+    private const string Twelfth = "600ad58";
     private const string Remote = "customer";
+    private const string PrivateItem = "edge-private";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly string[] KeyValues = ["auth.agents.keysSecret=customer-keys", "auth.agents.publicKeyEntries={pico.pub}"];
 
     /// <summary>At a rate that a whole cluster on two cores can bear. <c>make test-images</c> makes this release's images too.</summary>
     [Fact]
-    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Eleventh, requestsPerSecond: 3);
+    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Twelfth, requestsPerSecond: 3);
 
     [Theory]
     [Trait(UnderLoad.Trait, UnderLoad.Runs)]
@@ -43,6 +45,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     [InlineData(Ninth)]
     [InlineData(Tenth)]
     [InlineData(Eleventh)]
+    [InlineData(Twelfth)]
     public Task Release_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest(string released) =>
         UpgradeAndRollBackAsync(released, requestsPerSecond: 30);
 
@@ -50,6 +53,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     {
         await pico.ClusterWithoutItAsync();
         await using var scene = await TestNamespace.CreateAsync(pico);
+        await using var named = HasItems(released) ? new NamedRelease(await TestNamespace.CreateAsync(pico)) : null;
         try
         {
             var token = await MintCustomerTokenAsync(scene.Kubectl);
@@ -66,16 +70,30 @@ public sealed class UpgradeTests(PicoRelease pico)
                 ways.Add(("acme-web", await ConnectByRecordAsync(scene, released)));
             if (HasWorkloadClusters(released))
                 ways.Add((await ConnectWorkloadClusterAsync(scene, released), ""));
+            if (named is not null)
+            {
+                await named.InstallAsync(released);
+                ways.AddRange(NamedRelease.Endpoints.Select(endpoint => (endpoint, "")));
+            }
+
             await UntilIdIsHeldAsync(scene, released);
             await UntilAccountIsAdmittedAsync(scene, released);
             await UntilWorkloadClusterIsReadyAsync(scene, released);
             await using var client = await LoadClient.StartAsync(scene, PicoRelease.Namespace);
-            var stored = await StoredAsync(scene, released);
+            var stored = await StoredAsync(scene, named, released);
 
             var failed = new List<string>();
             await UnderLoadAsync("no change", released, load => load.WaitAsync(TimeSpan.FromSeconds(15)));
-            await UnderLoadAsync("upgrade", Images.Agent, _ => pico.InstallAsync(KeyValues));
-            await UnderLoadAsync("rollback", released, _ => pico.RollBackAsync());
+            await UnderLoadAsync("upgrade", Images.Agent, async _ =>
+            {
+                await pico.InstallAsync(KeyValues);
+                await (named?.UpgradeAsync() ?? Task.CompletedTask);
+            });
+            await UnderLoadAsync("rollback", released, async _ =>
+            {
+                await (named?.RollBackAsync() ?? Task.CompletedTask);
+                await pico.RollBackAsync();
+            });
             Assert.True(failed.Count == 0, string.Join('\n', failed));
 
             async Task UnderLoadAsync(string step, string image, Func<LoadRun, Task> change)
@@ -83,7 +101,14 @@ public sealed class UpgradeTests(PicoRelease pico)
                 var loads = await Task.WhenAll(ways.Select(way => client.BeginAsync(way.Endpoint, requestsPerSecond, way.Through)));
                 await change(loads[0]);
                 await pico.UntilServersAsync(3);
+                await ServerStarts.AssertUnhinderedAsync(pico, step);
                 await UntilGatewayRunsAsync(scene, image);
+                if (named is not null)
+                {
+                    await UntilGatewayRunsAsync(named.Place, image);
+                    await named.UntilReadyAsync();
+                }
+
                 foreach (var ((endpoint, _), load) in ways.Zip(loads))
                 {
                     var outcome = await load.EndAsync();
@@ -94,7 +119,7 @@ public sealed class UpgradeTests(PicoRelease pico)
                 }
 
                 await scene.Kubectl.RunAsync("wait", "picoendpoints", "--all", "--for=condition=Ready", "--timeout=60s", "--namespace", scene.Name);
-                Assert.Equal(stored, await StoredAsync(scene, released));
+                Assert.Equal(stored, await StoredAsync(scene, named, released));
                 await UntilIdIsHeldAsync(scene, released);
                 await UntilAccountIsAdmittedAsync(scene, released);
                 await UntilWorkloadClusterIsReadyAsync(scene, released);
@@ -196,16 +221,17 @@ public sealed class UpgradeTests(PicoRelease pico)
     // From 0.4.0 on, a record lists the ServiceAccounts that may reach its customer.
     private static bool HasClients(string released) => released is not (First or Second or Third or Fourth);
 
-    private static async Task UntilAccountIsAdmittedAsync(TestNamespace scene, string released)
+    private static Task UntilAccountIsAdmittedAsync(TestNamespace scene, string released) =>
+        HasClients(released) ? UntilAccountReachesAsync(scene, "acme-web") : Task.CompletedTask;
+
+    private static async Task UntilAccountReachesAsync(TestNamespace scene, string id)
     {
-        if (!HasClients(released))
-            return;
         var token = await scene.Kubectl.RunAsync("create", "token", "default", "--namespace", scene.Name, "--audience", "pico-clients.pico.pico");
-        await Eventually.TrueAsync("the door admits the account that the record lists", Patience, async _ =>
+        await Eventually.TrueAsync($"the account that is listed for {id} reaches it", Patience, async _ =>
         {
             // Each try has its own way to the door, since a port-forward ends when it loses a connection.
             await using var door = await PodPort.ForwardAsync(scene.Kubectl, PicoRelease.Namespace, "service/pico-proxy", 8000);
-            string[] proxy = ["--noproxy", "", "--proxy", door.Address.Authority, "--proxy-user", $"acme-web:{token.Trim()}"];
+            string[] proxy = ["--noproxy", "", "--proxy", door.Address.Authority, "--proxy-user", $"{id}:{token.Trim()}"];
             return (await Command.RunAsync(Tool.Curl, [.. proxy, "--silent", "--fail", "--max-time", "20", "http://web/"])).ExitCode == 0;
         });
     }
@@ -214,15 +240,22 @@ public sealed class UpgradeTests(PicoRelease pico)
     private static bool HasWorkloadClusters(string released) =>
         HasClients(released) && released is not (Fifth or Sixth or Seventh or Eighth or Ninth or Tenth);
 
+    // From 0.11.0 on, a PicoWorkloadCluster has items, and an ID can begin with $(CLUSTER_NAME).
+    private static bool HasItems(string released) => HasWorkloadClusters(released) && released != Eleventh;
+
     // Returns the endpoint ID of the cluster's agent, which is not upgraded.
     private static async Task<string> ConnectWorkloadClusterAsync(TestNamespace scene, string released)
     {
         const string Id = "edge-web";
         var key = new ClusterKey();
-        await scene.Kubectl.ApplyAsync(PicoRelease.Namespace, key.Resource("edge"));
+        var items = $"{{name: web, namespace: shop, public: true}}, {{name: private, namespace: shop, clients: [{scene.Name}/default]}}";
+        await scene.Kubectl.ApplyAsync(
+            PicoRelease.Namespace, HasItems(released) ? ClusterKey.Resource("edge", $"jwks: '{key.Jwks}', endpoints: [{items}]") : key.Resource("edge"));
         await scene.Kubectl.UntilAsync(
             "the servers know the cluster", PicoRelease.Namespace, "pwc/edge", Patience, (JsonNode cluster) => Conditions.IsTrue(cluster, "Accepted"));
         await StartAgentAsync(scene, released, Id, key.MintToken());
+        if (HasItems(released))
+            await StartAgentAsync(scene, released, PrivateItem, key.MintToken());
         return Id;
     }
 
@@ -232,6 +265,11 @@ public sealed class UpgradeTests(PicoRelease pico)
             return;
         await scene.Kubectl.UntilAsync(
             "the workload cluster is ready", PicoRelease.Namespace, "pwc/edge", Patience, (JsonNode cluster) => Conditions.IsTrue(cluster, "Ready"));
+        if (!HasItems(released))
+            return;
+        await UntilAccountReachesAsync(scene, PrivateItem);
+        // To a stranger, a private endpoint appears not to exist.
+        await scene.UntilNoneServesAsync(PrivateItem, Patience);
     }
 
     private static Task<string> StartAgentAsync(TestNamespace scene, string released, string id, string token) => scene.Kubectl.RunAsync(
@@ -249,10 +287,13 @@ public sealed class UpgradeTests(PicoRelease pico)
         scene.Kubectl.UntilAsync($"the gateway runs {image}", scene.Name, "pods -l pico.dev/agent=gateway", Patience, (IReadOnlyList<JsonNode> pods) =>
             pods.Any(PicoRelease.IsReady) && pods.Where(PicoRelease.IsReady).All(pod => ((string)pod["spec"]!["containers"]![0]!["image"]!).EndsWith(image, StringComparison.Ordinal)));
 
+    private static async Task<IEnumerable<JsonNode>> ApplicationAsync(TestNamespace place) =>
+        (await place.Kubectl.ListAsync(place.Name, "picoendpoints")).Concat(await place.Kubectl.ListAsync(place.Name, "pods -l app=web"));
+
     // The same objects with the same content: the resources, the application's pod, and the gossip key.
-    private static async Task<string[]> StoredAsync(TestNamespace scene, string released) =>
+    private static async Task<string[]> StoredAsync(TestNamespace scene, NamedRelease? named, string released) =>
     [
-        .. (await scene.Kubectl.ListAsync(scene.Name, "picoendpoints")).Concat(await scene.Kubectl.ListAsync(scene.Name, "pods -l app=web"))
+        .. (await ApplicationAsync(scene)).Concat(named is null ? [] : await ApplicationAsync(named.Place))
             .Concat(await scene.Kubectl.ListAsync(PicoRelease.Namespace, "picoendpoints"))
             .Concat(released is First or Second ? [] : await scene.Kubectl.ListAsync(PicoRelease.Namespace, "picocustomers"))
             .Concat(HasWorkloadClusters(released) ? await scene.Kubectl.ListAsync(PicoRelease.Namespace, "picoworkloadclusters") : [])

@@ -49,7 +49,7 @@ public sealed partial class RemoteServiceTests
         }
     }
 
-    // Not every cluster enforces policies, so this checks the objects.
+    // This checks the objects. EnforcedPolicyTests sends packets.
     [Fact]
     public async Task ServiceFrom_BecomesTheOnlyPolicyForThePort_AndGoesWithTheResource()
     {

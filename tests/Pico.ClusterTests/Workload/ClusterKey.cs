@@ -29,7 +29,10 @@ internal sealed class ClusterKey
     public string Resource(string name) => Resource(name, $"jwks: '{Jwks}', namespaces: {{shop: ['{name}-*']}}");
 
     /// <summary>A token of the ServiceAccount <c>shop/web</c>, valid for an hour.</summary>
-    public string MintToken() => new JsonWebTokenHandler().CreateToken(
-        """{"aud": ["pico"], "sub": "system:serviceaccount:shop:web", "kubernetes.io": {"namespace": "shop", "serviceaccount": {"name": "web"}}}""",
+    public string MintToken(string issuer = "https://kubernetes.default.svc") => new JsonWebTokenHandler().CreateToken(
+        $$"""
+        {"iss": "{{issuer}}", "aud": ["pico"], "sub": "system:serviceaccount:shop:web",
+         "kubernetes.io": {"namespace": "shop", "serviceaccount": {"name": "web"} } }
+        """,
         new SigningCredentials(_key, SecurityAlgorithms.RsaSha256));
 }

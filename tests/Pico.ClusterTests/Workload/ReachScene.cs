@@ -20,10 +20,11 @@ public sealed class ReachScene : IAsyncDisposable
     /// <summary>A pod with a shell and <c>tar</c> in the workload cluster.</summary>
     internal const string Target = "target";
 
+    internal const string Page = "docs/reach-clusters.md";
+
     /// <summary>The time-out of every wait.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
-    private const string Page = "docs/reach-clusters.md";
     private const string BeforeItems = "2336ede";
 
     private readonly Lazy<Task> _started;
@@ -31,8 +32,16 @@ public sealed class ReachScene : IAsyncDisposable
     private bool _hasObjects;
 
     public ReachScene(PicoRelease pico)
+        : this(pico, isHardened: false)
     {
-        Clusters = new(pico) { EarlierRelease = BeforeItems, BeforeConnecting = StartWorkerAsync };
+    }
+
+    /// <summary>A hardened scene has neither an earlier release nor <see cref="Worker"/>.</summary>
+    internal ReachScene(PicoRelease pico, bool isHardened)
+    {
+        Clusters = isHardened
+            ? new(pico) { IsHardened = true, BeforeConnecting = HardenJobsAsync }
+            : new(pico) { EarlierRelease = BeforeItems, BeforeConnecting = StartWorkerAsync };
         _started = new(DeploySamplesAsync);
         _apiReached = new(ReachApiAsync);
     }
@@ -93,6 +102,12 @@ public sealed class ReachScene : IAsyncDisposable
         await kubectl.UntilAsync($"{name} runs", @namespace, $"pod/{name}", Patience, PicoRelease.IsReady);
     }
 
+    private Task HardenJobsAsync()
+    {
+        _hasObjects = true;
+        return DefaultDeny.ApplyWithExampleAsync(Servers, Jobs, Clusters.ServerAddress);
+    }
+
     private async Task StartWorkerAsync()
     {
         const string Annotation = "pico.dev/forward: 15432=*";
@@ -107,7 +122,7 @@ public sealed class ReachScene : IAsyncDisposable
     {
         await Clusters.StartAsync();
         await Clusters.Terminal.SaveFilesAsync(Page);
-        await Clusters.RunAsync($"sed -i 's#docker.io/alpine/k8s:.*#{Images.Clients}#' ../../manifests/examples/clusters/deploy.yaml");
+        await Clusters.RunAsync($"sed -i -E 's#docker.io/(alpine/k8s|prom/prometheus):.*#{Images.Clients}#' ../../manifests/examples/clusters/*.yaml");
         await FollowAsync("## Before you begin");
     }
 

@@ -20,7 +20,8 @@ public sealed class WorkloadScene : IAsyncDisposable
     internal const string WorkloadHelm = "helm --kube-context $WORKLOAD -n pico";
 
     /// <summary>The chart and the values with which the guide installs that release.</summary>
-    internal const string Chart = "pico-$VERSION.tgz -f workload.yaml --set clusterName=$WORKLOAD --set-file injector.agent.config.server-tls.ca=ca.pem";
+    internal const string Chart =
+        "pico-$VERSION.tgz -f workload.yaml --set-string clusterName=$WORKLOAD --set-file injector.agent.config.server-tls.ca=ca.pem";
 
     private const string Guide = "docs/workload-clusters.md";
     private const string ProductionPage = "docs/kubernetes.md";
@@ -55,6 +56,12 @@ public sealed class WorkloadScene : IAsyncDisposable
 
     /// <summary>The commit of a release that the servers are upgraded from, so that a test can roll them back. By default, they are installed anew.</summary>
     internal string? EarlierRelease { get; init; }
+
+    /// <summary>
+    /// If true, the namespaces deny all traffic by default, and have only what the manual gives for that.
+    /// The workload cluster also gets the values for a single node, and its agents need DNS to find the servers.
+    /// </summary>
+    internal bool IsHardened { get; init; }
 
     /// <summary>Runs when the servers are ready, before they know the workload cluster.</summary>
     internal Func<Task> BeforeConnecting { get; init; } = static () => Task.CompletedTask;
@@ -131,6 +138,8 @@ public sealed class WorkloadScene : IAsyncDisposable
         await RunAsync("helm --kube-context $WORKLOAD -n pico uninstall pico --ignore-not-found");
         await Workload.TryAsync("delete", "namespace", Shop, "--ignore-not-found");
         await Pico.ClusterWithoutItAsync();
+        if (IsHardened)
+            await SoftenAsync();
         await Pico.Kubectl.TryAsync("delete", "pwc", "--all", "--namespace", PicoRelease.Namespace);
         await Pico.Kubectl.TryAsync("delete", "secret/agents-tls", "configmap/pico-ca", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
     }
@@ -155,19 +164,22 @@ public sealed class WorkloadScene : IAsyncDisposable
         _second = await KubernetesCluster.ConnectAsync(kubeConfig);
         ServerAddress = await FindNodeAddressAsync(servers);
         _proxy = await TinyProxyService.StartAsync(FindOwnAddress(await FindNodeAddressAsync(Workload)));
+        var host = IsHardened ? await HardenAsync() : ServerAddress;
         _terminal = await Terminal.OpenAsync(
             Pico,
+            ("-f values.yaml", IsHardened ? "-f values.yaml -f default-deny.yaml" : "-f values.yaml"),
+            ("-f workload.yaml", IsHardened ? "-f workload.yaml -f default-deny.yaml -f single.yaml" : "-f workload.yaml"),
             // As in the guide's section "Connect without DNS".
-            ("server: wss://agents.example.com", $"server: wss://{ServerAddress}:30443\n    config: {{server-tls: {{server-name: agents.example.com}}}}"),
+            ("server: wss://agents.example.com", $"server: wss://{host}:30443\n    config: {{server-tls: {{server-name: agents.example.com}}}}"),
             ("http://proxy.example.com:3128", _proxy.Url),
             ("[catalog]", "[catalog, edge-service, edge-echo]"),
-            ("store-17 store-18", "clone $SERVERS"),
+            ("store-17 store-18", "1042 $SERVERS"),
             // Fewer pods, because both clusters may share one small machine.
             ("resources: {requests: {cpu: 500m}}", "replicas: 2"),
             ("\nnetworkPolicy:", "\ncontroller: {replicas: 1}\nnetworkPolicy:"));
 
         var contexts = string.Join(
-            ':', await SaveContextAsync(servers, "my-server-cluster"), await SaveContextAsync(Workload, "edge"), await SaveContextAsync(Workload, "clone"));
+            ':', await SaveContextAsync(servers, "my-server-cluster"), await SaveContextAsync(Workload, "edge"), await SaveContextAsync(Workload, "1042"));
         await RunAsync($"export KUBECONFIG='{contexts}' VERSION={Images.ChartVersion} PATH=\"$PWD/artifacts/kit/bin:$PATH\"");
         await RunAsync("cd artifacts/kit");
         await FollowAsync("## Before you begin");
@@ -178,6 +190,35 @@ public sealed class WorkloadScene : IAsyncDisposable
         await FollowAsync("## Test the connection");
         Clusters = await FollowAsync("## Expose a service", "## Monitor your clusters");
     }
+
+    // Returns the name under which the workload cluster's DNS knows the servers.
+    private async Task<string> HardenAsync()
+    {
+        await Task.WhenAll(
+            DefaultDeny.ApplyAsync(Pico.Kubectl, PicoRelease.Namespace),
+            DefaultDeny.ApplyAsync(Workload, PicoRelease.Namespace),
+            DefaultDeny.ApplyWithExampleAsync(Workload, Shop, ServerAddress),
+            DefaultDeny.ApplyWithExampleAsync(Workload, "default", ServerAddress));
+        await Workload.ApplyAsync(Shop, $$"""
+            apiVersion: v1
+            kind: Service
+            metadata: {name: servers}
+            spec: {clusterIP: None}
+            ---
+            apiVersion: discovery.k8s.io/v1
+            kind: EndpointSlice
+            metadata: {name: servers, labels: {kubernetes.io/service-name: servers} }
+            addressType: IPv4
+            endpoints: [{addresses: [{{ServerAddress}}], conditions: {ready: true} }]
+            ports: [{name: agents, port: 30443}]
+            """);
+        return $"servers.{Shop}.svc";
+    }
+
+    private Task SoftenAsync() => Task.WhenAll(
+        DefaultDeny.RemoveAsync(Pico.Kubectl, PicoRelease.Namespace),
+        DefaultDeny.RemoveAsync(Workload, PicoRelease.Namespace),
+        DefaultDeny.RemoveAsync(Workload, "default"));
 
     private async Task PublishServersAsync()
     {
