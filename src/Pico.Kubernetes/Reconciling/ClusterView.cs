@@ -181,9 +181,9 @@ internal sealed class ClusterView
     public string OwnerOfConfigMap(string @namespace) =>
         Releases.OwnerOf(@namespace, ConfigMaps.Get(new(@namespace, PicoNames.ConfigMap)) is { } map ? Release.MarkOf(map.Metadata) : null);
 
-    /// <summary>The accepted endpoints of a namespace that sidecars serve.</summary>
+    /// <summary>The endpoints of a namespace that sidecars serve.</summary>
     public PicoEndpoint[] SidecarEndpoints(string @namespace) =>
-        [.. LocalEndpoints.In(@namespace).Where(e => e.IsForSidecars && e.Metadata.DeletionTimestamp is null && Verdict.Of(e, Claims).IsAccepted)];
+        [.. LocalEndpoints.In(@namespace).Where(e => e.IsForSidecars && e.Metadata.DeletionTimestamp is null && Verdict.Of(e, Claims).IsServed)];
 
     // A release that has only Roles sees no other and is seen by none. The server in an unmarked Deployment still shows that it is another's.
     private string? MarkOf(GatewayState? gateway, PicoEndpoint endpoint) =>
@@ -191,8 +191,7 @@ internal sealed class ClusterView
 
     private static PicoEndpoint Read(PicoEndpoint endpoint, ClusterName clusterName)
     {
-        if (endpoint.Spec.EndpointId is { } id)
-            (endpoint.Spec.EndpointId, endpoint.Spec.IdProblem) = clusterName.Resolve(id);
+        clusterName.Resolve(endpoint);
         endpoint.SetsProtocol = endpoint.IsForService && AppProtocols.IsProtocolInManifest(endpoint);
         endpoint.Metadata.ManagedFields = null;
         endpoint.Metadata.Annotations = null;

@@ -75,10 +75,13 @@ internal sealed class EndpointReconciler(
 
     private async Task<Programming> ProgramAsync(PicoEndpoint endpoint, Verdict verdict, CancellationToken stop)
     {
-        if (options.ServiceRefs && (!verdict.IsAccepted || !endpoint.IsForService))
+        if (options.ServiceRefs && (!verdict.IsServed || !endpoint.IsForService))
             await gateways.RemoveAsync(endpoint, stop);
-        if (!verdict.IsAccepted)
+        if (!verdict.IsServed)
             return Programming.Of(verdict);
+        // The upgrade that lost the cluster's name may have lost its URL or CA too, so the Deployment gets none of its values.
+        if (endpoint.IsForService && verdict.KeepsAgents)
+            return gateways.Keep(endpoint) ?? Programming.Of(verdict);
         if (endpoint.IsForService)
             return options.ServiceRefs ? await gateways.ReconcileAsync(endpoint, stop) : Programming.Disabled;
         var content = NamespaceReconciler.ContentOf(view.ConfigMaps.Get(new ObjectKey(endpoint.Key.Namespace, PicoNames.ConfigMap)));

@@ -96,6 +96,11 @@ internal sealed partial class GatewayReconciler(
         return new Programming(true, "AgentsDeployed", $"The Deployment {key.Name} forwards traffic to {reference.Name}:{port}.");
     }
 
+    /// <summary>Leaves the resource's Deployment as it is. Null if it has none.</summary>
+    public Programming? Keep(PicoEndpoint endpoint) => view.GatewayOf(endpoint) is { } existing && existing.OwnerUid == endpoint.Metadata.Uid
+        ? new(true, "AgentsDeployed", $"The Deployment {existing.Key.Name} is left unchanged until the chart value clusterName is corrected.")
+        : null;
+
     /// <summary>Removes what the resource no longer wants.</summary>
     public async Task RemoveAsync(PicoEndpoint endpoint, CancellationToken stop)
     {

@@ -28,7 +28,7 @@ internal static class StatusWriter
             ],
             Agents = $"{readiness.Serving}/{readiness.Agents}",
             ReadyAgents = readiness.Serving,
-            Url = verdict.IsAccepted && urlTemplate.Length > 0 ? urlTemplate.Replace("{endpoint}", endpoint.Spec.EndpointId, StringComparison.Ordinal) : null,
+            Url = verdict.IsServed && urlTemplate.Length > 0 ? urlTemplate.Replace("{endpoint}", endpoint.Spec.EndpointId, StringComparison.Ordinal) : null,
         };
 
         V1Condition Of(string type, bool isTrue, string why, string text) =>

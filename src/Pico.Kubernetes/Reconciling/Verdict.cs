@@ -10,6 +10,12 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
         false, "NoServers",
         "This release runs no Pico servers (server.enabled is false). Create this resource in the server cluster.");
 
+    /// <summary>True if it is not accepted, but its agents stay as they are (<see cref="PicoEndpointSpec.IdKeptBecause"/>).</summary>
+    public bool KeepsAgents { get; private init; }
+
+    /// <summary>True if agents are to serve it.</summary>
+    public bool IsServed => IsAccepted || KeepsAgents;
+
     public static Verdict Of(PicoEndpoint endpoint, EndpointIndex index)
     {
         if (endpoint.IsRemote && endpoint.Key.Namespace != index.Home)
@@ -22,12 +28,21 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
         if (!endpoint.IsRemote && (owner is { IsRemote: true } || index.IsHeld(endpoint.Spec.EndpointId!)))
             return new(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: use another spec.endpointId.");
         if (owner is null || owner.Key == endpoint.Key)
-            return new Verdict(true, "Accepted", "The spec is valid and the endpoint ID has no conflicts.");
+            return OfOwner(endpoint.Spec);
         // Another namespace's names are nobody's business here.
         return owner.Key.Namespace == endpoint.Key.Namespace
             ? new Verdict(false, "Conflict", $"The PicoEndpoint {owner.Key.Name} already has the endpoint ID \"{endpoint.Spec.EndpointId}\": "
                 + "use a different spec.endpointId, or delete that PicoEndpoint.")
             : new Verdict(false, "Conflict", $"A PicoEndpoint in another namespace claimed the endpoint ID \"{endpoint.Spec.EndpointId}\" first: "
                 + "use a different spec.endpointId.");
+    }
+
+    private static Verdict OfOwner(PicoEndpointSpec spec)
+    {
+        if (spec.IdKeptBecause is not { } problem)
+            return new(true, "Accepted", "The spec is valid and the endpoint ID has no conflicts.");
+        var message = $"spec.endpointId is \"{spec.IdTemplate}\": {problem}. Until then, the agents keep the ID {spec.EndpointId}. "
+            + "Any other change to the spec takes the endpoint offline.";
+        return new(false, "Invalid", message) { KeepsAgents = true };
     }
 }

@@ -34,6 +34,33 @@ internal readonly record struct ClusterName(string? Value)
             : (id, $"with the clusterName {Value}, the ID has {resolved.Length} characters, and the limit is {Limit}: shorten the ID or the name");
     }
 
+    /// <summary>
+    /// Resolves the resource's ID in place. If only this name is at fault, a resource whose agents already have its present spec keeps their ID,
+    /// because they may be the only way into the cluster to correct the name.
+    /// </summary>
+    /// <remarks>
+    /// The evidence is the stored status, which earlier versions also wrote, and which outlasts a restart. Any edit of the spec raises the
+    /// generation and so ends the exception: agents never go on with an <c>access</c> that the spec no longer has.
+    /// </remarks>
+    public void Resolve(PicoEndpoint endpoint)
+    {
+        var spec = endpoint.Spec;
+        if (spec.EndpointId is not { } written)
+            return;
+        (spec.EndpointId, spec.IdProblem) = Resolve(written);
+        if (!written.StartsWith(Placeholder, StringComparison.Ordinal))
+            return;
+        spec.IdTemplate = written;
+        if (spec.IdProblem is null or Rule || !endpoint.IsProgrammed)
+            return;
+        // The claim is written separately, so it can still be that of an earlier spec.
+        if (endpoint.Status?.Claim?.EndpointId is not { } claimed || !claimed.EndsWith(written[Placeholder.Length..], StringComparison.Ordinal))
+            return;
+        spec.EndpointId = claimed;
+        spec.IdKeptBecause = spec.IdProblem;
+        spec.IdProblem = null;
+    }
+
     /// <summary>Resolves each ID in a value of <see cref="PicoNames.Endpoints"/>. If one fails, it returns the value and the reason.</summary>
     public (string Endpoints, string? Problem) ResolveAll(string endpoints)
     {

@@ -15,6 +15,14 @@ internal sealed class PicoEndpointSpec
     [JsonIgnore]
     public string? IdProblem { get; set; }
 
+    /// <summary>The ID as the manifest has it, if that begins with <see cref="ClusterName.Placeholder"/>; otherwise null.</summary>
+    [JsonIgnore]
+    public string? IdTemplate { get; set; }
+
+    /// <summary>Why <see cref="EndpointId"/> is the one that the agents got earlier, and not derived from the cluster's name; null if it is not.</summary>
+    [JsonIgnore]
+    public string? IdKeptBecause { get; set; }
+
     /// <summary>HTTP (the default), H2C, HTTPS, H2 or TCP.</summary>
     [JsonPropertyName("protocol")]
     public string? Protocol { get; set; }

@@ -90,8 +90,6 @@ public sealed class ClusterNameTests : IDisposable
             await _api.WaitAsync(_ => (string?)Status("db")?["url"] == $"https://{name}-db.example.com", "the URL has the real ID");
         }
 
-        await using (Lead(""))
-            await _api.WaitAsync(_ => !AgentsHave("configmaps", "-web") && !AgentsHave("deployments", "-db/"), "the endpoints are offline");
         Assert.Equal("$(CLUSTER_NAME)-web", (string?)_api.Get($"{Endpoints}web")!["spec"]!["endpointId"]);
         Assert.Equal(_api.Count($"PATCH {Endpoints}web/status"), _api.Count($"PATCH {Endpoints}web"));
 
