@@ -9,6 +9,10 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
 {
     private readonly EndpointIdAuditor _ids = new(view, options, events);
 
+    private string WebhookAdvice => $"the webhook at {options.Webhook.BindAddress} on the controller's pods: "
+        + "open this port to the control plane in firewalls and NetworkPolicies (the chart value networkPolicy.enabled), "
+        + "or run the controller on the host network (docs/kubernetes.md).";
+
     /// <summary>Looks at everything that the view knows.</summary>
     public List<Problem> Audit()
     {
@@ -35,8 +39,7 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
             ? default
             : pods.Where(p => p.HasSidecar).Select(p => p.Created).Append(view.Releases.Installed ?? default).Append(cause.Configured ?? default).Max();
         var advice = cause.Lasting
-            ?? $"If new pods also get no sidecar, the API server cannot reach the webhook at {options.Webhook.BindAddress} on the controller's pods: "
-                + "open this port to the control plane, or run the controller on the host network (docs/kubernetes.md).";
+            ?? $"If new pods also get no sidecar, the API server cannot reach {WebhookAdvice}";
         return pods.Where(p => p.Created > worked && auditor.IsMissed(p))
             .Select(p => $"The pod {p.Key} was created without the sidecar it requests, and no sidecar has been injected into any pod since. {advice}")
             .Select(text => new Problem(ProblemKind.WebhookNotCalled, text));
@@ -52,12 +55,17 @@ internal sealed class ClusterAuditor(ClusterView view, PodAuditor auditor, Contr
             var refusal = lacksPods ? view.FailedCreates.In(target.Key.Namespace).Where(f => f.WorkloadUid == target.Uid).MaxBy(f => f.At)?.Message : told;
             if (refusal is null)
                 continue;
-            var text = $"The API server rejects the pods of {target.Kind} {target.Key}, which have a Pico sidecar. If the sidecar is the cause, change "
-                + $"the injector.agent chart values or annotations such as {PicoNames.Prefix}cpu-limit and {PicoNames.Prefix}run-as-user. Error: {refusal}";
+            var text = $"The API server rejects the pods of {target.Kind} {target.Key}, which have a Pico sidecar. {AdviseOn(refusal)} Error: {refusal}";
             events.Warning(target, nameof(ProblemKind.AdmissionRefused), text);
             yield return new(ProblemKind.AdmissionRefused, text);
         }
     }
+
+    // The webhook denies no pod, so an error that names it means that the call failed.
+    private string AdviseOn(string refusal) => refusal.Contains(PicoNames.Webhook, StringComparison.Ordinal)
+        ? $"If this persists, the API server cannot reach {WebhookAdvice}"
+        : "If the sidecar is the cause, change the injector.agent chart values "
+            + $"or annotations such as {PicoNames.Prefix}cpu-limit and {PicoNames.Prefix}run-as-user.";
 
     private IEnumerable<Problem> OtherReleases(AgentPod[] pods)
     {

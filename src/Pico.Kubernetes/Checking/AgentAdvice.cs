@@ -16,6 +16,8 @@ internal static class AgentAdvice
     /// <param name="hasOwnServer">True if the pod or the resource overrides the chart's server, so that the chart's TLS values do not apply.</param>
     public static string Explain(Fault fault, PicoEndpoint? endpoint, bool hasOwnServer)
     {
+        if (fault.Reason == Fault.Refused && endpoint is { Spec.IdTemplate: not null })
+            return $"{fault.Text.TrimEnd('.')}. If that ID is wrong, correct the chart value clusterName";
         var remedy = fault.IsOfService
             ? ForService(fault.Code, isResource: endpoint is not null)
             : ForServer(fault.Code, isSidecar: endpoint is not { IsForService: true }, hasOwnServer);
@@ -40,7 +42,8 @@ internal static class AgentAdvice
             ConnectFailure.HandshakeRejected => $"Check the hostname in {server}, and that the server requires no client certificate",
             ConnectFailure.NoTls or ConnectFailure.WrongUrl => $"Check the URL's scheme, port and path in {server}",
             ConnectFailure.Proxy => $"Check the proxy's URL in {proxy}, and that the proxy allows CONNECT to the server",
-            ConnectFailure.Unreachable => $"Check the network, and the URL in {server}. If the network requires a proxy, check {proxy}",
+            ConnectFailure.Unreachable =>
+                $"Check the network, the pod's NetworkPolicies, and the URL in {server}. If the network requires a proxy, check {proxy}",
             ConnectFailure.TokenTime => "Check the clocks of this cluster and of the servers. If the token comes from a Secret, renew it",
             ConnectFailure.TokenRejected =>
                 "If the servers run in another cluster, check this cluster's PicoWorkloadCluster there. If the token comes from a Secret, replace it",

@@ -16,7 +16,10 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     /// <summary>The reason while an agent waits for another container of its pod.</summary>
     public const string PodNotReady = "PodNotReady";
 
-    /// <summary>A warning if old agents serve, and a new one is refused or keeps failing to connect; otherwise null.</summary>
+    private const string AgentsNotReady = "AgentsNotReady";
+    private const string ImageNotPulled = "ImageNotPulled";
+
+    /// <summary>A warning if old agents work, and a new one is refused, lacks its image or keeps failing to connect; otherwise null.</summary>
     public string? BlockedRollout { get; private init; }
 
     /// <summary>Not ready, for the reason of the condition Programmed.</summary>
@@ -36,21 +39,42 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
             return WithoutAgents(endpoint, view);
 
         var serving = agents.FindAll(a => a.Fault is null);
-        var failing = agents.Find(a => a.Fault?.Reason == Checking) ?? agents.Find(a => a.Fault is not null);
+        var awaited = FindAwaited(agents);
+        var failing = awaited ?? agents.Find(a => a.Fault?.Reason == Checking) ?? agents.Find(a => a.Fault is not null);
         var why = failing is null ? "" : $" Pod {failing.Pod.Key.Name}: {failing.Fault!.Text}.";
-        if (serving.Count == 0)
-            return new(failing!.Fault!.Reason, $"0 of {agents.Count} {(agents.Count == 1 ? "agent is" : "agents are")} ready.{why}", 0, agents.Count);
-
-        var awaited = agents.Find(a => serving.Exists(old => IsWaitingToReplace(a.Pod, old.Pod)));
         if (awaited is not null)
             why = $" The rollout is waiting for pod {awaited.Pod.Key.Name}: {awaited.Fault!.Text}. Old agents keep their previous settings.";
-        var message = $"{serving.Count} of {agents.Count} {(agents.Count == 1 ? "agent is" : "agents are")} ready.{why}";
-        EndpointReadiness ready = serving.Exists(a => a.Doubt.Length == 0)
-            ? new("AgentsReady", message, serving.Count, agents.Count)
-            : new("NotVerified", $"{message} Pod {serving[0].Pod.Key.Name}: {serving[0].Doubt}.", serving.Count, agents.Count);
-        var isBlocked = awaited is not null && (awaited.Fault!.Reason == Fault.Refused || view.ReportOf(awaited.Pod) is { HasFailedBefore: true });
-        return isBlocked ? ready with { BlockedRollout = why.TrimStart() } : ready;
+        else if (endpoint.IsForService && view.GatewayOf(endpoint)?.Trouble is { Length: > 0 } refusal)
+            why += $" The agents' Deployment cannot create pods: {refusal.TrimEnd('.')}.";
+
+        var (reason, summary, doubt) = Summarize(serving, agents.Count, failing);
+        return new(reason, summary + why + doubt, serving.Count, agents.Count) { BlockedRollout = IsBlocked(awaited, view) ? why.TrimStart() : null };
     }
+
+    private static (string Reason, string Summary, string Doubt) Summarize(List<Judged> serving, int total, Judged? failing)
+    {
+        var count = $"{serving.Count} of {total} {(total == 1 ? "agent is" : "agents are")} ready.";
+        if (serving.Count == 0)
+            return (failing!.Fault!.Reason, count, "");
+        if (serving.Exists(a => a.Doubt.Length == 0))
+            return ("AgentsReady", count, "");
+        // An agent's pod stays ready when its tunnel fails.
+        if (serving.TrueForAll(a => a.IsSilent))
+            count = $"{serving.Count} of {total} {(total == 1 ? "pod is" : "pods are")} ready, but the controller cannot tell whether the agents are connected.";
+        return ("NotVerified", count, $" Pod {serving[0].Pod.Key.Name}: {serving[0].Doubt}.");
+    }
+
+    // After a change of the ID, the old agents work, but have never loaded the new one.
+    // Of several new pods, one that has only not started yet says the least.
+    private static Judged? FindAwaited(List<Judged> agents)
+    {
+        var working = agents.FindAll(a => a.Pod.IsReady && a.Fault?.Reason is null or Fault.NotLoaded);
+        var awaited = agents.FindAll(a => working.Exists(old => IsWaitingToReplace(a.Pod, old.Pod)));
+        return awaited.Find(a => a.Fault!.Reason != AgentsNotReady) ?? awaited.FirstOrDefault();
+    }
+
+    private static bool IsBlocked(Judged? awaited, ClusterView view) =>
+        awaited is not null && (awaited.Fault!.Reason is Fault.Refused or ImageNotPulled || view.ReportOf(awaited.Pod) is { HasFailedBefore: true });
 
     private static bool IsWaitingToReplace(AgentPod pod, AgentPod old) =>
         pod is { Agent: PicoNames.Gateway, IsReady: false } && pod.Created >= old.Created && RevisionOf(pod) != RevisionOf(old);
@@ -60,17 +84,17 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     private static Judged Judge(AgentPod pod, AgentReport? report, PicoEndpoint endpoint, bool asksAgents)
     {
         var endpointId = endpoint.Spec.EndpointId!;
-        var fault = pod.UnpulledImage.Length > 0 ? new("ImageNotPulled", $"the agent image {pod.UnpulledImage} cannot be pulled") : report?.FaultOf(endpointId);
+        var fault = pod.UnpulledImage.Length > 0 ? new(ImageNotPulled, $"the agent image {pod.UnpulledImage} cannot be pulled") : report?.FaultOf(endpointId);
         if (pod is { ReadyMark: "false", UnreadyContainer: { } container, Address: not null } && fault?.Reason is not (Fault.NotConnected or Fault.Refused))
             fault = new(PodNotReady, $"its container {container} is not ready");
         if (!pod.IsReady)
-            fault ??= new("AgentsNotReady", pod.Trouble);
+            fault ??= new(AgentsNotReady, pod.Trouble);
         else if (report is null && asksAgents && pod.Address is not null)
             fault ??= new(Checking, "its agent has not been checked yet");
         var hasOwnServer = endpoint.IsForService ? endpoint.Spec.Server is not null : pod.Server.Length > 0;
         if (fault is not null)
             fault = fault with { Text = AgentAdvice.Explain(fault, endpoint, hasOwnServer) };
-        return new(pod, fault, report?.Doubt ?? "");
+        return new(pod, fault, report?.Doubt ?? "", IsSilent: report is { Endpoints: null });
     }
 
     private static EndpointReadiness WithoutAgents(PicoEndpoint endpoint, ClusterView view)
@@ -107,5 +131,5 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         string Describe(string type, string objectName) => $"kubectl describe {type.ToLowerInvariant()} {objectName} --namespace {endpoint.Key.Namespace}";
     }
 
-    private sealed record Judged(AgentPod Pod, Fault? Fault, string Doubt);
+    private sealed record Judged(AgentPod Pod, Fault? Fault, string Doubt, bool IsSilent);
 }

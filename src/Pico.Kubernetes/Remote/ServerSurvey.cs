@@ -110,7 +110,8 @@ internal sealed class ServerSurvey(TimeProvider time)
             return Blocked(
                 $"The server {old.Server.Name} does not open ports for Services: finish the upgrade, and check that the server can list PicoEndpoints.");
         if (ready.Find(r => r.Answer is null) is { } silent)
-            return Blocked($"The controller cannot query the server {silent.Server.Name} ({silent.Failure}): allow the controller to reach its admin port.");
+            return Blocked($"The controller cannot query the server {silent.Server.Name} ({silent.Failure}): "
+                + "check that NetworkPolicies allow the controller to reach its admin port.");
         var ranges = ready.Select(r => r.Answer!.ServicePorts!).Distinct().ToList();
         return ranges is [var text] && PortRange.TryParse(text, out var range)
             ? new(range, "", isReachable)

@@ -68,6 +68,9 @@ internal static class PicoNames
     /// <summary>The value of <see cref="ManagedBy"/>, and the field manager of all that is applied.</summary>
     public const string Controller = "pico-controller";
 
+    /// <summary>The name of the injection webhook in the chart's configuration.</summary>
+    public const string Webhook = "injector.pico.dev";
+
     /// <summary>The agent's container in every pod that has one.</summary>
     public const string AgentContainer = "pico-agent";
 

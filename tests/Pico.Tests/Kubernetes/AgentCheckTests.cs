@@ -138,6 +138,17 @@ public sealed class AgentCheckTests
         Assert.DoesNotMatch(@"\?|--|://|portal", text);
     }
 
+    [Theory]
+    [InlineData("tcp://db.shop.svc:5432", true)]
+    [InlineData("tcp://localhost:5432", false)]
+    public void Advice_OnAnUnreachableService_NamesNetworkPoliciesUnlessItIsInThePod(string target, bool namesPolicies)
+    {
+        var endpoints = new[] { new { id = "db", target, unreachable = "timed out" } };
+        var page = JsonSerializer.SerializeToElement(new { tunnels = new[] { new { refused = new { } } }, endpoints });
+
+        Assert.Equal(namesPolicies, AgentReport.Read("", page, "").FaultOf("db")!.Text.Contains("NetworkPolicies", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Ready_WhenTheHealthCheckFails_IsFalse()
     {
@@ -156,7 +167,9 @@ public sealed class AgentCheckTests
         using var silent = new TestService();
         using var api = Cluster(silent.Port);
         await using var leader = new RunningLeader(api, new());
-        Assert.Contains("NetworkPolicies", await leader.ReadyAsync("True", "NotVerified"), StringComparison.Ordinal);
+        Assert.Matches(
+            "^1 of 1 pod is ready, but the controller cannot tell whether the agents are connected. Pod p1: .*NetworkPolicies",
+            await leader.ReadyAsync("True", "NotVerified"));
 
         var pod = api.Objects("/pods/")[0];
         pod["status"]!["conditions"] = Manifests.Parse("of: [{type: ContainersReady, status: 'True'}, {type: Ready, status: 'False'}]")["of"]!.DeepClone();

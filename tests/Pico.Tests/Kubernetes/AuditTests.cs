@@ -41,6 +41,24 @@ public sealed class AuditTests
         Assert.Equal(0, leader.Metrics.MissedPods());
     }
 
+    [Theory]
+    [InlineData("injector.pico.dev", "NetworkPolicies", "cpu-limit")]
+    [InlineData("validate.example.com", "cpu-limit", "NetworkPolicies")]
+    public async Task Workload_RefusedOverAWebhook_IsToldToOpenThePortOnlyIfItIsPicos(string webhook, string advice, string wrongAdvice)
+    {
+        using var api = new FakeApiServer();
+        api.Put("/apis/apps/v1/namespaces/shop/deployments/web", Manifests.Parse($$"""
+            spec: {replicas: 1, template: {metadata: {annotations: {pico.dev/inject: 'true'} } } }
+            status: {conditions: [{type: ReplicaFailure, status: 'True', message: 'failed calling webhook "{{webhook}}": context deadline exceeded'}]}
+            """));
+        await using var leader = new RunningLeader(api, new());
+
+        var message = await leader.EventAsync("web", "AdmissionRefused");
+
+        Assert.Contains(advice, message, StringComparison.Ordinal);
+        Assert.DoesNotContain(wrongAdvice, message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Workloads_WithMisplacedAnnotationsOrRefusedPods_AreTold()
     {

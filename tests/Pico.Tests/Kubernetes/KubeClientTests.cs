@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Watching;
 using Pico.Tests.Agent;
 using Pico.Tests.Certificates;
 
@@ -19,6 +20,29 @@ public sealed class KubeClientTests : IDisposable
     {
         _api.Dispose();
         _folder.Dispose();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Request_WhoseConnectionIsRejectedOrDropped_NamesNetworkPolicies(bool isRejected)
+    {
+        using var handler = new SocketsHttpHandler { UseProxy = false, ConnectCallback = ConnectAsync };
+        if (!isRejected)
+            handler.ConnectTimeout = TimeSpan.FromMilliseconds(10);
+        using var client = new KubeClient(new HttpClient(handler) { BaseAddress = new Uri("http://127.0.0.1:1") }, null, _clock);
+
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => client.GetVersionAsync(TestContext.Current.CancellationToken));
+
+        Assert.Matches("127.0.0.1:1.*NetworkPolicies.*networkPolicy.egress.enabled", failure.Message);
+        Assert.True(KubeRetries.IsAway(failure));
+
+        async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+        {
+            if (!isRejected)
+                await new TaskCompletionSource().Task.WaitAsync(cancellationToken);
+            throw new SocketException((int)SocketError.ConnectionRefused);
+        }
     }
 
     [Fact]

@@ -22,6 +22,7 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
     private const string StrategicPatch = "application/strategic-merge-patch+json";
     private const string MergePatch = "application/merge-patch+json";
     private const string ApplyPatch = "application/apply-patch+yaml";
+    private const string EgressAdvice = "In a pod, check that NetworkPolicies allow egress to it (the chart value networkPolicy.egress.enabled).";
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     // A busy API server answers 429 and has done nothing, so any request may be repeated. The pauses leave a part of the time-out for the answer.
@@ -279,7 +280,13 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new TimeoutException("The API server is not responding.");
+            // If the call still had time, the handler has given up connecting.
+            throw new TimeoutException($"The API server {Address} is not responding.{(either.IsCancellationRequested ? "" : $" {EgressAdvice}")}");
+        }
+        catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConnectionError)
+        {
+            // Some network plugins reject what a policy denies, and others drop it.
+            throw new HttpRequestException(e.HttpRequestError, $"Cannot connect to the API server: {Cause.Of(e)}. {EgressAdvice}", e);
         }
         catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.SecureConnectionError)
         {
