@@ -18,7 +18,7 @@ hooks: auto
 # If the cluster rejects the policy, each resource reports AdmissionRefused, and its Service is left unchanged.
 ipFamilyPolicy: ""
 # -- In a workload cluster: the name of its PicoWorkloadCluster. It replaces `$(CLUSTER_NAME)` at the start of an endpoint ID, so all clusters can
-# get the same manifests (docs/workload-clusters.md). Requires server.enabled=false.
+# get the same manifests (docs/workload-clusters.md). Requires server.enabled=false. Quote a numeric name, or use --set-string.
 clusterName: ""
 
 # -- If false, the platform assigns runAsUser, runAsGroup and fsGroup, as OpenShift requires.
@@ -375,6 +375,10 @@ injector:
     nodeSelector: {}
     # -- Tolerations for the agents of PicoEndpoints with serviceRef.
     tolerations: []
+    # -- PriorityClass for the agents of PicoEndpoints with serviceRef. Everyone who may create a PicoEndpoint then gets pods with this priority.
+    priorityClassName: ""
+    # -- Additional labels for the pods of those agents. Labels that Pico or Kubernetes sets are refused.
+    podLabels: {}
     resources:
       requests: {cpu: 10m, memory: 24Mi}
       limits: {memory: 128Mi}

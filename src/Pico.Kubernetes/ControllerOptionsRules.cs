@@ -38,5 +38,7 @@ public static class ControllerOptionsRules
             yield return ("agent.memory-request", "must not exceed agent.memory-limit");
         foreach (var problem in agent.NodeSelector.Select(label => AgentPlacement.CheckLabel(label.Key, label.Value)).OfType<string>())
             yield return ("agent.node-selector", problem);
+        foreach (var problem in agent.PodLabels.Select(label => AgentPlacement.CheckPodLabel(label.Key, label.Value)).OfType<string>())
+            yield return ("agent.pod-labels", problem);
     }
 }

@@ -1,5 +1,6 @@
 # EKS with the VPC CNI: an internal load balancer of the AWS Load Balancer Controller. The nodes' security group must let the control plane reach port 8443.
 # The servers may need HTTPS to the cluster's OIDC issuer, oidc.eks.REGION.amazonaws.com, for the keys of ServiceAccount tokens.
+# In an IPv6 cluster, add the annotation service.beta.kubernetes.io/aws-load-balancer-ip-address-type: dualstack to each LoadBalancer Service.
 # With an overlay CNI, add controller: {hostNetwork: true}.
 # Create and label the namespace first, so that a server is ready only when the load balancer uses it.
 # Otherwise a rolling update can stop the old servers too early:

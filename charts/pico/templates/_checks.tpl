@@ -35,6 +35,12 @@
 {{- if and .Values.images.copyAgentPullSecrets (not .Values.images.agentPullSecrets) -}}
 {{- fail "images.copyAgentPullSecrets is true, but images.agentPullSecrets is empty: list the Secrets to copy" -}}
 {{- end -}}
+{{- $reserved := list "app.kubernetes.io/managed-by" "app.kubernetes.io/name" "pod-template-hash" "topology.kubernetes.io/region" "topology.kubernetes.io/zone" -}}
+{{- range $label, $_ := .Values.injector.agent.podLabels -}}
+{{- if or (hasPrefix "pico.dev/" $label) (has $label $reserved) -}}
+{{- fail (printf "injector.agent.podLabels has the label %s, which is reserved for Pico or Kubernetes: remove it" $label) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "pico.checkServerValues" -}}

@@ -149,6 +149,10 @@ internal sealed class ControllerSettings
         .Add(
             "agent.node-selector", new TextMapType("""{"pool": "edge"}"""), o => o.NodeSelector, (o, v) => o.NodeSelector = v,
             "Node selector for serviceRef agents, in addition to kubernetes.io/os=linux.")
+        .Add("agent.priority-class-name", Name, o => o.PriorityClassName, (o, v) => o.PriorityClassName = v, "PriorityClass for serviceRef agents.")
+        .Add(
+            "agent.pod-labels", new TextMapType("""{"team": "edge"}"""), o => o.PodLabels, (o, v) => o.PodLabels = v,
+            "Additional labels for the pods of serviceRef agents.")
         .Add(
             "agent.token-audience", OptionTypes.Matching("text", "the audience that servers expect", t => t.Length > 0), o => o.TokenAudience, (o, v) => o.TokenAudience = v,
             "Audience of the agents' ServiceAccount tokens.")

@@ -2,19 +2,24 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using k8s.Models;
+using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Options.Types;
 
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>
-/// Validates the tolerations and node selector for the agents of a <c>serviceRef</c>. Otherwise a mistake would only show when the API server
-/// rejects their Deployments.
+/// Validates the tolerations, node selector and pod labels for the agents of a <c>serviceRef</c>. Otherwise a mistake would only show when the
+/// API server rejects their Deployments.
 /// </summary>
 public static partial class AgentPlacement
 {
     private const string Seconds = "tolerationSeconds";
     private static readonly string[] Fields = ["key", "operator", "value", "effect", Seconds];
+
+    // The chart refuses the same keys, in _checks.tpl.
+    private static readonly string[] ReservedLabels =
+        [PicoNames.ManagedBy, "app.kubernetes.io/name", "pod-template-hash", "topology.kubernetes.io/region", "topology.kubernetes.io/zone"];
 
     /// <summary>A list of tolerations, as JSON or YAML.</summary>
     public static OptionType<IReadOnlyList<V1Toleration>> Tolerations { get; } = OptionTypes.Objects(
@@ -34,6 +39,11 @@ public static partial class AgentPlacement
         var isValidValue = value.Length == 0 || LabelText().IsMatch(value);
         return isValidValue ? null : $"invalid value \"{value}\" for {key}: must be a label value of up to 63 letters, digits, '-', '_' and '.'";
     }
+
+    /// <summary>Returns why the agents' pods cannot have this label, or null if they can.</summary>
+    internal static string? CheckPodLabel(string key, string value) => key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal) || ReservedLabels.Contains(key)
+        ? $"the label {key} is reserved for Pico or Kubernetes: remove it"
+        : CheckLabel(key, value);
 
     // Fields are read as text, because a YAML options file passes numbers as strings, and helm --set passes "true" as a boolean.
     private static V1Toleration Read(JsonElement written, ICollection<string> problems)

@@ -45,6 +45,12 @@ public sealed class AgentTemplate
     /// <summary>Node labels that those agents require. Default: any Linux node.</summary>
     public IReadOnlyDictionary<string, string> NodeSelector { get; set; } = ReadOnlyDictionary<string, string>.Empty;
 
+    /// <summary>The PriorityClass of those agents. Empty, the default: the cluster's default priority.</summary>
+    public string PriorityClassName { get; set; } = "";
+
+    /// <summary>Additional labels for the pods of those agents. Default: none.</summary>
+    public IReadOnlyDictionary<string, string> PodLabels { get; set; } = ReadOnlyDictionary<string, string>.Empty;
+
     /// <summary>The audience of the projected ServiceAccount token. Default <c>pico</c>.</summary>
     public string TokenAudience { get; set; } = "pico";
 

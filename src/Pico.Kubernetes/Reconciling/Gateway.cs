@@ -105,7 +105,7 @@ internal static class Gateway
     private static V1PodTemplateSpec PodTemplate(PicoEndpoint endpoint, string address, AgentTemplate template, Dictionary<string, string> selector, NamespaceFacts facts)
     {
         var spec = endpoint.Spec;
-        var metadata = new V1ObjectMeta { Labels = PodLabels(endpoint) };
+        var metadata = new V1ObjectMeta { Labels = PodLabels(endpoint, template) };
         var files = AgentConfigWriter.Write(spec, address);
         var isExternal = spec.Server is not null || !SidecarContainer.AreServicesOfARelease(template.Server);
         if (files.WithSettings.Length == 0 || (isExternal && PicoEndpointPolicy.Of(spec).Access.Restricts))
@@ -155,6 +155,7 @@ internal static class Gateway
             EnableServiceLinks = false,
             NodeSelector = new Dictionary<string, string>(template.NodeSelector) { ["kubernetes.io/os"] = "linux" },
             Tolerations = template.Tolerations.Count == 0 ? null : [.. template.Tolerations],
+            PriorityClassName = template.PriorityClassName.Length == 0 ? null : template.PriorityClassName,
             ImagePullSecrets = template.ImagePullSecrets.Count == 0 ? null : [.. template.ImagePullSecrets.Select(s => new V1LocalObjectReference { Name = s })],
             TerminationGracePeriodSeconds = terminationSeconds,
             SecurityContext = new V1PodSecurityContext { RunAsNonRoot = true, SeccompProfile = new V1SeccompProfile { Type = "RuntimeDefault" } },
@@ -188,10 +189,12 @@ internal static class Gateway
         [PicoNames.EndpointUid] = endpoint.Metadata.Uid,
     };
 
-    private static Dictionary<string, string> PodLabels(PicoEndpoint endpoint)
+    private static Dictionary<string, string> PodLabels(PicoEndpoint endpoint, AgentTemplate template)
     {
         var labels = Labels(endpoint);
         labels[PicoNames.Agent] = PicoNames.Gateway;
+        foreach (var (key, value) in template.PodLabels)
+            labels.TryAdd(key, value);
         return labels;
     }
 }

@@ -6,6 +6,7 @@ public sealed class IneffectiveValueTests
     [Theory]
     [InlineData("auth: {clients: {publicKeyEntries: [clients.pub]}}", "auth.clients lists entries, but no keysSecret")]
     [InlineData("networkPolicy: {proxyFrom: [{podSelector: {}}]}", "networkPolicy.proxyFrom has no effect")]
+    [InlineData("networkPolicy: {egress: {extra: [{ports: [{port: 8443}]}]}}", "networkPolicy.egress.extra has no effect")]
     [InlineData("networkPolicy: {enabled: true, adminFrom: [{namespaceSelector: {matchLabel: {a: b}}, podselector: {}}]}", "key matchLabel, podselector.")]
     [InlineData("networkPolicy: {enabled: true, upstreamFrom: [{ipBlock: {cidr: 10.0.0.0/8, exept: [10.1.0.0/16]}}]}", "unknown key exept.")]
     [InlineData("networkPolicy: {enabled: true, proxyFrom: [{podSelector: {matchLabels: {a: b}}}, {ipBlock: {cidr: 10.0.0.0/8}}]}", null)]

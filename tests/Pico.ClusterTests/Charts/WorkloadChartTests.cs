@@ -35,16 +35,22 @@ public sealed class WorkloadChartTests
     {
         var defaults = await Helm.RenderAsync(ValueSets.Default, ValueSets.Kubernetes[^1]);
 
-        var rendering = await Helm.RenderWithAsync("{server: {enabled: null}, injector: {agent: {config: null, tolerations: null, nodeSelector: null}}}");
+        var rendering = await Helm.RenderWithAsync("""
+            server: {enabled: null}
+            injector: {agent: {config: null, tolerations: null, nodeSelector: null, priorityClassName: null, podLabels: null}}
+            networkPolicy: {egress: null}
+            """);
 
         Assert.Equal(defaults.Objects.Select(o => o.Json.ToJsonString()), rendering.Objects.Select(o => o.Json.ToJsonString()));
-        Assert.All(rendering.Arguments(Controller), argument => Assert.DoesNotMatch(@"^--(local-servers|agent\.(config|tolerations|node-))", argument));
+        Assert.All(rendering.Arguments(Controller), argument => Assert.DoesNotMatch(@"^--(local-servers|agent\.(config|tolerations|node-|priority-|pod-))", argument));
     }
 
     [Theory]
     [InlineData("server: {enabled: false}", "injector.agent.server is required")]
     [InlineData("{server: {enabled: false}, controller: {enabled: false}}", "nothing would run")]
     [InlineData("server: {enabled: 'no'}", "boolean")]
+    [InlineData("injector: {agent: {podLabels: {pico.dev/agent: sidecar}}}", "pico.dev/agent, which is reserved")]
+    [InlineData("injector: {agent: {podLabels: {pod-template-hash: a}}}", "pod-template-hash, which is reserved")]
     [InlineData("clusterName: edge", "clusterName is only for a workload cluster")]
     [InlineData("{clusterName: $(NODE), server: {enabled: false}, injector: {agent: {server: 'wss://a'}}}", "clusterName")]
     [InlineData("{clusterName: a2345678901234567890123456789012345678901234567890123456789012, server: {enabled: false}}", "61")]
@@ -64,6 +70,15 @@ public sealed class WorkloadChartTests
 
         Assert.Equal("store-17", named.Option(Controller, "cluster-name"));
         Assert.All(unnamed.Arguments(Controller), argument => Assert.DoesNotMatch("^--cluster-name", argument));
+    }
+
+    [Fact]
+    public async Task AgentPriorityAndLabels_ReachTheController_AsText()
+    {
+        var rendering = await Helm.RenderWithAsync("injector: {agent: {priorityClassName: way-back, podLabels: {cost-center: 1042}}}", WithoutServers);
+
+        Assert.Equal("way-back", rendering.Option(Controller, "agent.priority-class-name"));
+        Assert.Equal("""{"cost-center":"1042"}""", rendering.Option(Controller, "agent.pod-labels"));
     }
 
     [Fact]

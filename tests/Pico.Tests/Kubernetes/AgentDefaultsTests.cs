@@ -95,6 +95,7 @@ public sealed class AgentDefaultsTests
             agent:
               config: {log: {level: debug}, grace-period: 20m}
               node-selector: {example.com/pool: edge}
+              priority-class-name: way-back
               tolerations: [{key: edge, value: true, effect: NoExecute, tolerationSeconds: 30}, {operator: Exists}]
             """u8;
 
@@ -103,10 +104,26 @@ public sealed class AgentDefaultsTests
         Assert.Empty(problems);
         Assert.Equal(["debug", "20m"], Options(pod.Containers[0], "log.level", "grace-period"));
         Assert.Equal(1210, pod.TerminationGracePeriodSeconds);
+        Assert.Equal("way-back", pod.PriorityClassName);
         Assert.Equal(new Dictionary<string, string> { ["kubernetes.io/os"] = "linux", ["example.com/pool"] = "edge" }, pod.NodeSelector);
         Assert.Equal(
             ["""{"effect":"NoExecute","key":"edge","tolerationSeconds":30,"value":"true"}""", """{"operator":"Exists"}"""],
             pod.Tolerations.Select(KubeJson.Serialize));
+    }
+
+    [Fact]
+    public void PodLabels_ReachOnlyThePods_AndEveryLabelOfPicosIsReserved()
+    {
+        var endpoint = Manifests.Resource("serviceRef: {name: web, port: 80}");
+        var template = new AgentTemplate { PodLabels = new Dictionary<string, string> { ["app.kubernetes.io/part-of"] = "shop" } };
+        var plain = Gateway.Deployment(endpoint, 80, new());
+
+        var labeled = Gateway.Deployment(endpoint, 80, template);
+
+        Assert.Empty(ControllerOptionsRules.Check(new() { Agent = { PodLabels = template.PodLabels } }));
+        Assert.True(labeled.Spec.Template.Metadata.Labels.Remove(new KeyValuePair<string, string>("app.kubernetes.io/part-of", "shop")));
+        Assert.Equal(KubeJson.Serialize(plain), KubeJson.Serialize(labeled));
+        Assert.All(plain.Spec.Template.Metadata.Labels, label => Assert.NotNull(AgentPlacement.CheckPodLabel(label.Key, label.Value)));
     }
 
     [Fact]
@@ -134,6 +151,11 @@ public sealed class AgentDefaultsTests
     [InlineData("config", """{"log":{"level":"warn"},"log.level":"info"}""", "unique keys")]
     [InlineData("config", "[]", "a JSON object")]
     [InlineData("node-selector", """{"pool":"a b"}""", "invalid value \"a b\" for pool")]
+    [InlineData("pod-labels", """{"team":"a b"}""", "invalid value \"a b\" for team")]
+    [InlineData("pod-labels", """{"pico.dev/agent":"sidecar"}""", "pico.dev/agent is reserved")]
+    [InlineData("pod-labels", """{"app.kubernetes.io/name":"shop"}""", "app.kubernetes.io/name is reserved")]
+    [InlineData("pod-labels", """{"pod-template-hash":"a"}""", "pod-template-hash is reserved")]
+    [InlineData("priority-class-name", "Way Back", "a Kubernetes name")]
     [InlineData("tolerations", """[{"keys":"edge","operator":"Exists"}]""", "unknown field \"keys\"")]
     [InlineData("tolerations", """[{"key":"edge=true"}]""", "invalid key")]
     [InlineData("tolerations", """[{"key":"edge","effect":"noschedule"}]""", "invalid effect")]

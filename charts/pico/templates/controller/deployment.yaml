@@ -133,6 +133,12 @@ spec:
             {{- with $agent.nodeSelector }}
             - {{ printf "--agent.node-selector=%s" (include "pico.strings" . | fromYaml | toJson) | quote }}
             {{- end }}
+            {{- with $agent.priorityClassName }}
+            - --agent.priority-class-name={{ . }}
+            {{- end }}
+            {{- with $agent.podLabels }}
+            - {{ printf "--agent.pod-labels=%s" (include "pico.strings" . | fromYaml | toJson) | quote }}
+            {{- end }}
             {{- with .Values.images.agentPullSecrets }}
             - --agent.image-pull-secrets={{ join "," . }}
             {{- end }}
