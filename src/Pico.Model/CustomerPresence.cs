@@ -162,6 +162,9 @@ public sealed record Departure(DateTimeOffset At, string Reason, string Agent, s
 
     /// <summary>The Kubernetes cluster of the agent's ServiceAccount; null for other agents, and from nodes before 0.10.0.</summary>
     public string? Cluster { get; init; }
+
+    /// <summary>When the agent was last heard, if its connection was lost or fell silent. Otherwise null, and from servers before 0.12.0.</summary>
+    public DateTimeOffset? SilentSince { get; init; }
 }
 
 /// <summary>A server refused an agent's tunnel or registration.</summary>

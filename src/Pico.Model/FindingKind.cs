@@ -25,6 +25,9 @@ public enum FindingSubject
 
     /// <summary>An option of the servers.</summary>
     Option,
+
+    /// <summary>The load balancer between the agents and the servers.</summary>
+    Balancer,
 }
 
 /// <summary>How much a kind of finding matters.</summary>

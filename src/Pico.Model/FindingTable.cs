@@ -51,6 +51,7 @@ public static class FindingTable
         new(HealthCause.CertificateEnded, Certificate, Error, "Certificate expired"),
         new(HealthCause.CertificateEnding, Certificate, Warning, "Certificate expiring"),
         new(HealthCause.EmptyKey, Option, Warning, "Empty key"),
+        new(HealthCause.BalancerFailed, Balancer, Error, "Load balancer failed"),
     ];
 
     /// <summary>The rows that can apply to a customer or its endpoints.</summary>
@@ -157,6 +158,9 @@ public enum HealthCause
 
     /// <summary>A port asks for no credential, because the option with its keys was given empty.</summary>
     EmptyKey,
+
+    /// <summary>Most sites have fallen silent at the same time. See <see cref="BalancerOutage"/>.</summary>
+    BalancerFailed,
 
     /// <summary>The upstream port requires no token, so a PicoWorkloadCluster has no effect.</summary>
     AuthenticationOff,

@@ -52,6 +52,9 @@ public sealed record NodeReport(
     /// <summary>The long-lived tokens of its tunnels that are in their last day.</summary>
     public IReadOnlyList<ExpiringCredential>? ExpiringTokens { get; init; }
 
+    /// <summary>Which agents it hears. Servers before 0.12.0 omit this.</summary>
+    public AgentContact? Contact { get; init; }
+
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
     [JsonIgnore]
     public IReadOnlyList<PortStatus>? Ports { get; init; }

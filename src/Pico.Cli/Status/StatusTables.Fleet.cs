@@ -25,13 +25,16 @@ internal sealed partial class StatusTables
 
     private void Problems(ClusterSummary? cluster)
     {
-        if (cluster is not { ProblemCount: > 0 })
+        if (cluster is null)
             return;
-        List(FleetColumns.Problems(Now), cluster.Problems);
-        if (cluster.ProblemCount > cluster.Problems.Count)
+        var (rows, count) = cluster.ProblemGroups is { } groups ? (groups, cluster.ProblemGroupCount) : (cluster.Problems, cluster.ProblemCount);
+        if (count == 0)
+            return;
+        List(FleetColumns.Problems(Now), rows);
+        if (count > rows.Count)
         {
             var list = cluster.Customers > 0 ? "customers" : "endpoints";
-            screen.Out.WriteLine($"… and {cluster.ProblemCount - cluster.Problems.Count} more: pico status {list} --state unhealthy");
+            screen.Out.WriteLine($"… and {count - rows.Count} more: pico status {list} --state unhealthy");
         }
 
         screen.Out.WriteLine();

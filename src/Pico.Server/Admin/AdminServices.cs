@@ -52,6 +52,7 @@ internal static class AdminServices
             .AddSingleton<OwnCustomers>()
             .AddSingleton<OwnCertificates>()
             .AddSingleton<OwnCredentials>()
+            .AddSingleton<OwnContact>()
             .AddSingleton<OwnLists>()
             .AddSingleton<OwnSetup>()
             .AddSingleton<OwnReport>()

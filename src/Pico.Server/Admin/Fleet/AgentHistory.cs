@@ -99,7 +99,7 @@ internal sealed class AgentHistory(
     public Departure? DepartureOfEndpoint(string endpointId) => _withdrawals.Find(endpointId) switch
     {
         { End.Value: { } end } last when last.IsLeaving || end.At - last.Departure.At < StopTime =>
-            Current(endpointId, last.Departure with { Reason = end.Reason, IsOrderly = end.IsOrderly }),
+            Current(endpointId, last.Departure with { Reason = end.Reason, IsOrderly = end.IsOrderly, SilentSince = end.SilentSince }),
         { } last => Current(endpointId, last.Departure),
         null => null,
     };
@@ -141,6 +141,10 @@ internal sealed class AgentHistory(
 
     private static bool HasEndedInOrder(TunnelRecord tunnel) =>
         tunnel.Connection.Completion is { IsCompletedSuccessfully: true, Result.Error: TunnelError.None };
+
+    private static bool IsLost(TunnelRecord tunnel) => tunnel.Connection.Completion is { IsCompletedSuccessfully: true } end
+        ? end.Result.Error is TunnelError.TransportLost or TunnelError.PingTimeout
+        : tunnel.Connection.IsSilent;
 
     // Clears the history of recreated records, since events under a deleted record do not apply to a new one of the same name.
     private void Forget(IReadOnlyList<CustomerRecord> records)
@@ -198,6 +202,7 @@ internal sealed class AgentHistory(
         {
             IsOrderly = isOrderly,
             Cluster = AgentOrigin.Of(tunnel.Token)?.Cluster,
+            SilentSince = IsLost(tunnel) ? time.GetUtcNow() - tunnel.Connection.Silence : null,
         };
     }
 

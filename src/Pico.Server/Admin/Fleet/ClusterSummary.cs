@@ -10,6 +10,12 @@ namespace Pico.Server.Admin.Fleet;
 public sealed record ClusterSummary(
     int Customers, int CustomersOffline, int CustomersDegraded, int EndpointsOffline, int ProblemCount, IReadOnlyList<ClusterProblem> Problems)
 {
+    /// <summary>What is wrong, with one item for all problems of one cause; the first 10. Null from a server before 0.12.0.</summary>
+    public IReadOnlyList<ClusterProblem>? ProblemGroups { get; init; }
+
+    /// <summary>How many such items there are.</summary>
+    public int ProblemGroupCount { get; init; }
+
     /// <summary>The number of customers with an agent older than the answering node. These are not listed as problems.</summary>
     public int CustomersWithOldAgents { get; init; }
 
@@ -25,13 +31,19 @@ public sealed record ClusterSummary(
 
 /// <summary>One problem in the cluster. Problems of a customer's endpoints are listed under the customer.</summary>
 /// <param name="Kind"><c>node</c>, <c>customer</c>, <c>endpoint</c>, <c>client</c>, <c>port</c>, <c>file</c>, <c>option</c>, <c>certificate</c>,
-/// <c>token</c> or <c>cluster</c> (a workload cluster); <c>clusters</c>, <c>customers</c> or <c>endpoints</c> for many.</param>
+/// <c>token</c>, <c>cluster</c> (a workload cluster) or <c>balancer</c>; the plural, such as <c>clusters</c>, for many.</param>
 /// <param name="Name">The subject's name, or a count for a group.</param>
 /// <param name="State">The subject's state, such as <c>offline</c>; <c>warning</c> if nothing fails yet.</param>
 /// <param name="Reason">A human-readable explanation; null if unknown.</param>
 /// <param name="Since">When the problem began; null if unknown.</param>
 public sealed record ClusterProblem(string Kind, string Name, string State, string? Reason, DateTimeOffset? Since = null)
 {
+    /// <summary>The code of its row of <see cref="Model.FindingTable"/>; null if it has none, and from a server before 0.12.0.</summary>
+    public string? Cause { get; init; }
+
+    /// <summary>How many subjects it stands for. Servers before 0.12.0 omit this.</summary>
+    public int Count { get; init; } = 1;
+
     /// <summary>True if no agent was seen or refused. Many such problems are listed as one.</summary>
     internal bool IsNeverSeen { get; init; }
 }

@@ -60,6 +60,7 @@ internal sealed class OwnReport(
             Troubles = setup.Outcomes.Troubles,
             UnknownEndpoints = setup.Outcomes.UnknownEndpoints,
             WorkloadAgents = setup.Clusters.ReportAgents(),
+            Contact = setup.Contact.Report(),
             ExpiringTokens = [.. setup.Credentials.Due().Where(static credential => !credential.IsSecret)],
         };
     }
@@ -98,6 +99,7 @@ internal sealed class OwnReport(
     }
 }
 
-/// <summary>Groups the report's sources for the operator's configuration and the outcomes of TCP connections.</summary>
+/// <summary>Groups the report's sources for the operator's configuration, the outcomes of TCP connections and the agents' silence.</summary>
 internal sealed record OwnSetup(
-    OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes, AuthSettings Auth, OwnWorkloadClusters Clusters, OwnCredentials Credentials);
+    OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes, AuthSettings Auth, OwnWorkloadClusters Clusters, OwnCredentials Credentials,
+    OwnContact Contact);

@@ -13,38 +13,39 @@ internal sealed class ProblemFinder(
 {
     private const int MaxProblems = 10;
 
-    /// <summary>Above this count, customers or endpoints that never connected are grouped, so that they do not hide other problems.</summary>
-    private const int MaxUnseen = 3;
-
     /// <summary>Sums up the cluster. <paramref name="unhealthy"/> are all endpoints that are not healthy.</summary>
     public ClusterSummary Summarize(ClusterView cluster, IReadOnlyList<NodeStatus> nodes, IReadOnlyList<EndpointView> unhealthy)
     {
         var verdicts = cluster.Customers.All.Select(record => (record.Name, Health: customers.Assess(record, cluster))).ToList();
-        var workloads = new WorkloadClusterProblems(workloadClusters.Assess(cluster.Others), cluster.Snapshot);
-        var ofWorkloads = workloads.List().ToLookup(static problem => problem.State == "warning");
+        var clusterVerdicts = workloadClusters.Assess(cluster.Others);
+        var now = time.GetUtcNow();
+        var workloads = new WorkloadClusterProblems(clusterVerdicts, cluster.Snapshot);
         var ofEndpoints = unhealthy.Where(view => cluster.CustomerOf(view.Id) is null && !workloads.Explains(view))
             .Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
-        var byUnseen = verdicts.SelectMany(static each => Of(each.Name, each.Health)).Concat(ofEndpoints).Concat(OfConnections(cluster))
-            .Concat(OfClients(cluster))
-            .Concat(OfTokens(cluster.Snapshot))
-            .Concat(ofWorkloads[true])
-            .OrderBy(static problem => problem.State switch { "offline" => 0, "degraded" => 2, "warning" => 3, _ => 1 })
-            .ThenByDescending(static problem => problem.Since)
-            .ThenBy(static problem => problem.Name, StringComparer.Ordinal)
-            .ToLookup(static problem => problem.IsNeverSeen);
-        List<ClusterProblem> all =
+        List<ClusterProblem> ofServers =
         [
             .. nodes.Select(node => Of(node, cluster)).OfType<ClusterProblem>(),
-            .. ClusterHealth.Assess(cluster.Snapshot, time.GetUtcNow()).Select(Of),
+            .. ClusterHealth.Assess(cluster.Snapshot, now).Select(Of),
             .. OfPorts(),
-            .. ofWorkloads[false],
-            .. byUnseen[false],
-            .. byUnseen[true].GroupBy(static problem => problem.Kind).SelectMany(Condense),
         ];
+        List<ClusterProblem> ofClusters = [.. workloads.List()];
+        List<ClusterProblem> others =
+        [
+            .. verdicts.SelectMany(static each => Of(each.Name, each.Health)),
+            .. ofEndpoints,
+            .. OfConnections(cluster),
+            .. OfClients(cluster),
+            .. OfTokens(cluster.Snapshot),
+        ];
+        var all = ListAsReleased(ofServers, ofClusters, others);
+        var unexplained = BalancerProblem.Apply([.. ofServers, .. Order(ofClusters, others)], cluster, verdicts, clusterVerdicts, now);
+        var groups = ProblemGroups.Of([.. unexplained]).ToList();
         var offline = verdicts.Count(static each => each.Health.State == CustomerState.Offline);
         var degraded = verdicts.Count(static each => each.Health.State == CustomerState.Degraded);
         return new ClusterSummary(verdicts.Count, offline, degraded, cluster.Outages.Count, all.Count, [.. all.Take(MaxProblems)])
         {
+            ProblemGroups = [.. groups.Take(MaxProblems)],
+            ProblemGroupCount = groups.Count,
             CustomersWithOldAgents = verdicts.Count(static each => each.Health.Warnings.Any(static warning => warning.Cause == HealthCause.OldAgent)),
             WorkloadClusters = workloads.Total,
             WorkloadClustersOffline = workloads.Count(WorkloadClusterState.Offline),
@@ -52,19 +53,45 @@ internal sealed class ProblemFinder(
         };
     }
 
-    private static IEnumerable<ClusterProblem> Condense(IGrouping<string, ClusterProblem> unseen) => unseen.Count() is var count && count <= MaxUnseen
-        ? unseen
-        : [new ClusterProblem($"{unseen.Key}s", $"{count} {unseen.Key}s", "offline", Outage.NeverSeen)];
+    private static IEnumerable<ClusterProblem> Order(List<ClusterProblem> ofClusters, List<ClusterProblem> others)
+    {
+        var byIsWarning = ofClusters.ToLookup(static problem => problem.State == "warning");
+        var rest = others.Concat(byIsWarning[true])
+            .OrderBy(static problem => problem.IsNeverSeen)
+            .ThenBy(static problem => problem.State switch { "offline" => 0, "degraded" => 2, "warning" => 3, _ => 1 })
+            .ThenByDescending(static problem => problem.Since)
+            .ThenBy(static problem => problem.Name, StringComparer.Ordinal);
+        return byIsWarning[false].Concat(rest);
+    }
+
+    // The field 'problems' joins only the workload clusters of one state, and what has never connected. Scripts and older commands read it.
+    private static List<ClusterProblem> ListAsReleased(List<ClusterProblem> ofServers, List<ClusterProblem> ofClusters, List<ClusterProblem> others)
+    {
+        var clusters = ofClusters.GroupBy(static problem => problem.State).SelectMany(static alike => Condense([.. alike], ProblemGroups.Name));
+        var byUnseen = Order([.. clusters], others).ToLookup(static problem => problem.IsNeverSeen);
+        var unseen = byUnseen[true].GroupBy(static problem => problem.Kind).SelectMany(static alike => Condense([.. alike], static _ => Outage.NeverSeen));
+        return [.. ofServers, .. byUnseen[false], .. unseen];
+    }
+
+    private static List<ClusterProblem> Condense(List<ClusterProblem> alike, Func<List<ClusterProblem>, string> explain) =>
+        alike.Count <= ProblemGroups.MaxListed
+            ? alike
+            : [new($"{alike[0].Kind}s", $"{alike.Count} {alike[0].Kind}s", alike[0].State, explain(alike)) { Count = alike.Count }];
 
     private static IEnumerable<ClusterProblem> Of(string name, CustomerHealth health)
     {
         var isNeverSeen = health is { State: CustomerState.Offline, Cause: HealthCause.NeverSeen };
         var hasLeft = health is { State: CustomerState.Offline, Cause: not (HealthCause.Registering or HealthCause.NotRegistered) };
+        var cause = FindingTable.CodeOf(health.Cause);
         if (health.State is CustomerState.Offline or CustomerState.Degraded)
-            yield return new("customer", name, MetricLabel.Of(health.State), health.Reason, hasLeft ? health.Since : null) { IsNeverSeen = isNeverSeen };
+        {
+            var since = hasLeft ? health.Since : null;
+            yield return new(SiteId.Customer, name, MetricLabel.Of(health.State), health.Reason, since) { Cause = cause, IsNeverSeen = isNeverSeen };
+        }
+
         if (health.Cause == HealthCause.StillConnected)
-            yield return new("customer", name, "warning", $"The customer is suspended. {health.Reason}");
-        else if (health.State != CustomerState.Offline && Join("customer", name, health.Warnings) is { } warning)
+            yield return new(SiteId.Customer, name, "warning", $"The customer is suspended. {health.Reason}") { Cause = cause };
+        else if (health.State != CustomerState.Offline && Join(SiteId.Customer, name, health.Warnings) is { } warning)
             yield return warning;
     }
 
@@ -92,17 +119,24 @@ internal sealed class ProblemFinder(
     {
         var warnings = all.Where(static warning => warning.Kind.IsProblem).ToList();
         var reason = string.Join(' ', warnings.Select(static warning => warning.Reason));
-        return warnings is [var first, ..] ? new(kind, name, "warning", reason, first.Since) : null;
+        return warnings is [var first, ..] ? new(kind, name, "warning", reason, first.Since) { Cause = first.Kind.Code } : null;
     }
 
     private static ClusterProblem Of(HealthFinding finding) =>
-        new(MetricLabel.Of(finding.Kind.Subject), finding.Name, finding.Kind.ProblemState, finding.Reason, finding.Since);
+        new(MetricLabel.Of(finding.Kind.Subject), finding.Name, finding.Kind.ProblemState, finding.Reason, finding.Since) { Cause = finding.Kind.Code };
 
     private static ClusterProblem Of(EndpointStatus endpoint)
     {
         var since = endpoint.Outage is not { } outage ? endpoint.FailingSince : outage.WasServed ? outage.Since : null;
+        var facts = new EndpointFacts(endpoint.Id, IsServed: endpoint.State != EndpointState.Offline)
+        {
+            Outage = endpoint.Outage,
+            StateByTraffic = endpoint.State,
+        };
+        var health = EndpointHealth.Assess(facts, endpoint.ServiceError, isUnresponsive: endpoint.Reason == EndpointHealth.NoAnswer);
         return new ClusterProblem("endpoint", endpoint.Id, EndpointStates.NameOf(endpoint.State), endpoint.Reason, since)
         {
+            Cause = FindingTable.CodeOf(health.Cause),
             IsNeverSeen = endpoint.Outage is { WasServed: false, LastSeen: null, LastRefusal: null },
         };
     }

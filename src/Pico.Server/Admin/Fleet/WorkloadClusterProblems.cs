@@ -7,9 +7,6 @@ namespace Pico.Server.Admin.Fleet;
 /// <summary>The workload clusters' part of one overview.</summary>
 internal sealed class WorkloadClusterProblems
 {
-    /// <summary>Above this count, clusters in the same state are one problem, so that they do not hide the others.</summary>
-    private const int MaxListed = 3;
-
     private readonly IReadOnlyList<WorkloadClusterVerdict> _verdicts;
     private readonly HashSet<string> _connected;
     private readonly HashSet<string> _disconnected;
@@ -43,26 +40,22 @@ internal sealed class WorkloadClusterProblems
         return _unresponsiveEndpoints.Contains(endpoint.Id) && (hasFailedOver || !_servedEndpoints.Contains(endpoint.Id));
     }
 
-    /// <summary>The problems, the latest first.</summary>
+    /// <summary>The problems by state, the latest first.</summary>
     public IEnumerable<ClusterProblem> List() => _verdicts.Select(Describe).OfType<ClusterProblem>()
         .OrderByDescending(static problem => problem.Since)
         .GroupBy(static problem => problem.State)
-        .SelectMany(Condense);
+        .SelectMany(static alike => alike);
 
-    private static ClusterProblem? Describe(WorkloadClusterVerdict verdict) => verdict switch
+    private static ClusterProblem? Describe(WorkloadClusterVerdict verdict)
     {
-        { Health: { IsProblem: true } health } => new("cluster", verdict.Name, MetricLabel.Of(health.State), health.Reason, health.Since),
-        { Health.Cause: HealthCause.StillConnected } => new("cluster", verdict.Name, "warning", $"The cluster is suspended. {verdict.Health.Reason}"),
-        { Report.Setup.IsSuspended: false } when verdict.Report.FindWarning() is { } warning => new("cluster", verdict.Name, "warning", warning.Message),
-        _ => null,
-    };
-
-    private static IEnumerable<ClusterProblem> Condense(IGrouping<string, ClusterProblem> alike)
-    {
-        var count = alike.Count();
-        if (count <= MaxListed)
-            return alike;
-        var names = string.Join(", ", alike.Take(MaxListed).Select(static problem => problem.Name));
-        return [new("clusters", $"{count} clusters", alike.Key, $"{names} and {count - MaxListed} more.")];
+        var (report, health) = verdict;
+        var problem = new ClusterProblem(SiteId.Cluster, verdict.Name, "warning", Reason: null) { Cause = FindingTable.CodeOf(health.Cause) };
+        if (health.IsProblem)
+            return problem with { State = MetricLabel.Of(health.State), Reason = health.Reason, Since = health.Since };
+        if (health.Cause == HealthCause.StillConnected)
+            return problem with { Reason = $"The cluster is suspended. {health.Reason}" };
+        return !report.Setup.IsSuspended && report.FindWarning() is { } warning
+            ? problem with { Reason = warning.Message, Cause = warning.FindKind()?.Code }
+            : null;
     }
 }

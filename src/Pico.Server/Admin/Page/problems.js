@@ -4,7 +4,17 @@ import { age, explained, headline, linkTo, tag } from "./parts.js";
 
 const lists = { cluster: "clusters", customer: "customers", endpoint: "endpoints", port: "endpoints" };
 
-const keyOf = ({ kind, name, reason, state }) => `${kind} ${name} ${kind === "port" ? reason : state}`;
+const groupLists = ["clusters", "customers", "endpoints"];
+
+const keyOf = ({ kind, name, reason, state, count }) => `${kind} ${name} ${state} ${kind === "port" || count > 1 ? reason : ""}`;
+
+/** The first rows, and how many there are. A server before 0.12.0, which a balancer may choose during a rolling update, has no groups. */
+export const rowsOf = (cluster) => (cluster.problemGroups
+  ? { rows: cluster.problemGroups, count: cluster.problemGroupCount }
+  : { rows: cluster.problems, count: cluster.problemCount });
+
+/** True while most agents are cut off, which the other figures show only later. */
+export const isBalancerDown = (cluster) => cluster?.problemGroups?.[0]?.cause === "balancer_failed";
 
 /** What is wrong in the cluster, or that nothing is. One node's own view has no such panel. */
 export class Problems {
@@ -14,11 +24,12 @@ export class Problems {
     find("problems").hidden = !cluster;
     if (!cluster)
       return;
-    const isBad = cluster.problems.some((problem) => problem.state !== "degraded" && problem.state !== "warning");
-    setAttribute(find("problems-head"), "data-state", cluster.problemCount === 0 ? "healthy" : isBad ? "failing" : "degraded");
+    const { rows, count } = rowsOf(cluster);
+    const isBad = rows.some((problem) => problem.state !== "degraded" && problem.state !== "warning");
+    setAttribute(find("problems-head"), "data-state", count === 0 ? "healthy" : isBad ? "failing" : "degraded");
     setText(find("problems-title"), summaryOf(cluster, totals));
-    this.#rows.update(cluster.problems);
-    const more = cluster.problemCount - cluster.problems.length;
+    this.#rows.update(rows);
+    const more = count - rows.length;
     setText(find("problems-more"), more > 0 ? `${number(more)} more not shown here. Problems appear first in the lists below.` : "");
     find("problems-more").hidden = more <= 0;
   }
@@ -36,9 +47,12 @@ export class Problems {
 
 /** One sentence on what is wrong. It leaves out no problem: those that it does not name, it counts. */
 export function summaryOf(cluster, totals) {
-  if (cluster.problemCount === 0 && totals.endpoints > 0)
+  const { rows, count: rowCount } = rowsOf(cluster);
+  if (isBalancerDown(cluster))
+    return `Most agents are unreachable${rowCount > 1 ? `, ${counted(rowCount - 1, "other item needs attention", "other items need attention")}` : ""}`;
+  if (rowCount === 0 && totals.endpoints > 0)
     return "Everything is healthy";
-  if (cluster.problemCount === 0)
+  if (rowCount === 0)
     return `Everything is healthy. ${cluster.customers ? "No customer has an active endpoint" : "No agent has registered an endpoint yet"}`;
   const ofClusters = [
     [cluster.workloadClustersOffline, "cluster is offline", "clusters are offline", "cluster", ["offline"]],
@@ -57,8 +71,8 @@ export function summaryOf(cluster, totals) {
   const isNamed = (problem) => groups.some(([, , , kind, states]) => problem.kind.startsWith(kind) && states.includes(problem.state));
   // The list has only the first problems, and one of them can stand for many customers. So each of these two counts can be too low.
   const others = Math.max(
-    cluster.problems.filter((problem) => !isNamed(problem)).length,
-    cluster.problemCount - groups.reduce((sum, [count]) => sum + count, 0));
+    rows.filter((problem) => !isNamed(problem)).length,
+    rowCount - groups.reduce((sum, [count]) => sum + count, 0));
   const parts = groups.map(([count, one, many]) => counted(count, one, many));
   const more = parts.length ? "other " : "";
   return [...parts, others && counted(others, `${more}item needs attention`, `${more}items need attention`)].filter(Boolean).join(", ");
@@ -67,7 +81,7 @@ export function summaryOf(cluster, totals) {
 function nameOf({ kind, name }) {
   if (lists[kind])
     return linkTo(lists[kind], name);
-  return kind.endsWith("s") ? make("a", { class: "link", href: `#/${kind}`, text: name }) : make("span", { class: "link", text: name });
+  return groupLists.includes(kind) ? make("a", { class: "link", href: `#/${kind}`, text: name }) : make("span", { class: "link", text: name });
 }
 
 function rowOf() {
@@ -75,7 +89,8 @@ function rowOf() {
   return {
     element: make("li", {}, who, state, why),
     update: (problem) => {
-      setChildren(who, headline(problem.state, nameOf(problem), ...(problem.kind.endsWith("s") ? [] : [make("span", { class: "sub", text: problem.kind })])));
+      const isGroup = problem.count > 1 || problem.kind.endsWith("s");
+      setChildren(who, headline(problem.state, nameOf(problem), ...(isGroup ? [] : [make("span", { class: "sub", text: problem.kind })])));
       setChildren(state, [tag(problem.state), problem.since ? ` for ${age(problem.since)}` : ""]);
       setChildren(why, explained(problem.reason ?? ""));
     },

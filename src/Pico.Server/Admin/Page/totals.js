@@ -1,6 +1,7 @@
 import { find, make, setAttribute, setText } from "./dom.js";
 import { counted, number, rate, share } from "./format.js";
 import { shortNames } from "./names.js";
+import { isBalancerDown } from "./problems.js";
 import { Spark } from "./spark.js";
 
 const listOf = (counts) => Object.entries(counts).filter(([, count]) => count).map(([state, count]) => `${number(count)} ${state}`).join(", ");
@@ -24,16 +25,18 @@ export class Totals {
 
   update(status) {
     const { totals, nodes, cluster } = status;
+    const isCutOff = isBalancerDown(cluster);
+    const unlessCutOff = (note) => (isCutOff ? "see above" : note);
     this.#boxes.clusters.element.hidden = !cluster?.workloadClusters;
     if (cluster?.workloadClusters) {
       const note = listOf({ offline: cluster.workloadClustersOffline, invalid: cluster.workloadClustersInvalid });
-      this.#set("clusters", number(cluster.workloadClusters), note || "no outages", null, note ? "bad" : "");
+      this.#set("clusters", number(cluster.workloadClusters), note || unlessCutOff("no outages"), null, note ? "bad" : "");
     }
 
     this.#boxes.customers.element.hidden = !cluster?.customers;
     if (cluster) {
       const { customersOffline: offline, customersDegraded: degraded, customersWithOldAgents: old } = cluster;
-      const note = listOf({ offline, degraded, "with old agents": old }) || "none offline";
+      const note = listOf({ offline, degraded, "with old agents": old }) || unlessCutOff("none offline");
       this.#set("customers", number(cluster.customers), note, null, offline ? "bad" : degraded ? "warn" : "");
     }
 
@@ -41,14 +44,14 @@ export class Totals {
     this.#set("errors", share(totals.errorsPerSecond, totals.requestsPerSecond), `${rate(totals.errorsPerSecond)} per second`, totals.errorsPerSecond,
       totals.errorsPerSecond > totals.requestsPerSecond * 0.01 ? "bad" : "");
     const [offline, failing, degraded] = [cluster?.endpointsOffline, totals.endpointsFailing, totals.endpointsDegraded];
-    this.#set("endpoints", number(totals.endpoints), listOf({ offline, failing, degraded }) || "all healthy", null,
+    this.#set("endpoints", number(totals.endpoints), listOf({ offline, failing, degraded }) || unlessCutOff("all healthy"), null,
       offline || failing ? "bad" : degraded ? "warn" : "");
     this.#set("flight", number(totals.requestsInFlight), "", totals.requestsInFlight);
     const tunnels = counted(nodes.reduce((sum, n) => sum + n.tunnels, 0), "tunnel", "tunnels");
     const names = shortNames(nodes.map((n) => n.id), 14);
     const unready = nodes.filter((n) => n.state !== "ready");
     this.#set("nodes", number(totals.nodes),
-      unready.length === 0 ? `all ready, ${tunnels}` : unready.map((n) => `${names.get(n.id)} ${n.state}`).join(", "),
+      unready.length === 0 ? `all ready${isCutOff ? "" : `, ${tunnels}`}` : unready.map((n) => `${names.get(n.id)} ${n.state}`).join(", "),
       null, unready.some((n) => n.state === "failed") ? "bad" : unready.length ? "warn" : "");
   }
 
