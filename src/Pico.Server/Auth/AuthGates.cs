@@ -34,6 +34,8 @@ internal sealed class AuthGates : IAsyncDisposable
         OpenEndpoints = settings.OpenEndpoints.Count > 0 && EndpointPatterns.TryParse(settings.OpenEndpoints, out var open, out _) ? open : null;
         if (!takesAccounts)
             Entries.Changed += WarnOfListedClients;
+        foreach (var gate in All)
+            gate.Issuers.UseFallbacks(Upstream.Issuers);
     }
 
     /// <summary>For clients.</summary>
@@ -58,8 +60,9 @@ internal sealed class AuthGates : IAsyncDisposable
     public EndpointPatterns? OpenEndpoints { get; }
 
     /// <summary>Each gate's keys from the cluster's issuer. Empty if the API server lists the key that signs the cluster's tokens.</summary>
-    public IEnumerable<DiscoveredKeySource> DiscoveredKeys =>
-        All.SelectMany(static gate => gate.Issuers.Issuers).Select(static issuer => issuer.Keys.Discovered).OfType<DiscoveredKeySource>();
+    public IEnumerable<DiscoveredKeySource> DiscoveredKeys => KeySources.OfType<DiscoveredKeySource>().Where(static source => source.IsActive);
+
+    private IEnumerable<KeySource> KeySources => All.SelectMany(static gate => gate.Issuers.Issuers).SelectMany(static issuer => issuer.Keys.Sources);
 
     private IEnumerable<TokenGate> All => new[] { Upstream, Proxy, Admin, Controller, Accounts?.Gate }.OfType<TokenGate>();
 
@@ -68,6 +71,19 @@ internal sealed class AuthGates : IAsyncDisposable
 
     /// <summary>True if the ports of clients and agents, where they ask for tokens, have read some keys.</summary>
     public bool HaveKeys() => Proxy.HasKeys && Upstream.HasKeys && Accounts?.Gate.HasKeys != false;
+
+    /// <summary>True if the server needs the keys of its cluster's issuer, and every gate has them.</summary>
+    public bool HaveIssuerKeys() => DiscoveredKeys.Any() && ExplainMissingIssuerKeys() is null;
+
+    /// <summary>Why a gate lacks the keys of the cluster's issuer, or cannot tell yet whether it needs them; otherwise null.</summary>
+    public string? ExplainMissingIssuerKeys() => KeySources
+        .Select(static source => source switch
+        {
+            ApiServerKeySource listed => listed.ExplainLack(),
+            DiscoveredKeySource { IsActive: true, HasKeys: false } discovered => discovered.ExplainLack(),
+            _ => null,
+        })
+        .FirstOrDefault(static cause => cause is not null);
 
     /// <summary>Reads the keys of all. Throws <see cref="ServerStartException"/> that names the option when one is wrong.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)

@@ -16,6 +16,9 @@ internal abstract class KeySource(string name)
     /// <summary>The keys that are in force.</summary>
     public IReadOnlyList<SecurityKey> Keys => _keys;
 
+    /// <summary>The keys that verify the tokens which it <see cref="Serves"/>.</summary>
+    public virtual IEnumerable<SecurityKey> UsableKeys => _keys;
+
     /// <summary>Warnings about unusable or suspicious entries in the source.</summary>
     public IReadOnlyList<string> Skipped { get; private set; } = [];
 

@@ -56,6 +56,10 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
     /// <summary>The keys of all sources at this moment.</summary>
     public IEnumerable<SecurityKey> All => _sources.SelectMany(static source => source.Keys);
 
+    /// <summary>The keys that the options name: <see cref="All"/> without those of the API server and of discovery.</summary>
+    public IEnumerable<SecurityKey> Configured =>
+        _sources.Where(static source => source is not (ApiServerKeySource or DiscoveredKeySource)).SelectMany(static source => source.Keys);
+
     /// <summary>False if the keys come from <c>pico token inspect --key</c>, which has one option for all kinds of files.</summary>
     public bool IsOfPort { get; init; } = true;
 
@@ -106,7 +110,8 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
     }
 
     /// <summary>True while a key set that lies elsewhere cannot be fetched. It may have a key for a token with this <c>iss</c>.</summary>
-    public bool MayLackKeys(string issuer) => Array.Exists(_sources, source => source is RemoteKeySource { IsUnread: true } && source.Serves(issuer));
+    public bool MayLackKeys(string issuer) => Array.Exists(
+        _sources, source => source is RemoteKeySource { IsUnread: true } and not DiscoveredKeySource { HasFallback: true } && source.Serves(issuer));
 
     /// <summary>The keys that may verify a token with this <c>alg</c>, <c>kid</c> and <c>iss</c>.</summary>
     public IReadOnlyList<SecurityKey> Find(string algorithm, string? keyId, string? issuer = null)
@@ -114,7 +119,7 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
         var found = new List<SecurityKey>();
         foreach (var source in _sources)
         {
-            foreach (var key in source.Serves(issuer) ? source.Keys : [])
+            foreach (var key in source.Serves(issuer) ? source.UsableKeys : [])
             {
                 if (KeySource.MayVerify(key, algorithm, keyId))
                     found.Add(key);

@@ -43,7 +43,7 @@ internal sealed class IssuerSet : IAsyncDisposable
         void Add(TokenAuthOptions rules, string name, IssuerOptions? issuer, PlatformAccess? otherKeys)
         {
             var keys = new TokenKeys(rules, name, time, logger, otherKeys);
-            keys.Changed += () => Interlocked.Increment(ref _keysVersion);
+            keys.Changed += NoteNewKeys;
             var audience = new AudienceCheck(rules.Audience, issuer is { IsImplied: true } ? name : $"{name}.audience", logger);
             issuers.Add(new(name, issuer, rules, keys, new TokenVerifier(rules, keys, time, issuer, audience) { MinClockSkew = options.ClockSkew }));
         }
@@ -67,6 +67,21 @@ internal sealed class IssuerSet : IAsyncDisposable
     private bool HasWorkloadCluster => Array.Exists(_issuers, static i => i.IsWorkloadCluster);
 
     private bool AllLackKeys => Array.TrueForAll(_issuers, static i => i.Keys.Lack is not null);
+
+    /// <summary>Offers the <c>local</c> issuers of <paramref name="agents"/> as fallbacks for discovery. Call it before the start.</summary>
+    public void UseFallbacks(IssuerSet agents)
+    {
+        var locals = Array.FindAll(agents._issuers, static issuer => issuer is { Named.IsLocal: true, Rules.HasKeys: true });
+        if (locals.Length == 0)
+            return;
+        foreach (var discovered in _issuers.SelectMany(static issuer => issuer.Keys.Sources).OfType<DiscoveredKeySource>())
+        {
+            discovered.LocalIssuers = locals;
+            discovered.OwnTokenChanged += NoteNewKeys;
+            foreach (var local in locals)
+                local.Keys.Changed += NoteNewKeys;
+        }
+    }
 
     /// <summary>
     /// Reads the keys. Throws <see cref="FormatException"/> that names the option when one is wrong, or when there is no key at all.
@@ -140,6 +155,8 @@ internal sealed class IssuerSet : IAsyncDisposable
             await issuer.Keys.DisposeAsync();
     }
 
+    private void NoteNewKeys() => Interlocked.Increment(ref _keysVersion);
+
     private async ValueTask<TokenResult> TryVerifyAsync(JsonWebToken token)
     {
         TokenResult? failure = null;
@@ -164,9 +181,17 @@ internal sealed class IssuerSet : IAsyncDisposable
         var mayBeAnothers = concernsResources && refusal.Failure is TokenFailure.Issuer or TokenFailure.Audience;
         if (!refusal.IsKeyMissing && !mayBeAnothers)
             return [];
-        var configured = _issuers.Where(issuer => issuer.Rules.AcceptsIssuer(token.Issuer)).Select(static issuer => issuer.Keys);
+        var configured = _issuers.Union(FindPossibleFallbacks(token.Issuer))
+            .Where(issuer => issuer.Rules.AcceptsIssuer(token.Issuer))
+            .Select(static issuer => issuer.Keys);
         return concernsResources ? configured.Concat(Clusters.Snapshot.Index.UrlsOf(token.Issuer)) : configured;
     }
+
+    // After a rotation, a local issuer may have to reload its keys before they verify the server's own token again.
+    private IEnumerable<ConfiguredIssuer> FindPossibleFallbacks(string tokenIssuer) => _issuers
+        .Select(static issuer => issuer.Keys.Discovered)
+        .Where(discovered => discovered is { IsUnread: true } && discovered.Serves(tokenIssuer))
+        .SelectMany(static discovered => discovered!.LocalIssuers);
 
     // Whose key verified it knows more of the token than whose key did not, and he more than who has no such key.
     private static TokenResult MoreTelling(TokenResult one, TokenResult other) => Rank(other) > Rank(one) ? other : one;

@@ -1,4 +1,3 @@
-using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 
 namespace Pico.Server.Auth.Platform;
@@ -11,6 +10,11 @@ internal sealed class ApiServerKeySource(string name, PlatformAccess platform, D
 {
     private string? _ownToken;
 
+    /// <summary>Why it is not known yet whether the server needs discovery; null once the API server has answered.</summary>
+    public string? ExplainLack() => IsUnread && !HadKeys && !discovered.IsActive
+        ? $"Cannot get this cluster's ServiceAccount keys from the API server: {Failure ?? "no response yet"}"
+        : null;
+
     protected override async Task<string> FetchAsync(CancellationToken cancellationToken)
     {
         // The token comes first. One that is renewed after the set was read could have a newer key.
@@ -21,15 +25,8 @@ internal sealed class ApiServerKeySource(string name, PlatformAccess platform, D
     protected override async Task<IReadOnlyList<SecurityKey>?> ReadAsync(ICollection<string> skipped, CancellationToken cancellationToken)
     {
         var changed = await base.ReadAsync(skipped, cancellationToken);
-        if (ParseOwnToken() is { } token && !(changed ?? Keys).Any(key => MayVerify(key, token.Alg, token.Kid)))
-            discovered.Activate(token.Issuer);
+        if (OwnToken.Parse(_ownToken) is { } token && !(changed ?? Keys).Any(token.Names))
+            discovered.Activate(token);
         return changed;
-    }
-
-    // A kubeconfig may hold a person's token from an identity provider, whose keys must not verify ServiceAccounts.
-    private JsonWebToken? ParseOwnToken()
-    {
-        var isJwt = TokenVerifier.TryParse(_ownToken, out var token, out _);
-        return isJwt && token!.Subject.StartsWith("system:serviceaccount:", StringComparison.Ordinal) ? token : null;
     }
 }

@@ -1,5 +1,6 @@
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options;
+using Pico.Server.Auth.Issuers;
 
 namespace Pico.Server.Auth.Platform;
 
@@ -7,17 +8,34 @@ namespace Pico.Server.Auth.Platform;
 /// The keys that the cluster's ServiceAccount issuer publishes by OpenID Connect discovery. They verify only that issuer's tokens.
 /// It sends no request until <see cref="Activate"/> is called.
 /// </summary>
+/// <remarks>
+/// A <c>local</c> issuer whose keys verify the server's own token is a <i>fallback</i>: its keys count too, and a failed discovery is then no problem.
+/// An equal <c>iss</c> would prove nothing, because clusters share it.
+/// </remarks>
 internal sealed class DiscoveredKeySource : RemoteKeySource, IDisposable
 {
     private const int MaxTextLength = 400;
 
     private readonly KeyFetcher _fetcher = new();
     private volatile string? _issuer;
+    private volatile OwnToken? _ownToken; // the latest of that issuer
     private volatile string _url = ""; // of the latest request
 
     /// <summary>Sends nothing.</summary>
     public DiscoveredKeySource(string name, TimeProvider time)
         : base(name, time) => Parse = KeyParser.PublicJwks;
+
+    /// <summary>Raised when the server's token was renewed, which can change the fallbacks.</summary>
+    public event Action? OwnTokenChanged;
+
+    /// <summary>The issuers that may be fallbacks. Set it before the start.</summary>
+    public IReadOnlyList<ConfiguredIssuer> LocalIssuers { get; set; } = [];
+
+    /// <summary>True if a fallback has this cluster's keys.</summary>
+    public bool HasFallback => Fallbacks.Any();
+
+    /// <summary>True if it has keys, even if the latest reading has failed, or if a fallback has them.</summary>
+    public bool HasKeys => Keys.Count > 0 || HasFallback;
 
     /// <summary>True once the server needs these keys.</summary>
     public bool IsActive => _issuer is not null;
@@ -25,9 +43,10 @@ internal sealed class DiscoveredKeySource : RemoteKeySource, IDisposable
     /// <summary>True from its activation until its first reading begins.</summary>
     public bool IsUntried => IsActive && _url.Length == 0;
 
-    /// <summary>Names the URL and the cause if the latest reading has failed, or has found no key; otherwise null.</summary>
+    /// <summary>Names the URL and the cause if the latest reading has failed, or has found no key; otherwise, or with a fallback, null.</summary>
     public string? Problem => (Failure, IsUnread, Keys.Count) switch
     {
+        _ when HasFallback => null,
         ({ } failure, _, _) => Describe(failure),
         (_, false, 0) => Describe(Locate($"there is no usable key: {string.Join("; ", Skipped.DefaultIfEmpty("the set is empty"))}")),
         _ => null,
@@ -35,13 +54,28 @@ internal sealed class DiscoveredKeySource : RemoteKeySource, IDisposable
 
     public override bool CanChange => IsActive;
 
-    /// <summary>Begins to serve <paramref name="issuer"/>. The first issuer stays.</summary>
-    public void Activate(string issuer) => _issuer ??= issuer;
+    // A cluster never signs with a shared secret.
+    public override IEnumerable<SecurityKey> UsableKeys =>
+        Keys.Concat(Fallbacks.SelectMany(static local => local.Keys.Configured).OfType<AsymmetricSecurityKey>());
+
+    private IEnumerable<ConfiguredIssuer> Fallbacks => _ownToken is { } own
+        ? LocalIssuers.Where(local => local.Rules.AcceptsIssuer(own.Issuer) && local.Keys.Configured.Any(own.IsSignedBy))
+        : [];
+
+    /// <summary>Begins to serve the issuer of <paramref name="token"/>, or takes a renewed token. The first issuer stays.</summary>
+    public void Activate(OwnToken token)
+    {
+        _issuer ??= token.Issuer;
+        if (token.Issuer != _issuer || token.IsSameAs(_ownToken))
+            return;
+        _ownToken = token;
+        OwnTokenChanged?.Invoke();
+    }
 
     public override bool Serves(string? issuer) => IsActive && issuer == _issuer;
 
     /// <summary>Why a token that this source serves cannot be verified; null if the issuer's keys are at hand.</summary>
-    public string? ExplainLack() => Problem ?? (IsUnread ? Describe(Locate("no response yet")) : null);
+    public string? ExplainLack() => Problem ?? (IsUnread && !HasFallback ? Describe(Locate("no response yet")) : null);
 
     /// <inheritdoc/>
     public void Dispose() => _fetcher.Dispose();
