@@ -32,6 +32,15 @@ internal sealed class KubernetesNodes(KubeAccess access, KubernetesSettings sett
 
         public void OnGone(ServerPod pod) => nodes.OnGone(Node(pod));
 
-        private static DiscoveredNode Node(ServerPod pod) => new(pod.Name, pod.Uid, pod.Addresses, pod.Zone, pod.IsTerminating) { Removal = pod.Deletion };
+        public void OnListed() => nodes.OnListed();
+
+        public void OnWatchFailed() => nodes.OnWatchFailed();
+
+        private static DiscoveredNode Node(ServerPod pod) => new(pod.Name, pod.Uid, pod.Addresses, pod.Zone, pod.IsTerminating)
+        {
+            Removal = pod.Deletion,
+            IsReady = pod.IsReady,
+            Revision = pod.Revision,
+        };
     }
 }

@@ -15,6 +15,12 @@ public sealed record ServerPod(string Name, string Uid, IReadOnlyList<IPAddress>
     /// <summary>Its <c>deletionTimestamp</c> and <c>deletionGracePeriodSeconds</c>; null unless it is being deleted. Both can be shortened.</summary>
     public (DateTimeOffset Deadline, TimeSpan GracePeriod)? Deletion { get; init; }
 
+    /// <summary>True if its condition <c>Ready</c> is true, and the selector still matches it.</summary>
+    public bool IsReady { get; init; }
+
+    /// <summary>Its label <c>pod-template-hash</c>; empty unless a Deployment has made it.</summary>
+    public string Revision { get; init; } = "";
+
     /// <summary>Null if the pod's life is over: it has come to its end, and never comes back under this UID.</summary>
     internal static ServerPod? Of(V1Pod pod) => HasEnded(pod) && !MayRun(pod) ? null : new ServerPod(
         pod.Metadata.Name,
@@ -27,12 +33,14 @@ public sealed record ServerPod(string Name, string Uid, IReadOnlyList<IPAddress>
         Deletion = pod.Metadata.DeletionTimestamp is { } deadline
             ? (deadline.ToUniversalTime(), TimeSpan.FromSeconds(pod.Metadata.DeletionGracePeriodSeconds ?? 0))
             : null,
+        IsReady = pod.Status?.Conditions?.Any(static condition => condition is { Type: "Ready", Status: "True" }) == true,
+        Revision = pod.Metadata.Labels is { } labels && labels.TryGetValue("pod-template-hash", out var hash) ? hash : "",
     };
 
     /// <summary>True if nothing that an observer is told differs.</summary>
     internal bool IsSameAs(ServerPod other) =>
         Uid == other.Uid && NodeName == other.NodeName && Zone == other.Zone && IsTerminating == other.IsTerminating && Deletion == other.Deletion
-        && Addresses.SequenceEqual(other.Addresses);
+        && IsReady == other.IsReady && Revision == other.Revision && Addresses.SequenceEqual(other.Addresses);
 
     private static bool HasEnded(V1Pod pod) => pod.Status?.Phase is "Succeeded" or "Failed";
 
@@ -48,4 +56,10 @@ public interface IServerPodObserver
 
     /// <summary>The pod is gone for good: deleted, come to its end, or replaced by another of the same name. Never said of pods that are merely out of sight.</summary>
     void OnGone(ServerPod pod);
+
+    /// <summary>All pods of a full list have been reported: at the start, and after each failure of the watch.</summary>
+    void OnListed();
+
+    /// <summary>The watch has failed, so what was reported may be stale until <see cref="OnListed"/>. This call may overlap the others.</summary>
+    void OnWatchFailed();
 }

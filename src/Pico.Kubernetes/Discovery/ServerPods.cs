@@ -10,7 +10,7 @@ namespace Pico.Kubernetes.Discovery;
 /// <summary>
 /// Discovers server pods through the Kubernetes API. (1) Use the given selector or the headless Service's. (2) Watch the selected pods. (3) Report
 /// each change to the observer, with the zone if it is readable. (4) Confirm by name that a vanished pod is gone, because a relabelled pod still
-/// runs. If the API is unavailable or forbidden, report nothing and keep retrying.
+/// runs. If the API is unavailable or forbidden, report only that, and keep retrying.
 /// </summary>
 public sealed partial class ServerPods
 {
@@ -49,12 +49,16 @@ public sealed partial class ServerPods
         ArgumentNullException.ThrowIfNull(observer);
         try
         {
-            var selector = _query.Selector.Length > 0 ? _query.Selector : await SelectorAsync(stop); // 1.
+            var selector = _query.Selector.Length > 0 ? _query.Selector : await SelectorAsync(observer, stop); // 1.
             var changed = Channel.CreateUnbounded<(ServerPod? Before, ServerPod? After)>(new UnboundedChannelOptions { SingleReader = true });
             var store = new ObjectStore<ServerPod>();
             store.Changed += (_, before, after) => changed.Writer.TryWrite((before, after));
             var informer = new Informer<V1Pod, ServerPod>( // 2.
-                _client, ResourceTypes.Pods, new ListQuery(_query.Namespace, LabelSelector: selector), ServerPod.Of, store, _time, _logger);
+                _client, ResourceTypes.Pods, new ListQuery(_query.Namespace, LabelSelector: selector), ServerPod.Of, store, _time, _logger,
+                _ => observer.OnWatchFailed()) // not through the channel, whose reader may be waiting for the API server
+            {
+                OnListed = () => changed.Writer.TryWrite((null, null)),
+            };
             using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
             var watching = informer.RunAsync(end.Token);
             try
@@ -74,11 +78,15 @@ public sealed partial class ServerPods
         }
     }
 
-    private async Task<string> SelectorAsync(CancellationToken stop)
+    private async Task<string> SelectorAsync(IServerPodObserver observer, CancellationToken stop)
     {
-        var asking = KubeRetries.Asking.Pipeline(_time, (e, _) => LogNoService(
-            $"{_query.Namespace}/{_query.Service}",
-            e is KubeApiException { IsForbidden: true } ? $"it needs permission to get services in the namespace {_query.Namespace}: {e.Message}" : e.Message));
+        var asking = KubeRetries.Asking.Pipeline(_time, (e, _) =>
+        {
+            var isForbidden = e is KubeApiException { IsForbidden: true };
+            var advice = isForbidden ? $"it needs permission to get services in the namespace {_query.Namespace}: " : "";
+            LogNoService($"{_query.Namespace}/{_query.Service}", advice + e.Message);
+            observer.OnWatchFailed();
+        });
         return await asking.ExecuteAsync(
             async token =>
             {
@@ -91,11 +99,13 @@ public sealed partial class ServerPods
             stop);
     }
 
-    // 3. and 4.
+    // 3. and 4. A change without any pod marks the end of a list.
     private async Task TellAsync(ChannelReader<(ServerPod? Before, ServerPod? After)> changed, IServerPodObserver observer, CancellationToken stop)
     {
         await foreach (var (before, after) in changed.ReadAllAsync(stop))
         {
+            if (before is null && after is null)
+                observer.OnListed();
             if (before is not null && before.Uid != after?.Uid && _told.ContainsKey(before.Uid))
                 await ConfirmAsync(before.Uid, observer, stop);
             if (after is null)
@@ -112,6 +122,9 @@ public sealed partial class ServerPods
     // The pods that were relabelled earlier are checked too, so that they do not pile up.
     private async Task ConfirmAsync(string vanished, IServerPodObserver observer, CancellationToken stop)
     {
+        // If the pod was only relabelled, no event will say when it stops being ready.
+        if (_told[vanished].IsReady)
+            observer.OnPod(_told[vanished] = _told[vanished] with { IsReady = false });
         string[] uids = [vanished, .. _unwatched];
         _unwatched.Clear();
         foreach (var pod in uids.Select(uid => _told[uid]))

@@ -54,6 +54,9 @@ internal sealed partial class Informer<T, TItem>(
     /// <summary>Set if this kind can withdraw access, so that a lingering server must know that the watch works.</summary>
     public WatchGuard? Guard { get; init; }
 
+    /// <summary>Called after each full list. If it is set, a list follows each failure, so the owner learns when the store is current again.</summary>
+    public Action? OnListed { get; init; }
+
     public async Task RunAsync(CancellationToken stop)
     {
         Prove();
@@ -101,6 +104,7 @@ internal sealed partial class Informer<T, TItem>(
         Recovered();
         Prove();
         _synced.TrySetResult();
+        OnListed?.Invoke();
     }
 
     // 2.
@@ -152,7 +156,7 @@ internal sealed partial class Informer<T, TItem>(
                 LogForbidden(type.Plural, query.Namespace is { } one ? $"in the namespace {one}" : "cluster-wide", e.Message);
             else
                 LogFailed(type.Plural, e.Message);
-            if (++_failures >= FailuresBeforeListing)
+            if (++_failures >= FailuresBeforeListing || OnListed is not null)
                 _version = null;
             if (KubeRetries.IsAway(e))
                 _pauses = Math.Min(_pauses, KubeRetries.PausesWhileAway - 1);

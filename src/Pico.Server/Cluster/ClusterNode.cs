@@ -1,6 +1,7 @@
 using System.Net;
 using Pico.Gossip;
 using Pico.Server.Cluster.Asking;
+using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Tunnels;
@@ -28,6 +29,9 @@ internal sealed class ClusterNode(
 
     /// <inheritdoc/>
     public IEnumerable<NodeView> Others => (_gossip?.Members ?? []).Select(ViewOf);
+
+    /// <inheritdoc/>
+    public IReadOnlyList<MissingServer> Missing => joining.FindMissing();
 
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken) => StartAsync(GossipStarter.Wanted(options), cancellationToken);

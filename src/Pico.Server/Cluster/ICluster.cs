@@ -1,5 +1,6 @@
 using System.Net;
 using Pico.Gossip;
+using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Members;
 
 namespace Pico.Server.Cluster;
@@ -18,6 +19,9 @@ internal interface ICluster : IAsyncDisposable
 
     /// <summary>The other nodes that are known, those that failed lately included.</summary>
     IEnumerable<NodeView> Others { get; }
+
+    /// <summary>The ready server pods that have been no members for a minute. Empty without discovery.</summary>
+    IReadOnlyList<MissingServer> Missing => [];
 
     /// <summary>
     /// Opens the gossip port and begins to join; the node is ready when it has joined or given up to wait for that. The other ports are open by now. Throws

@@ -8,7 +8,8 @@ using Pico.Tunnel;
 namespace Pico.Server.Cluster;
 
 /// <summary>Makes the node ready when it has joined the cluster, or has found nobody for long enough; asks for its end if the cluster holds its life to be over.</summary>
-internal sealed partial class Joining(ClusterOptions options, NodeLifecycle lifecycle, Rebalancer rebalancer, NodeSeeker seeker, NodeEvictor evictor, TimeProvider time, ILogger<Joining> logger) : IDisposable
+internal sealed partial class Joining(
+    ClusterOptions options, NodeLifecycle lifecycle, Rebalancer rebalancer, DiscoveryUsers discovery, TimeProvider time, ILogger<Joining> logger) : IDisposable
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(20); // timers can fire a little early
@@ -21,11 +22,13 @@ internal sealed partial class Joining(ClusterOptions options, NodeLifecycle life
     /// <summary>Begins to wait.</summary>
     public void Watch(GossipNode gossip)
     {
-        seeker.Start(gossip);
-        evictor.Start();
+        discovery.Start(gossip);
         _ = WatchJoiningAsync(gossip).LogFaultAsync(logger, "joining the cluster");
         _ = WatchLifeAsync(gossip).LogFaultAsync(logger, "watching this server's membership");
     }
+
+    /// <inheritdoc cref="MissingServers.Find"/>
+    public IReadOnlyList<MissingServer> FindMissing() => discovery.FindMissing();
 
     /// <inheritdoc/>
     public void Dispose()

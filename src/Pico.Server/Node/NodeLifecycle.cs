@@ -41,8 +41,21 @@ internal sealed class NodeLifecycle : IDisposable
     /// <summary>Why the node has read nothing from the Kubernetes API since it started; null if it has, or does not use it.</summary>
     public Func<string?> ApiProblem { get; set; } = static () => null;
 
+    /// <summary>True if the node needs the keys of its cluster's ServiceAccount issuer, and has them.</summary>
+    public Func<bool> HasIssuerKeys { get; set; } = static () => false;
+
+    /// <summary>Why a rollout keeps the node unready. It is asked only when the node has its keys and ports, and is told whether it has joined.</summary>
+    public Func<bool, RolloutHold?> JudgeRollout { get; set; } = static _ => null;
+
     /// <summary>True while the node is listening, can tell whom it serves, is through with joining its cluster, and takes new work.</summary>
-    public bool IsReady => _listening && _joined && !IsDraining && HasKeys() && HasPorts();
+    public bool IsReady
+    {
+        get
+        {
+            var hasJoined = _joined; // read once, so that the rollout is judged by the same value
+            return CanServe && JudgeRollout(hasJoined) is null && hasJoined;
+        }
+    }
 
     /// <summary>True once the node is stopping: responses end their connections, nothing new is admitted.</summary>
     public bool IsDraining => _draining;
@@ -63,7 +76,7 @@ internal sealed class NodeLifecycle : IDisposable
         : Obstacle is { } obstacle ? obstacle
         : !_joined ? "The server is joining the cluster."
         : !HasPorts() ? "The server has not opened its endpoint ports yet."
-        : "";
+        : Hold?.Reason ?? "";
 
     /// <summary>What keeps the node from getting ready, as the other nodes are told; null if nothing does but the usual steps of a start.</summary>
     public string? Obstacle
@@ -79,7 +92,7 @@ internal sealed class NodeLifecycle : IDisposable
                 ({ } cause, false, _) => $"The server cannot read the Kubernetes API, so it refuses connections to customers' Services: {cause}",
                 ({ } cause, _, false) => $"The server cannot read the Kubernetes API, and has no token verification keys yet: {cause}",
                 (_, _, false) => "The server has not loaded any token verification keys yet: see its log for the cause.",
-                _ => null,
+                _ => Hold is { IsObstacle: true } hold ? hold.Reason : null,
             };
         }
     }
@@ -101,6 +114,10 @@ internal sealed class NodeLifecycle : IDisposable
 
     /// <summary>When the ports were opened.</summary>
     public DateTimeOffset? StartedAt { get; private set; }
+
+    private bool CanServe => _listening && !IsDraining && HasKeys() && HasPorts();
+
+    private RolloutHold? Hold => CanServe ? JudgeRollout(_joined) : null;
 
     /// <summary>The ports are open.</summary>
     public void BeginListening()

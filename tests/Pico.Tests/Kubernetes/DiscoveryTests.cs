@@ -364,6 +364,14 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
 
     void IServerPodObserver.OnGone(ServerPod pod) => _told.Writer.TryWrite($"gone {pod.Name} {pod.Uid}");
 
+    void IServerPodObserver.OnListed()
+    {
+    }
+
+    void IServerPodObserver.OnWatchFailed()
+    {
+    }
+
     public void Dispose()
     {
         _stop.Cancel();

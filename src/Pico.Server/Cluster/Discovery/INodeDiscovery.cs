@@ -31,6 +31,12 @@ public interface INodeObserver
 
     /// <summary>A node's place is gone for good, and whatever ran there. Never said of one that is merely out of sight.</summary>
     void OnGone(DiscoveredNode node);
+
+    /// <summary>All nodes have been reported: at the start, and after each failure.</summary>
+    void OnListed();
+
+    /// <summary>Discovery has failed, so what it has reported may be stale until <see cref="OnListed"/>. This call may overlap the others.</summary>
+    void OnWatchFailed();
 }
 
 /// <summary>A node as somebody outside knows it.</summary>
@@ -43,4 +49,10 @@ public sealed record DiscoveredNode(string NodeId, string Instance, IReadOnlyLis
 {
     /// <summary>When its place ends, and how long that is after its removal was asked for; null unless it is being removed.</summary>
     public (DateTimeOffset Deadline, TimeSpan GracePeriod)? Removal { get; init; }
+
+    /// <summary>True if the platform counts it as ready, and so sends it traffic. A dead node may count as ready for a long time.</summary>
+    public bool IsReady { get; init; }
+
+    /// <summary>What the nodes of one rollout share: in Kubernetes the <c>pod-template-hash</c>. Empty if there is none.</summary>
+    public string Revision { get; init; } = "";
 }

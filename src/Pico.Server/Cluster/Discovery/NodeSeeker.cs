@@ -56,6 +56,12 @@ internal sealed partial class NodeSeeker(
     }
 
     /// <inheritdoc/>
+    public void OnListed() => nodes.NoteListed();
+
+    /// <inheritdoc/>
+    public void OnWatchFailed() => nodes.NoteFailure();
+
+    /// <inheritdoc/>
     public void Dispose()
     {
         _stop.Cancel();
@@ -71,6 +77,7 @@ internal sealed partial class NodeSeeker(
         catch (Exception exception)
         {
             LogFailed(exception);
+            nodes.NoteFailure();
         }
     }
 

@@ -14,7 +14,7 @@ internal sealed class NodeAnnouncer(
     private static readonly TimeSpan LoadInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _announcing = new(); // whoever announces last has looked last
-    private volatile string? _obstacle; // as announced
+    private volatile Readiness? _announced;
     private GossipNode? _gossip;
     private ITimer? _timer;
 
@@ -35,11 +35,13 @@ internal sealed class NodeAnnouncer(
         var proxy = listeners.AddressOf(ServerPort.Proxy).ToString();
         lock (_announcing)
         {
-            _obstacle = lifecycle.Obstacle;
+            var readiness = _announced = LookAtReadiness();
             var facts = new NodeFacts(identity.Fingerprint, node.Software, node.Zone, lifecycle.IsDraining, proxy, lifecycle.StartedAt, node.Place)
             {
                 Lingering = lifecycle.Lingering,
-                Obstacle = _obstacle,
+                Obstacle = readiness.Obstacle,
+                Ready = readiness.IsReady,
+                HasIssuerKeys = readiness.HasIssuerKeys,
             };
             gossip.Set(NodeFacts.Key, facts.Encode());
         }
@@ -56,7 +58,11 @@ internal sealed class NodeAnnouncer(
     private void AnnounceLoad()
     {
         _gossip?.Set(NodeLoad.Key, new NodeLoad(tunnels.All.Count(static t => t.IsInUse)).Encode());
-        if (lifecycle.Lingering is not null || lifecycle.Obstacle != _obstacle)
+        if (lifecycle.Lingering is not null || LookAtReadiness() != _announced)
             Announce();
     }
+
+    private Readiness LookAtReadiness() => new(lifecycle.IsReady, lifecycle.Obstacle, lifecycle.HasIssuerKeys());
+
+    private sealed record Readiness(bool IsReady, string? Obstacle, bool HasIssuerKeys);
 }

@@ -29,6 +29,14 @@ internal sealed record NodeFacts(string Certificate, string Software, string Zon
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Obstacle { get; init; }
 
+    /// <summary>Whether it is ready. Nodes before 0.12.0 do not say this.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Ready { get; init; }
+
+    /// <summary>True if it needs the keys of its cluster's ServiceAccount issuer, and has them. Nodes before 0.12.0 do not say this.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasIssuerKeys { get; init; }
+
     /// <summary>As a value of the gossip. <see cref="Obstacle"/> may quote an error of any length, and is shortened until the value fits.</summary>
     public byte[] Encode()
     {

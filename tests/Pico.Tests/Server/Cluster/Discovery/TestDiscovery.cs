@@ -29,6 +29,7 @@ internal sealed class TestDiscovery(string instance) : INodeDiscovery
 
     public async Task RunAsync(INodeObserver observer, CancellationToken stop)
     {
+        observer.OnListed();
         _observer.SetResult(observer);
         await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

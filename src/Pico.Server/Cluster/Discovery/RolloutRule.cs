@@ -1,0 +1,44 @@
+namespace Pico.Server.Cluster.Discovery;
+
+/// <summary>
+/// A rollout does not replace better servers. While a ready, non-terminating pod of another revision is listed, a new server waits until
+/// (1) it has joined a ready server, and (2) it has its issuer's keys, if a ready server has them.
+/// Pods of the same revision hold up nobody, because after a power cut, dead pods can count as ready for a long time.
+/// </summary>
+internal static class RolloutRule
+{
+    private const string Override = "To override this check, delete all old server pods.";
+
+    /// <summary>Returns why the server must stay unready, or null.</summary>
+    /// <param name="self">This server.</param>
+    /// <param name="pods">All server pods.</param>
+    /// <param name="members">The servers that it has joined.</param>
+    /// <param name="missingKeys">Why it lacks its issuer's keys; null if it has them, or needs none.</param>
+    public static string? FindHold(GossipMember self, IReadOnlyList<DiscoveredNode> pods, IReadOnlyList<GossipMember> members, string? missingKeys)
+    {
+        if (pods.FirstOrDefault(self.RunsIn) is not { Revision.Length: > 0 } own)
+            return null;
+        var old = pods.Where(pod => pod is { IsReady: true, IsLeaving: false, Revision.Length: > 0 } && pod.Revision != own.Revision)
+            .MinBy(static pod => pod.NodeId, StringComparer.Ordinal);
+        if (old is null)
+            return null;
+
+        var ready = members.Where(member => pods.Any(pod => pod.IsReady && member.RunsIn(pod))).ToList();
+        if (ready.Count == 0) // 1
+        {
+            return $"The rollout is paused: this server has not joined a ready server, such as {old.NodeId} ({string.Join(", ", old.Addresses)}). "
+                + $"Allow TCP and UDP on the gossip port between the server pods. {Override}";
+        }
+
+        var better = ready.Where(static member => member.HasIssuerKeys).MinBy(static member => member.NodeId, StringComparer.Ordinal);
+        if (missingKeys is null || better is null) // 2
+            return null;
+        // The cause comes last, since gossip shortens a long text.
+        return $"The rollout is paused: server {better.NodeId} has the keys of this cluster's ServiceAccount issuer, but this server does not. "
+            + $"{Override} {missingKeys}";
+    }
+
+    /// <summary>True if the members' own announcements meet both conditions, so that a slow list of pods is not worth waiting for.</summary>
+    public static bool IsMetWithoutPods(IReadOnlyList<GossipMember> members, string? missingKeys) =>
+        members.Any(static member => member.IsReady) && (missingKeys is null || !members.Any(static member => member.HasIssuerKeys));
+}
