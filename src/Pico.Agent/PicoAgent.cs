@@ -249,7 +249,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         var aloneSeconds = Math.Min(seconds, DrainTimes.LongStreamGrace.TotalSeconds);
         if (_tunnels.IsStoppingForGood)
             LogWithdrawing(seconds);
-        else if (_options.Endpoints.Any(endpoint => endpoint.InProcess is not null))
+        else if (_options.Endpoints.Any(endpoint => endpoint.Target is InProcessTarget))
             LogApplicationDraining(seconds, aloneSeconds);
         else if (_options.Sidecar is { } sidecar)
             LogDraining(sidecar.StreamGrace.TotalSeconds, sidecar.StreamGrace.TotalSeconds);

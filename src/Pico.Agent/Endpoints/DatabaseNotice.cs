@@ -4,9 +4,9 @@ namespace Pico.Agent.Endpoints;
 internal static class DatabaseNotice
 {
     /// <summary>Returns a warning if the address probably lacks <c>tcp://</c>; otherwise null.</summary>
-    public static string? For(EndpointSpec spec) => spec.MayLackTcp
-        ? $"{spec.Id}: {spec.Authority} is served as HTTP, but {spec.Port} is the usual port for {FindService(spec.Port)}. "
-            + $"Use tcp://{spec.Authority}, or http://{spec.Authority} if it does speak HTTP."
+    public static string? For(EndpointSpec spec) => spec.Service is { MayLackTcp: true } service
+        ? $"{spec.Id}: {service.Authority} is served as HTTP, but {service.Port} is the usual port for {FindService(service.Port)}. "
+            + $"Use tcp://{service.Authority}, or http://{service.Authority} if it does speak HTTP."
         : null;
 
     /// <summary>The service that usually has <paramref name="port"/>, and speaks no HTTP. Ports that web servers often use too are left out.</summary>

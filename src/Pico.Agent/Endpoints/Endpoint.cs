@@ -6,13 +6,16 @@ namespace Pico.Agent.Endpoints;
 /// <summary>One endpoint that is served now: what was asked for, how to reach it, and whether it is well.</summary>
 internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider time, ILogger? logger = null)
 {
+    private readonly ServiceConnector? _connector = spec.Service is { } service ? new(service, spec, time, logger) : null;
+
     // Written by the health monitor's loop alone.
     private volatile bool _isHealthy = wasHealthy || spec.Health is null;
     private volatile string? _unreachableDetail;
 
     public EndpointSpec Spec { get; } = spec;
 
-    public ServiceConnector Connector { get; } = new(spec, time, logger);
+    /// <summary>Connects to its <see cref="EndpointSpec.Service"/>, which it must have.</summary>
+    public ServiceConnector Connector => _connector ?? throw new InvalidOperationException($"{Spec.Url} has no service to connect to.");
 
     /// <summary>What its streams run under.</summary>
     public Lease Lease { get; init; } = new(spec);

@@ -157,13 +157,10 @@ internal sealed class EndpointBuilder
             {
                 Id = Id,
                 Protocol = address.Protocol,
-                Host = address.Host,
-                Port = address.Port,
-                MayLackTcp = address.Scheme is null && DatabaseNotice.FindService(address.Port) is not null,
+                Target = _allow is null ? ServiceAt(address) : new ProxyTarget(_allow),
                 Tls = address.UsesTls ? _tls : null,
                 Health = _checksHealth ? _health : null,
                 Policy = _policy,
-                Allow = _allow,
                 Until = _until,
             };
             error = spec.PolicyProblem;
@@ -172,6 +169,9 @@ internal sealed class EndpointBuilder
 
         return null;
     }
+
+    private static ServiceTarget ServiceAt(ServiceAddress address) =>
+        new(address.Host, address.Port) { MayLackTcp = address.Scheme is null && DatabaseNotice.FindService(address.Port) is not null };
 
     private static bool IsHealthCheck(string value) =>
         value.Equals("tcp", StringComparison.OrdinalIgnoreCase)

@@ -1,4 +1,3 @@
-using Pico.Agent.Forwarding;
 using Pico.Agent.Proxying;
 using Pico.Options;
 using Pico.Options.Endpoints;
@@ -15,11 +14,8 @@ public sealed record EndpointSpec
     /// <summary>What the service speaks on the stream, after TLS if there is any.</summary>
     public EndpointProtocol Protocol { get; init; } = EndpointProtocol.Http;
 
-    /// <summary>The service's host name or IP address (IPv6 without brackets).</summary>
-    public required string Host { get; init; }
-
-    /// <summary>The service's port, 1 to 65,535.</summary>
-    public required int Port { get; init; }
+    /// <summary>Where its streams lead.</summary>
+    public required EndpointTarget Target { get; init; }
 
     /// <summary>If set, the agent speaks TLS to the service.</summary>
     public TlsSettings? Tls { get; init; }
@@ -34,34 +30,25 @@ public sealed record EndpointSpec
     public DateTimeOffset? Until { get; init; }
 
     /// <summary>Where the service is, for logs and status, such as <c>https://[::1]:8443</c>.</summary>
-    public string Target => Allow is not null ? ServiceAddress.Proxy : $"{Scheme}://{(InProcess is null ? Authority : "in-process")}";
+    public string Url => Target.Match(service => $"{Scheme}://{service.Authority}", _ => ServiceAddress.Proxy, _ => $"{Scheme}://in-process");
 
-    /// <summary>True if HTTP is only the default, at a port that usually speaks something else (<see cref="DatabaseNotice"/>).</summary>
-    internal bool MayLackTcp { get; init; }
+    /// <summary><see cref="Url"/> for a file or a flag. It adds no doubtful scheme, so that whoever reads it warns too.</summary>
+    internal string WrittenAddress => Service is { MayLackTcp: true } service ? service.Authority : Url;
 
-    /// <summary><see cref="Target"/> for a file or a flag. It adds no doubtful scheme, so that whoever reads it warns too.</summary>
-    internal string WrittenAddress => MayLackTcp ? Authority : Target;
+    /// <summary>The one service that can be probed and checked; null if the target has none.</summary>
+    internal ServiceTarget? Service => Target.Match<ServiceTarget?>(static service => service, static _ => null, static _ => null);
 
-    /// <summary>If set, the endpoint is a proxy to these destinations. It then has no <see cref="Host"/> and no <see cref="Port"/>.</summary>
-    internal AllowList? Allow { get; init; }
-
-    /// <summary>True if it leads to one address, which can be probed.</summary>
-    internal bool HasAddress => Allow is null && InProcess is null;
+    /// <summary>The setting <c>allow</c>; null if clients choose no destination.</summary>
+    internal AllowList? Allow => Target.Match<AllowList?>(static _ => null, static proxy => proxy.Allow, static _ => null);
 
     /// <summary><see cref="Until"/> as the setting takes it.</summary>
     internal string? UntilText => Until is { } until ? Timestamp.Format(until) : null;
 
-    /// <summary>If set, it takes the endpoint's streams, and the agent connects to no address.</summary>
-    internal IInProcessService? InProcess { get; init; }
-
     /// <summary><see cref="Policy"/> with the service's address in the place of <c>local</c>.</summary>
-    internal EndpointPolicy PolicyForNodes => Allow is not null ? Policy : Policy.At(Authority, Tls is not null);
+    internal EndpointPolicy PolicyForNodes => Target.Match(service => Policy.At(service.Authority, Tls is not null), _ => Policy, _ => Policy);
 
     /// <summary>Why <see cref="Policy"/> does not fit this endpoint; null if it does.</summary>
     internal string? PolicyProblem => PolicyForNodes.Check(isHttp: Protocol != EndpointProtocol.Tcp);
-
-    /// <summary>The service's host and port.</summary>
-    internal string Authority => $"{(Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)}:{Port}";
 
     private string Scheme => Protocol switch
     {
@@ -78,7 +65,10 @@ public sealed record EndpointSpec
         Protocol = Protocol,
         Policy = PolicyForNodes.Encode(),
         IsPlain = Tls is null,
-        Reach = Allow is not null ? EndpointReach.Destinations : Protocol == EndpointProtocol.Tcp ? EndpointReach.OneService : EndpointReach.Unknown,
+        Reach = Target.Match(
+            _ => Protocol == EndpointProtocol.Tcp ? EndpointReach.OneService : EndpointReach.Unknown,
+            _ => EndpointReach.Destinations,
+            _ => EndpointReach.Unknown),
     };
 
     /// <summary>As <see cref="EndpointSpecParser"/> reads it.</summary>

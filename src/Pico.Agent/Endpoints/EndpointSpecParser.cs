@@ -50,7 +50,7 @@ public static class EndpointSpecParser
         foreach (var spec in specs)
         {
             if (!seen.TryAdd(spec.Id, spec))
-                errors.Add($"Endpoint \"{spec.Id}\" is defined twice, as {seen[spec.Id].Target} and as {spec.Target}: IDs must be unique per agent.");
+                errors.Add($"Endpoint \"{spec.Id}\" is defined twice, as {seen[spec.Id].Url} and as {spec.Url}: IDs must be unique per agent.");
         }
     }
 

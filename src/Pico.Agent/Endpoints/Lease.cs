@@ -14,7 +14,7 @@ internal sealed class Lease(EndpointSpec spec)
     public string Id { get; } = spec.Id;
 
     /// <summary>The service's address.</summary>
-    public string Target { get; } = spec.Target;
+    public string Url { get; } = spec.Url;
 
     /// <summary>The endpoint's latest <c>until</c>.</summary>
     public DateTimeOffset? Until { get; set; } = spec.Until;
@@ -32,7 +32,7 @@ internal sealed class Lease(EndpointSpec spec)
     public Lease? Successor { get; private set; }
 
     /// <summary>True if <paramref name="other"/> is this endpoint at this address.</summary>
-    public bool IsFor(EndpointSpec other) => other.Id == Id && other.Target.Equals(Target, StringComparison.OrdinalIgnoreCase);
+    public bool IsFor(EndpointSpec other) => other.Id == Id && other.Url.Equals(Url, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Ends the lease. Its streams are notified on the thread pool.</summary>
     public void End(Lease? successor = null)

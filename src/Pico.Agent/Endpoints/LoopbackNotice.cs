@@ -12,8 +12,10 @@ internal static class LoopbackNotice
     /// <param name="resolved">The addresses that the name of its service has on the agent's machine, if they are known.</param>
     public static string? For(EndpointSpec spec, params IEnumerable<IPAddress> resolved)
     {
-        var isLocalService = spec.HasAddress && (IsLoopback(spec.Host) || resolved.Any(IsLoopback));
-        string[] places = isLocalService ? [spec.Authority] : [.. spec.Allow?.RulesFor(IsLoopback) ?? []];
+        var places = spec.Target.Match<string[]>(
+            service => IsLoopback(service.Host) || resolved.Any(IsLoopback) ? [service.Authority] : [],
+            proxy => [.. proxy.Allow.RulesFor(IsLoopback)],
+            _ => []);
         const string Notice = "will treat the vendor as a local user. Make sure that it asks local users for a password.";
         return places.Length == 0 ? null : $"{spec.Id}: the service at {string.Join(", ", places)} {Notice}";
     }

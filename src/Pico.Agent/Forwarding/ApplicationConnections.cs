@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Pico.Agent.Endpoints;
 using Pico.Tunnel.Splicing;
 
 namespace Pico.Agent.Forwarding;
@@ -29,9 +30,10 @@ internal sealed class ApplicationConnections
     }
 
     /// <summary>Includes <paramref name="connection"/>, whose counters are <paramref name="bytes"/>, if it leads to loopback.</summary>
-    public void Add(ServiceConnection connection, SpliceBytes bytes)
+    public void Add(EndpointTarget target, ServiceConnection connection, SpliceBytes bytes)
     {
-        if (connection.RemoteAddress is IPEndPoint remote && IPAddress.IsLoopback(remote.Address))
+        var address = connection.RemoteAddress as IPEndPoint;
+        if (target.Match(_ => address, _ => address, static _ => null) is { } remote && IPAddress.IsLoopback(remote.Address))
             _transfers[connection] = new(remote, bytes);
     }
 

@@ -89,7 +89,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
     {
         if (Unwritten > MaxWaiting)
             return null;
-        var target = endpoint.Allow is null ? endpoint.Authority : destination;
+        var target = endpoint.Target.Match(static service => service.Authority, _ => destination, static _ => null);
         var entry = new ConnectionEntry(endpoint.Id, caller, _time) { Destination = target, Subject = subject };
         lock (_lock)
             return !_isClosed && _open.Add(entry) ? entry : null;

@@ -11,12 +11,15 @@ using Pico.Tunnel.Transports;
 namespace Pico.Agent.Forwarding;
 
 /// <summary>Connects to one service. Its name is resolved again after a short while, and <see cref="AddressPreference"/> chooses among its addresses.</summary>
-internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time, ILogger? logger = null)
+internal sealed class ServiceConnector(ServiceTarget service, EndpointSpec spec, TimeProvider time, ILogger? logger = null)
 {
     private static readonly TimeSpan CacheLifetime = TimeSpan.FromSeconds(5);
 
-    private readonly ResolvedName _name = new(spec.Host, CacheLifetime, time);
+    private readonly ResolvedName _name = new(service.Host, CacheLifetime, time);
     private readonly AddressPreference _preference = new(time, logger ?? NullLogger.Instance);
+
+    /// <summary>Where it connects to.</summary>
+    public ServiceTarget Service => service;
 
     /// <summary>Resolves the service's name if no address is known. Throws like <see cref="ResolvedName.GetAsync"/>.</summary>
     /// <param name="deadline">The caller's timer. It is extended for the look-up, and then restarted.</param>
@@ -44,7 +47,7 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time, ILo
             return new SocketConnection(socket, budget);
         var isHttp2 = spec.Protocol == EndpointProtocol.H2C;
         var stream = new EofTrackingStream(socket);
-        var tls = await TlsClient.AuthenticateAsync(stream, spec.Host, spec.Tls, TlsAdvice.Service, cancellationToken, isHttp2, trace: trace);
+        var tls = await TlsClient.AuthenticateAsync(stream, service.Host, spec.Tls, TlsAdvice.Service, cancellationToken, isHttp2, trace: trace);
         return new TlsConnection(stream, tls, isHttp2 ? new Http2Scheme() : null, budget);
     }
 
@@ -59,12 +62,12 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time, ILo
     /// <summary>An idle sidecar probes localhost regularly. Resolving that name and racing its addresses would wake the thread pool each time.</summary>
     private async Task<bool> TryProbeUsualLoopbackAsync(CancellationToken cancellationToken)
     {
-        if (spec.Host != "localhost" || _preference.First is not { } address)
+        if (service.Host != "localhost" || _preference.First is not { } address)
             return false;
         try
         {
             using var socket = await TcpConnector.ConnectAsync(
-                [address], spec.Port, TcpConnector.AttemptDelay, TimerThread.For(time), cancellationToken, SilentProbe.Prepare);
+                [address], service.Port, TcpConnector.AttemptDelay, TimerThread.For(time), cancellationToken, SilentProbe.Prepare);
             return true;
         }
         catch (Exception e) when (e is SocketException or TimeoutException)
@@ -76,6 +79,6 @@ internal sealed class ServiceConnector(EndpointSpec spec, TimeProvider time, ILo
     private async ValueTask<Socket> ConnectAsync(TimeSpan timeout, Action<Socket>? prepare, CancellationToken cancellationToken)
     {
         var addresses = await _name.GetAsync(timeout, cancellationToken);
-        return await _preference.ConnectAsync(addresses, spec.Port, timeout, prepare, cancellationToken);
+        return await _preference.ConnectAsync(addresses, service.Port, timeout, prepare, cancellationToken);
     }
 }

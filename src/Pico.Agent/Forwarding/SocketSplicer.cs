@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Pico.Agent.Endpoints;
 using Pico.Tunnel;
 using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
@@ -40,9 +41,9 @@ internal sealed class SocketSplicer(
 
     /// <summary>
     /// Relays bytes, and closes both ends before it returns. Never throws. With <paramref name="delivered"/>, the connection carries HTTP requests,
-    /// so a close by the service ends both directions.
+    /// so a close by the service ends both directions. <paramref name="target"/> is null for a client's connection.
     /// </summary>
-    public async Task<SpliceOutcome> RunAsync(IByteStream stream, ServiceConnection connection, DeliveredBytes? delivered = null)
+    public async Task<SpliceOutcome> RunAsync(IByteStream stream, ServiceConnection connection, DeliveredBytes? delivered = null, EndpointTarget? target = null)
     {
         var socket = new SocketEnd(connection, stream, buffers, statistics, time)
         {
@@ -53,7 +54,8 @@ internal sealed class SocketSplicer(
         };
         using var watch = connection.StartWatch(_watcher, socket.Break);
         var pair = servesClients ? new EndPair(socket, stream, time) : new EndPair(stream, socket, time);
-        Application?.Add(connection, pair.Bytes);
+        if (target is not null)
+            Application?.Add(target, connection, pair.Bytes);
         await StreamSplice.RunAsync(pair, CancellationToken.None);
         Application?.Remove(connection);
 

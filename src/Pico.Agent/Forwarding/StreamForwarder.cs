@@ -51,10 +51,11 @@ internal sealed partial class StreamForwarder(
         ConnectionEntry? entry = null;
         Outcome? outcome = null;
         using var lease = new StreamLease(stream, endpoint.Lease);
-        using var place = endpoint.Spec.InProcess is null ? _room.TryTake(hasTls: endpoint.Spec.Tls is not null) : null;
+        var application = endpoint.Spec.Target.Match(static _ => null, static _ => null, static inProcess => inProcess.Service);
+        using var place = application is null ? _room.TryTake(hasTls: endpoint.Spec.Tls is not null) : null;
         try
         {
-            if (endpoint.Spec.InProcess is { } application)
+            if (application is not null)
                 await ServeInProcessAsync(stream, endpoint, application);
             else if (log is not null && (entry = log.Begin(endpoint.Spec, open.ClientAddress, open.Destination, open.Subject)) is null)
                 Refuse(stream, endpoint, new(ConnectionResult.Overloaded, "the agent cannot write its connection log"));
@@ -124,7 +125,7 @@ internal sealed partial class StreamForwarder(
                 log!.RecordConnected(entry);
             }
 
-            var end = await splicer.RunAsync(stream, service, delivered);
+            var end = await splicer.RunAsync(stream, service, delivered, endpoint.Spec.Target);
             if (end.Failure is { } failure && Cause.Of(failure) is var cause)
                 LogBroken(endpoint.Spec, cause);
             // That is how a node lets go of a stream that its clients have shared, or of an upgraded connection that the service has ended.
@@ -215,7 +216,7 @@ internal sealed partial class StreamForwarder(
             ConnectionResult.Expired => StreamError.UnknownEndpoint,
             _ => StreamError.ServiceUnreachable,
         };
-        var message = $"{endpoint.Spec.Target}: {failure.Reason}";
+        var message = $"{endpoint.Spec.Url}: {failure.Reason}";
         stream.Refuse(error, message.Length > 1000 ? message[..1000] : message);
         return failure with { MayBeRepeated = true };
     }

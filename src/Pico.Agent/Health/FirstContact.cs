@@ -38,7 +38,7 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
         }
     }
 
-    private static string KeyOf(Endpoint endpoint) => $"{endpoint.Spec.Id} {endpoint.Spec.Target}";
+    private static string KeyOf(Endpoint endpoint) => $"{endpoint.Spec.Id} {endpoint.Spec.Url}";
 
     private async Task<bool> HasSecretAsync(CancellationToken stop)
     {
@@ -73,7 +73,7 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
     // Endpoints with a health check are skipped, because that check is more informative and withdraws a failing endpoint.
     private Endpoint[] FindDue()
     {
-        Endpoint[] endpoints = [.. table.Endpoints.Values.Where(static endpoint => endpoint.Spec is { HasAddress: true, Health: null })];
+        Endpoint[] endpoints = [.. table.Endpoints.Values.Where(static endpoint => endpoint.Spec is { Service: not null, Health: null })];
         _reached.IntersectWith(endpoints.Select(KeyOf));
         return Array.FindAll(endpoints, endpoint => !_reached.Contains(KeyOf(endpoint)));
     }
@@ -88,7 +88,7 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
             _reached.Add(KeyOf(endpoint));
         if (endpoint.IsUnreachable == failure is not null)
             return;
-        endpoint.UnreachableDetail = failure is null ? null : $"{endpoint.Spec.Target}: {failure}";
+        endpoint.UnreachableDetail = failure is null ? null : $"{endpoint.Spec.Url}: {failure}";
         table.SignalChange();
         if (failure is null)
             LogReached(endpoint.Spec);

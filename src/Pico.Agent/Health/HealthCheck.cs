@@ -55,7 +55,7 @@ internal static class HealthCheck
             history?.RecordSuccess();
             using var abort = either.Token.UnsafeRegister(static s => ((ServiceConnection)s!).Abort(), service);
             if (settings.Path.Length > 0)
-                return await GetAsync(service, endpoint.Spec, settings.Path) is { } failure ? new(failure) : null;
+                return await GetAsync(service, endpoint, settings.Path) is { } failure ? new(failure) : null;
             await WaitForAlertAsync(service, time);
             return null;
         }
@@ -96,11 +96,12 @@ internal static class HealthCheck
         }
     }
 
-    private static async Task<string?> GetAsync(ServiceConnection service, EndpointSpec spec, string path)
+    private static async Task<string?> GetAsync(ServiceConnection service, Endpoint endpoint, string path)
     {
-        var host = spec.Host.Contains(':', StringComparison.Ordinal) ? $"[{spec.Host}]" : HostName.ToAscii(spec.Host);
+        var (spec, target) = (endpoint.Spec, endpoint.Connector.Service);
+        var host = target.Host.Contains(':', StringComparison.Ordinal) ? $"[{target.Host}]" : HostName.ToAscii(target.Host);
         // A virtual host must be asked by the name that its requests carry.
-        var authority = spec.PolicyForNodes.Host ?? $"{host}:{spec.Port}";
+        var authority = spec.PolicyForNodes.Host ?? $"{host}:{target.Port}";
         await service.SendAsync(new(Encoding.ASCII.GetBytes(
             $"GET {path} HTTP/1.1\r\nHost: {authority}\r\nUser-Agent: {UserAgent.Value}\r\nAccept: */*\r\nConnection: close\r\n\r\n")));
         var buffer = ArrayPool<byte>.Shared.Rent(MaxInterimHeads);

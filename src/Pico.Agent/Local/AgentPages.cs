@@ -153,7 +153,7 @@ internal sealed class AgentPages(
     }
 
     private AgentEndpointStatus Status(Endpoint endpoint, ServiceProbes? probes) =>
-        new(endpoint.Spec.Id, endpoint.Spec.Protocol.ToString(), endpoint.Spec.Target, endpoint.IsHealthy, probes?.FailureOf(endpoint)?.Text)
+        new(endpoint.Spec.Id, endpoint.Spec.Protocol.ToString(), endpoint.Spec.Url, endpoint.IsHealthy, probes?.FailureOf(endpoint)?.Text)
         {
             UnreachableCause = probes?.FailureOf(endpoint)?.Classify(),
             Registered = tunnels.Connected.Count(s => s.Registrar.Accepted.Contains(endpoint.Spec.Id)),

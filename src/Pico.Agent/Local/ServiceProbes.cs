@@ -36,7 +36,7 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
     {
         Task all;
         lock (_lock)
-            all = Task.WhenAll(endpoints.Where(e => e.Spec.HasAddress).Select(e => Start(e, (state, traffic.Refused), caller, stop)));
+            all = Task.WhenAll(endpoints.Where(e => e.Spec.Service is not null).Select(e => Start(e, (state, traffic.Refused), caller, stop)));
         await all.WaitAsync(Second, TimerThread.For(time), stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -62,7 +62,7 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
         // One failure proves little: a crashed container's pod stays Ready for a moment.
         var isOverdue = caller == CheckCaller.ControllerOfStartedPod && hasFailedBefore;
         if (caller != CheckCaller.Other)
-            endpoint.Outage.RecordCheck(failure is null ? null : $"{endpoint.Spec.Target}: {failure.Text}", isOverdue);
+            endpoint.Outage.RecordCheck(failure is null ? null : $"{endpoint.Spec.Url}: {failure.Text}", isOverdue);
         return failure;
     }
 

@@ -266,7 +266,7 @@ internal sealed partial class Registrar(TunnelConnection tunnel, EndpointTable t
         public bool IsLeaving { get; } = isLeaving;
 
         /// <summary>True if the endpoint's service or policy has changed since registration, or whether the agent reaches the service.</summary>
-        public bool HasChanged => Endpoint.Spec.Target != _service.Target || Endpoint.Spec.Tls != _service.Tls || Endpoint.Spec.Policy != _service.Policy
+        public bool HasChanged => Endpoint.Spec.Url != _service.Url || Endpoint.Spec.Tls != _service.Tls || Endpoint.Spec.Policy != _service.Policy
             || FailureOf(Endpoint) != _unreachableDetail || Endpoint.Outage.Recoveries != _recoveries;
 
         public Endpoint Endpoint

@@ -62,9 +62,9 @@ internal static class AgentCheck
         {
             var some = endpoints[first..Math.Min(first + ServicesAtOnce, endpoints.Length)];
             var failures = await Task.WhenAll(Array.ConvertAll(
-                some, async e => e.Spec.HasAddress ? await HealthCheck.FindFailureAsync(e, e.Spec.Health ?? connect, time, cancellationToken) : null));
-            var addresses = await Task.WhenAll(some.Select(
-                async (e, i) => e.Spec.HasAddress && failures[i] is null ? await ResolveAsync(e.Spec.Host, connect.Timeout, time, cancellationToken) : []));
+                some, async e => e.Spec.Service is null ? null : await HealthCheck.FindFailureAsync(e, e.Spec.Health ?? connect, time, cancellationToken)));
+            var addresses = await Task.WhenAll(some.Select(async (e, i) =>
+                e.Spec.Service is { } service && failures[i] is null ? await ResolveAsync(service.Host, connect.Timeout, time, cancellationToken) : []));
             for (var i = 0; i < some.Length; i++)
             {
                 Report(some[i].Spec, failures[i], report, time.GetUtcNow());
@@ -95,9 +95,9 @@ internal static class AgentCheck
         if (spec.Allow is { } allow)
             report.Note(CheckStep.Service, $"{spec.Id} is a proxy; its destinations are not checked: {string.Join(", ", allow.Rules)}");
         else if (failure is null)
-            report.Pass(CheckStep.Service, $"{spec.Id}: {spec.Target} is reachable");
+            report.Pass(CheckStep.Service, $"{spec.Id}: {spec.Url} is reachable");
         else
-            report.Fail(CheckStep.Service, $"{spec.Id}: {spec.Target}: {failure.Text}", Remedies.OfService(failure.Tls));
+            report.Fail(CheckStep.Service, $"{spec.Id}: {spec.Url}: {failure.Text}", Remedies.OfService(failure.Tls));
         // Some services refuse a client certificate only at the first request, or without a TLS alert. So also inspect the certificate locally.
         if (failure?.Tls is null && spec.Tls is { } tls && ClientCertificate.FindFlaw(tls, now) is { } flaw)
             report.Note(CheckStep.Service, $"{spec.Id}: {flaw}");

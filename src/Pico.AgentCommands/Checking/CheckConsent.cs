@@ -52,7 +52,7 @@ internal static class CheckConsent
         string OptionOf(EndpointSpec spec) => settings.Agent.Endpoints.Any(own => own.Id == spec.Id) ? "endpoints" : "endpoints-file";
     }
 
-    private static (string, string?, string?, string?) RequestOf(EndpointSpec spec) => (spec.Target, spec.Tls?.ServerName, spec.Policy.Host, spec.Health?.Path);
+    private static (string, string?, string?, string?) RequestOf(EndpointSpec spec) => (spec.Url, spec.Tls?.ServerName, spec.Policy.Host, spec.Health?.Path);
 
     // True if a connected agent already runs with this configuration, so the check needs no consent.
     // A disconnected agent may be unable to read a file that this process would read and use.

@@ -79,7 +79,7 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
         "until" => Timestamp.TryParse(value, out var until) ? Within(spec, until, AccessRule.OfPort) : null,
         "access" => AccessRule.TryParse(value, out var access) ? Within(spec, null, access) : null,
         "allow" when spec.Allow is { } known =>
-            AllowList.Parse(value, out _) is { } list && Common(known, list) is { } both ? spec with { Allow = both } : null,
+            AllowList.Parse(value, out _) is { } list && Common(known, list) is { } both ? spec with { Target = new ProxyTarget(both) } : null,
         "address" => ServiceAddress.TryParse(value, out var address) is null && LeadsElsewhere(address!, spec) ? null : spec,
         _ => !AgentSettings.EndpointKeys.Contains(key) && Limits.Contains(Spelling.Nearest(key, AgentSettings.EndpointKeys)) ? null : spec,
     };
@@ -92,8 +92,10 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
         static IEnumerable<string> Covered(AllowList one, AllowList other) => one.Rules.Except(one.RulesBeyond(other).Select(rule => $"{rule}"));
     }
 
-    private static bool LeadsElsewhere(ServiceAddress address, EndpointSpec spec) =>
-        !address.Host.Equals(spec.Host, StringComparison.OrdinalIgnoreCase) || (address.Port > 0 && address.Port != spec.Port);
+    private static bool LeadsElsewhere(ServiceAddress address, EndpointSpec spec) => spec.Target.Match(
+        service => !address.Host.Equals(service.Host, StringComparison.OrdinalIgnoreCase) || (address.Port > 0 && address.Port != service.Port),
+        _ => !address.IsProxy,
+        _ => true);
 
     private static bool Mentions(string text, string id)
     {

@@ -73,7 +73,8 @@ internal static class ConfigChanges
         string.Join(", ", servers.Select(server => $"{server.Scheme}://{HostName.Authority(server)}{server.AbsolutePath.TrimEnd('/')}"));
 
     /// <summary>Formats an endpoint's address with its host in Punycode.</summary>
-    public static string AddressOf(EndpointSpec spec) => (spec with { Host = HostName.ToAscii(spec.Host) }).Target;
+    public static string AddressOf(EndpointSpec spec) =>
+        spec.Service is { } service ? (spec with { Target = service with { Host = HostName.ToAscii(service.Host) } }).Url : spec.Url;
 
     // The option http-proxy is redacted because of its password. The administrator must see its host, so show the address without the login.
     private static IEnumerable<OptionChange> CompareOptions(AgentSettings before, AgentSettings after) =>
@@ -93,7 +94,7 @@ internal static class ConfigChanges
 
     private static IEnumerable<Change> OfEndpoint(EndpointSpec before, EndpointSpec after, int ownPort)
     {
-        if (before.Target != after.Target && !Ascii.EqualsIgnoreCase(before.Target, after.Target))
+        if (before.Url != after.Url && !Ascii.EqualsIgnoreCase(before.Url, after.Url))
             yield return new(Effect.Widens, FromTo("address", AddressOf(before), AddressOf(after)));
         var (old, next) = (SettingsOf(before), SettingsOf(after));
         foreach (var (name, rule, value) in SettingDefinition.All.Where(setting => old.GetValueOrDefault(setting.Name) != next.GetValueOrDefault(setting.Name)))

@@ -49,7 +49,7 @@ internal static class KnownFiles
             && !installed.Any(other => other.Files.Any(used => used.IsAt(beside)) || other.ReadSecret() == secret);
     }
 
-    private static (string?, string?) ServiceOf(NamedFile file) => (file.Endpoint?.Target, file.Endpoint?.Tls?.ServerName);
+    private static (string?, string?) ServiceOf(NamedFile file) => (file.Endpoint?.Url, file.Endpoint?.Tls?.ServerName);
 
     // True if the new options expose the connection to no new party.
     // Equal URLs are not enough, because a different TLS name, or a new proxy that can read the connection, adds a party.

@@ -82,8 +82,7 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         var spec = new EndpointSpec
         {
             Id = id,
-            Host = "",
-            Port = 0,
+            Target = new InProcessTarget(Service: null),
             Protocol = options.Protocol == PicoProtocol.H2C ? EndpointProtocol.H2C : EndpointProtocol.Http,
             Policy = ReadPolicy(options, problems),
         };

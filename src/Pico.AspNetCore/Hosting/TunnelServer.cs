@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Pico.Agent.Endpoints;
 using Pico.AspNetCore.Configuration;
 using Pico.AspNetCore.Requests;
 using Pico.AspNetCore.Transport;
@@ -31,7 +32,7 @@ internal sealed class TunnelServer : IDisposable
             var listener = new StreamListener(new PicoFeature(endpoint.Spec.Id, endpoint.Options.PathPrefixes), _pool);
             var protocols = endpoint.Options.Protocol == PicoProtocol.H2C ? HttpProtocols.Http2 : HttpProtocols.Http1;
             options.Listen(listener.EndPoint, listen => listen.Protocols = protocols);
-            return endpoint with { Spec = endpoint.Spec with { InProcess = listener } };
+            return endpoint with { Spec = endpoint.Spec with { Target = new InProcessTarget(listener) } };
         });
         var wrapped = new OptionsWrapper<KestrelServerOptions>(options);
         _kestrel = new KestrelServer(wrapped, new StreamListener.Factory(), services.GetRequiredService<ILoggerFactory>());

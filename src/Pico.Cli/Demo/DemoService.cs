@@ -34,7 +34,7 @@ internal sealed class DemoService : IAsyncDisposable
         StartAsync(listen => listen.Run(DemoTcpService.AnswerAsync), cancellationToken);
 
     /// <summary>The service as an agent's endpoint.</summary>
-    public EndpointSpec As(string endpointId) => new() { Id = endpointId, Host = $"{Address.Address}", Port = Address.Port };
+    public EndpointSpec As(string endpointId) => new() { Id = endpointId, Target = new ServiceTarget($"{Address.Address}", Address.Port) };
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 

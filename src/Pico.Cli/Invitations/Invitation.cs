@@ -139,7 +139,8 @@ internal sealed record Invitation(
     private static IEnumerable<string> Describe(EndpointSpec endpoint)
     {
         var until = endpoint.UntilText is { } time ? $", until {time}" : "";
-        return (endpoint.Allow?.Rules ?? [endpoint.Target]).Select(destination => $"  {destination} (as {endpoint.Id}{until})");
+        var destinations = endpoint.Target.Match<IEnumerable<string>>(_ => [endpoint.Url], proxy => proxy.Allow.Rules, _ => [endpoint.Url]);
+        return destinations.Select(destination => $"  {destination} (as {endpoint.Id}{until})");
     }
 
     // Gives each setting its own YAML key, which is easier to review and edit than a query string.

@@ -110,7 +110,7 @@ internal sealed class RecordDraft
         }
         else if (Read().Endpoints.FirstOrDefault(other => other.Name == endpoint.Id) is { Protocol: { } protocol } known && known.IsTcp != isTcp)
         {
-            throw new FormatException($"the PicoCustomer defines {endpoint.Id} as {protocol}, which does not match {endpoint.Target}");
+            throw new FormatException($"the PicoCustomer defines {endpoint.Id} as {protocol}, which does not match {endpoint.Url}");
         }
 
         if (isPublic)
@@ -139,7 +139,7 @@ internal sealed class RecordDraft
     };
 
     private static int PortOf(EndpointSpec endpoint) =>
-        endpoint.Allow is not null ? SocksPort : endpoint.Protocol == EndpointProtocol.Tcp ? endpoint.Port : HttpPort;
+        endpoint.Target.Match(service => endpoint.Protocol == EndpointProtocol.Tcp ? service.Port : HttpPort, _ => SocksPort, _ => HttpPort);
 
     private JsonArray ListOf(string key) => (_spec[key] ??= new JsonArray()).AsArray();
 }

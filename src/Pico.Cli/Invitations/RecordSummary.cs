@@ -27,8 +27,8 @@ internal static class RecordSummary
         yield return $"These clients can use the customer's endpoints: {string.Join(", ", clients)}.";
         if (record.Endpoints.Count == 0)
             yield break;
-        var example = named.FirstOrDefault(endpoint => endpoint is { Allow: null, MayLackTcp: false, Port: >= FirstUnprivilegedPort });
-        var forward = example is null ? $"PORT={record.Endpoints[0].Id}" : $"{example.Port}={example.Id}";
+        var example = named.FirstOrDefault(endpoint => endpoint.Service is { MayLackTcp: false, Port: >= FirstUnprivilegedPort });
+        var forward = example is { Service: { } service } ? $"{service.Port}={example.Id}" : $"PORT={record.Endpoints[0].Id}";
         yield return $"These pods need the annotation pico.dev/forward: {forward}";
         yield return "Workers that serve all customers use pico.dev/forward: 15432=* instead (docs/workers.md).";
     }

@@ -212,8 +212,9 @@ internal sealed class InviteSettings
         if (Form != InvitationForm.Agent && Endpoints.FirstOrDefault(e => e.Tls is { KeyFile.Length: > 0 }) is { } showing)
             yield return ("endpoints", $"the container would not have {showing.Id}'s client certificate; "
                 + "ask the customer to mount it and add the certificate and key settings themselves");
-        if (Form == InvitationForm.Kubernetes && Endpoints.FirstOrDefault(e => e.HasAddress && new Uri($"http://{e.Authority}").IsLoopback) is { } local)
-            yield return ("endpoints", $"{local.Target} would point to the agent's own pod; "
-                + $"specify the name of a Service, such as {local.Id}.shop:{local.Port}");
+        var local = Endpoints.FirstOrDefault(e => e.Service is { } service && new Uri($"http://{service.Authority}").IsLoopback);
+        if (Form == InvitationForm.Kubernetes && local is { Service.Port: var port })
+            yield return ("endpoints", $"{local.Url} would point to the agent's own pod; "
+                + $"specify the name of a Service, such as {local.Id}.shop:{port}");
     }
 }

@@ -74,7 +74,7 @@ public sealed partial class RemoteServiceTests
         {
             Servers = [new(scene.Upstream)],
             Token = secret,
-            Endpoints = [new EndpointSpec { Id = $"{customer}-web", Host = "127.0.0.1", Port = scene.Customer.WebPort }],
+            Endpoints = [new EndpointSpec { Id = $"{customer}-web", Target = new ServiceTarget("127.0.0.1", scene.Customer.WebPort) }],
             GracePeriod = TimeSpan.FromSeconds(1),
         };
         await using var agent = new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System);

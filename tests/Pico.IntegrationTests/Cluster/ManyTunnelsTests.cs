@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
+using Pico.Agent.Endpoints;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Trouble;
 
@@ -52,7 +53,7 @@ public sealed class ManyTunnelsTests(ITestOutputHelper output)
 
     private static AgentOptions Options(int number, ClusterProcesses cluster) => new()
     {
-        Endpoints = [new() { Id = $"agent-{number}", Host = "127.0.0.1", Port = 9 }],
+        Endpoints = [new() { Id = $"agent-{number}", Target = new ServiceTarget("127.0.0.1", 9) }],
         Servers = [.. cluster.Nodes.Select(node => node.Upstream)],
         GracePeriod = TimeSpan.Zero,
     };

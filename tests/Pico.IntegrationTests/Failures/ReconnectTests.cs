@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Pico.Agent;
+using Pico.Agent.Endpoints;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Failures;
@@ -70,7 +71,7 @@ public sealed class ReconnectTests(ITestOutputHelper output)
 
     private static AgentOptions Options(int number, int port) => new()
     {
-        Endpoints = [new() { Id = $"agent-{number}", Host = "127.0.0.1", Port = 9 }],
+        Endpoints = [new() { Id = $"agent-{number}", Target = new ServiceTarget("127.0.0.1", 9) }],
         Servers = [new($"ws://127.0.0.1:{port}")],
         Connections = 1,
         ReconnectMinDelay = MaxDelay,

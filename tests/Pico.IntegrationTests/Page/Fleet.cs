@@ -104,7 +104,7 @@ internal sealed class Fleet : IAsyncDisposable
     private Task Connect(int number)
     {
         var name = NameOf(number);
-        var web = new EndpointSpec { Id = $"{name}-web", Host = "127.0.0.1", Port = _service!.Port };
+        var web = new EndpointSpec { Id = $"{name}-web", Target = new ServiceTarget("127.0.0.1", _service!.Port) };
         var options = new AgentOptions
         {
             Name = $"gateway.{name}.internal",

@@ -85,7 +85,7 @@ internal sealed class VerdictScene : IAsyncDisposable
             Token = byToken ? _issuer.Mint(TimeSpan.FromHours(1), $"{name}-{entry}") : _secrets[name],
             Servers = [server ?? Nodes[1].Upstream],
             Connections = 1,
-            Endpoints = [new EndpointSpec { Id = $"{name}-{entry}", Host = "127.0.0.1", Port = hasService ? _servicePort : Ports.Free() }],
+            Endpoints = [new EndpointSpec { Id = $"{name}-{entry}", Target = new ServiceTarget("127.0.0.1", hasService ? _servicePort : Ports.Free()) }],
             GracePeriod = TimeSpan.Zero,
         };
         var agent = Keep(new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System));

@@ -74,7 +74,7 @@ internal sealed class WorkloadFleet : IAsyncDisposable
             Name = pod,
             Token = TokenOf(cluster, @namespace),
             Servers = [Route(cluster, _agents.Count), Route(cluster, _agents.Count + 1)],
-            Endpoints = [new EndpointSpec { Id = endpoint, Host = "127.0.0.1", Port = _servicePort }],
+            Endpoints = [new EndpointSpec { Id = endpoint, Target = new ServiceTarget("127.0.0.1", _servicePort) }],
             GracePeriod = TimeSpan.FromSeconds(1),
         };
         var agent = Keep(new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System));

@@ -49,9 +49,9 @@ public sealed class EndpointFileParserTests
         Assert.Empty(errors);
         Assert.Equal(
             [
-                new EndpointSpec { Id = "orders", Host = "localhost", Port = 4000, Health = new HealthCheckSettings { Path = "/ready", Interval = TimeSpan.FromSeconds(5) } },
-                new EndpointSpec { Id = "db", Protocol = EndpointProtocol.Tcp, Host = "localhost", Port = 5432 },
-                new EndpointSpec { Id = "secure", Host = "host", Port = 8443, Tls = new TlsSettings { CaFile = "/etc/ca.pem" } },
+                new EndpointSpec { Id = "orders", Target = new ServiceTarget("localhost", 4000), Health = new HealthCheckSettings { Path = "/ready", Interval = TimeSpan.FromSeconds(5) } },
+                new EndpointSpec { Id = "db", Protocol = EndpointProtocol.Tcp, Target = new ServiceTarget("localhost", 5432) },
+                new EndpointSpec { Id = "secure", Target = new ServiceTarget("host", 8443), Tls = new TlsSettings { CaFile = "/etc/ca.pem" } },
             ],
             specs);
     }

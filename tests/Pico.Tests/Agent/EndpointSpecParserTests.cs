@@ -17,7 +17,7 @@ public sealed class EndpointSpecParserTests
     {
         var spec = ParseOne(text);
 
-        Assert.Equal(new EndpointSpec { Id = id, Protocol = protocol, Host = host, Port = port }, spec);
+        Assert.Equal(new EndpointSpec { Id = id, Protocol = protocol, Target = new ServiceTarget(host, port) }, spec);
     }
 
     [Fact]
@@ -25,7 +25,7 @@ public sealed class EndpointSpecParserTests
     {
         var spec = ParseOne("secure/https://host?ca=/etc/my%2Cca.pem&server-name=inner.example&insecure=true");
 
-        Assert.Equal((443, EndpointProtocol.Http), (spec.Port, spec.Protocol));
+        Assert.Equal((443, EndpointProtocol.Http), (spec.Service!.Port, spec.Protocol));
         Assert.Equal(new TlsSettings { CaFile = "/etc/my,ca.pem", ServerName = "inner.example", Insecure = true }, spec.Tls);
     }
 

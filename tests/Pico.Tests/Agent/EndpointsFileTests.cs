@@ -114,7 +114,7 @@ public sealed class EndpointsFileTests : IDisposable
     {
         Replace(Yaml(("flag", 1)));
 
-        Start(out var errors, new EndpointSpec { Id = "flag", Host = "localhost", Port = 9 });
+        Start(out var errors, new EndpointSpec { Id = "flag", Target = new ServiceTarget("localhost", 9) });
 
         Assert.Contains("\"flag\" is defined twice", Assert.Single(errors), StringComparison.Ordinal);
     }

@@ -23,7 +23,7 @@ public sealed class FirstContactTests : IDisposable
     public FirstContactTests() => _service.Bind(new IPEndPoint(IPAddress.Loopback, 0));
 
     private EndpointSpec Spec =>
-        new() { Id = "acme-db", Protocol = EndpointProtocol.Tcp, Host = "127.0.0.1", Port = ((IPEndPoint)_service.LocalEndPoint!).Port };
+        new() { Id = "acme-db", Protocol = EndpointProtocol.Tcp, Target = new ServiceTarget("127.0.0.1", ((IPEndPoint)_service.LocalEndPoint!).Port) };
 
     public void Dispose()
     {
@@ -64,7 +64,7 @@ public sealed class FirstContactTests : IDisposable
 
         await Eventually.TrueAsync(() => table.Endpoints["acme-new"].IsUnreachable);
         Assert.False(table.Endpoints["acme-db"].IsUnreachable);
-        table.Update([spec with { Host = "127.0.0.2" }]);
+        table.Update([spec with { Target = spec.Service! with { Host = "127.0.0.2" } }]);
         await Eventually.TrueAsync(() => table.Endpoints["acme-db"].IsUnreachable);
         await _soon.CancelAsync();
         await running;

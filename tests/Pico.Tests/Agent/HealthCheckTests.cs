@@ -83,8 +83,7 @@ public sealed class HealthCheckTests
         var checkedEndpoint = new EndpointSpec
         {
             Id = "checked",
-            Host = "127.0.0.1",
-            Port = service.Port,
+            Target = new ServiceTarget("127.0.0.1", service.Port),
             Health = new HealthCheckSettings { Path = "/", Interval = TimeSpan.FromMilliseconds(100), UnhealthyThreshold = 2 },
         };
         await using var agent = new RunningAgent(new AgentOptions
@@ -130,13 +129,13 @@ public sealed class HealthCheckTests
     [Fact]
     public void Endpoint_ThatWasWell_IsStillOfferedWhenItIsChanged()
     {
-        var spec = new EndpointSpec { Id = "a", Host = "127.0.0.1", Port = 1, Health = new HealthCheckSettings() };
+        var spec = new EndpointSpec { Id = "a", Target = new ServiceTarget("127.0.0.1", 1), Health = new HealthCheckSettings() };
         var table = new EndpointTable(PacedClock.Shared);
         table.Update([spec]);
         Assert.False(table.Endpoints["a"].IsHealthy);
         table.Endpoints["a"].IsHealthy = true;
 
-        table.Update([spec with { Port = 2 }]);
+        table.Update([spec with { Target = new ServiceTarget("127.0.0.1", 2) }]);
 
         Assert.True(table.Endpoints["a"].IsHealthy);
     }
@@ -146,7 +145,7 @@ public sealed class HealthCheckTests
     {
         Assert.SkipUnless(Socket.OSSupportsIPv6, "This machine has no IPv6.");
         var port = Ports.Free();
-        var endpoint = new Endpoint(new EndpointSpec { Id = "a", Host = "localhost", Port = port }, wasHealthy: false, PacedClock.Shared);
+        var endpoint = new Endpoint(new EndpointSpec { Id = "a", Target = new ServiceTarget("localhost", port) }, wasHealthy: false, PacedClock.Shared);
 
         foreach (var address in (IPAddress[])[IPAddress.Loopback, IPAddress.IPv6Loopback])
         {
@@ -164,7 +163,7 @@ public sealed class HealthCheckTests
 
     private static Task<string?> CheckAsync(int port, HealthCheckSettings settings) =>
         HealthCheck.RunAsync(
-            new Endpoint(new EndpointSpec { Id = "a", Host = "127.0.0.1", Port = port }, wasHealthy: false, PacedClock.Shared),
+            new Endpoint(new EndpointSpec { Id = "a", Target = new ServiceTarget("127.0.0.1", port) }, wasHealthy: false, PacedClock.Shared),
             settings, PacedClock.Shared, TestContext.Current.CancellationToken);
 
     private static async Task AnswerAsync(Socket socket, string answer)

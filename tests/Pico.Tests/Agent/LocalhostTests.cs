@@ -42,7 +42,7 @@ public sealed class LocalhostTests
     public async Task Service_OnOneLoopback_IsReached(string address)
     {
         using var service = new TestService(IPAddress.Parse(address));
-        var endpoint = new Endpoint(new EndpointSpec { Id = "a", Host = "localhost", Port = service.Port }, wasHealthy: false, PacedClock.Shared);
+        var endpoint = new Endpoint(new EndpointSpec { Id = "a", Target = new ServiceTarget("localhost", service.Port) }, wasHealthy: false, PacedClock.Shared);
 
         Assert.Null(await HealthCheck.RunAsync(endpoint, new HealthCheckSettings { Timeout = TimeSpan.FromSeconds(20) }, PacedClock.Shared, Cancel));
         using var connection = await endpoint.Connector.ConnectAsync(TimeSpan.FromSeconds(10), Cancel);
@@ -73,7 +73,7 @@ public sealed class LocalhostTests
     [Fact]
     public async Task Agent_WithItsPortOnLocalhost_AnswersOnBothLoopbacks()
     {
-        await using var agent = new RunningAgent(new AgentOptions { Endpoints = [new EndpointSpec { Id = "a", Host = "localhost", Port = 1 }], BindAddress = "localhost:0" });
+        await using var agent = new RunningAgent(new AgentOptions { Endpoints = [new EndpointSpec { Id = "a", Target = new ServiceTarget("localhost", 1) }], BindAddress = "localhost:0" });
         using var http = new HttpClient { Timeout = PacedClock.RealPatience };
 
         foreach (var host in new[] { "127.0.0.1", "[::1]" })

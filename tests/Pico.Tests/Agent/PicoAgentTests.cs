@@ -50,7 +50,7 @@ public sealed class PicoAgentTests
     {
         await using var node = new TestNode();
         using var reserved = PortClients.Reserve(out var port);
-        var spec = new EndpointSpec { Id = "absent", Host = "127.0.0.1", Port = port };
+        var spec = new EndpointSpec { Id = "absent", Target = new ServiceTarget("127.0.0.1", port) };
         await using var agent = new RunningAgent(Options(node, spec));
         var (tunnel, handler) = await node.NextTunnelAsync(Soon);
         var registration = await handler.Registered.Reader.ReadAsync(Soon);
@@ -59,7 +59,7 @@ public sealed class PicoAgentTests
             async () => await tunnel.OpenAsync(new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol }, Soon));
 
         Assert.Equal(StreamError.ServiceUnreachable, refused.Error);
-        Assert.Contains($"127.0.0.1:{spec.Port}", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"127.0.0.1:{port}", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

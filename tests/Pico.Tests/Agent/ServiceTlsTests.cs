@@ -111,7 +111,7 @@ public sealed class ServiceTlsTests : IDisposable
         var spec = Assert.Single(EndpointSpecParser.Parse([$"rpc/h2://127.0.0.1:{_service.Port}?insecure=true"], []));
 
         var failure = await Assert.ThrowsAsync<TlsException>(
-            () => new ServiceConnector(spec, PacedClock.Shared).ConnectAsync(TimeSpan.FromSeconds(20), _soon.Token));
+            () => new Endpoint(spec, wasHealthy: true, PacedClock.Shared).Connector.ConnectAsync(TimeSpan.FromSeconds(20), _soon.Token));
 
         Assert.Contains("does not offer HTTP/2", failure.Message, StringComparison.Ordinal);
     }
@@ -137,7 +137,10 @@ public sealed class ServiceTlsTests : IDisposable
     }
 
     private Task<ServiceConnection> ConnectAsync(TlsSettings tls, TestService? service = null) =>
-        new ServiceConnector(new EndpointSpec { Id = "secure", Host = "127.0.0.1", Port = (service ?? _service).Port, Tls = tls }, PacedClock.Shared)
+        new Endpoint(
+            new EndpointSpec { Id = "secure", Target = new ServiceTarget("127.0.0.1", (service ?? _service).Port), Tls = tls },
+            wasHealthy: true,
+            PacedClock.Shared).Connector
             .ConnectAsync(TimeSpan.FromSeconds(5), _soon.Token);
 
     private async Task EchoAsync(Socket socket)

@@ -82,7 +82,7 @@ public sealed class SharedEndpointsTests : IDisposable
 
         Assert.Empty(errors);
         var spec = Assert.Single(specs!);
-        Assert.Equal(("orders", "https://localhost:8443", "orders.internal"), (spec.Id, spec.Target, spec.Tls!.ServerName));
+        Assert.Equal(("orders", "https://localhost:8443", "orders.internal"), (spec.Id, spec.Url, spec.Tls!.ServerName));
         Assert.Equal(
             new HealthCheckSettings
             {
@@ -102,14 +102,14 @@ public sealed class SharedEndpointsTests : IDisposable
     {
         Write(LabelsPath, "app=\"web\"");
         Write(FilePath, "endpoints:\n- {id: web, address: 1, selector: {matchLabels: {app: web}}}\n- {id: api, address: 2, selector: {matchLabels: {app: api}}}\n- {id: flag, address: 3}\n");
-        var flag = new EndpointSpec { Id = "flag", Host = "localhost", Port = 9 };
+        var flag = new EndpointSpec { Id = "flag", Target = new ServiceTarget("localhost", 9) };
         _table.Update([flag]);
         var file = new EndpointsFile(FilePath, LabelsPath, [flag], PacedClock.Shared, _log);
         void Serve() => _table.Update([flag, .. file.Endpoints]);
         Assert.Contains("\"flag\" is already defined elsewhere", Assert.Single(file.Load()), StringComparison.Ordinal);
         Serve();
         Assert.Equal(["flag", "web"], _table.Endpoints.Keys.Order());
-        Assert.Equal(9, _table.Endpoints["flag"].Spec.Port);
+        Assert.Equal(9, _table.Endpoints["flag"].Spec.Service!.Port);
         var watching = file.WatchAsync(Serve, _stop.Token);
         var changed = _table.Changed;
 

@@ -7,6 +7,7 @@ using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Agent;
 using Pico.Agent.ClientPorts;
+using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
 using Pico.Server.Auth;
 using Pico.Server.Proxy.General.Upgrades;
@@ -148,7 +149,7 @@ public sealed class LastMessageTests : IAsyncDisposable
         var agent = new AgentOptions
         {
             Servers = [new($"ws://{_servers[0].Server.UpstreamAddress}")],
-            Endpoints = [new() { Id = "db", Protocol = protocol, Host = "127.0.0.1", Port = ((IPEndPoint)_listener.LocalEndpoint).Port }],
+            Endpoints = [new() { Id = "db", Protocol = protocol, Target = new ServiceTarget("127.0.0.1", ((IPEndPoint)_listener.LocalEndpoint).Port) }],
             Connections = 1,
             GracePeriod = TimeSpan.Zero,
         };

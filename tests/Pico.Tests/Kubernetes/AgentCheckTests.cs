@@ -23,7 +23,7 @@ public sealed class AgentCheckTests
         // The port is released below. On an address of its own, no other test's listener takes its place.
         const string Host = "127.0.0.77";
         using var service = new TestService(IPAddress.Parse(Host)) { Serve = TestService.EchoAsync };
-        await using var agent = Start(node, service.Spec("orders") with { Protocol = EndpointProtocol.Http, Host = Host });
+        await using var agent = Start(node, service.Spec("orders") with { Protocol = EndpointProtocol.Http, Target = new ServiceTarget(Host, service.Port) });
         using var api = Cluster(agent.Agent.LocalAddress!.Port);
         await using var leader = new RunningLeader(api, new());
 
@@ -187,7 +187,7 @@ public sealed class AgentCheckTests
         var probes = new ServiceProbes(traffic, TimeSpan.FromSeconds(5), time);
         const string Host = "127.0.0.78"; // no other test's listener takes the released port
         using var service = new TestService(IPAddress.Parse(Host));
-        var endpoint = new Endpoint(service.Spec() with { Host = Host }, wasHealthy: true, time);
+        var endpoint = new Endpoint(service.Spec() with { Target = new ServiceTarget(Host, service.Port) }, wasHealthy: true, time);
         await probes.RunAsync([endpoint], "a", CheckCaller.Controller, TestContext.Current.CancellationToken);
         service.Dispose();
         time.Advance(TimeSpan.FromHours(1));

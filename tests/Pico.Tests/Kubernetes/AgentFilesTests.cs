@@ -48,7 +48,7 @@ public sealed class AgentFilesTests : IDisposable
 
         var spec = Assert.Single(Read(labels: ""));
 
-        Assert.Equal(("http://app.shop.svc:81", Policy), (spec.Target, spec.Policy.ToString()));
+        Assert.Equal(("http://app.shop.svc:81", Policy), (spec.Url, spec.Policy.ToString()));
         Assert.Equal($"{agent.VolumeMounts.Single(m => m.Name == volume.Name).MountPath}/endpoints.yaml", agent.Env.Single(v => v.Name == "PICO_ENDPOINTS_FILE").Value);
     }
 

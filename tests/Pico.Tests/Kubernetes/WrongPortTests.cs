@@ -143,7 +143,7 @@ public sealed class WrongPortTests : IAsyncLifetime
         {
             Servers = [new($"ws://{_cluster[1].Server.UpstreamAddress}"), new($"ws://{_cluster[2].Server.UpstreamAddress}")],
             Connections = 2,
-            Endpoints = [new EndpointSpec { Id = id, Host = "localhost", Port = _port }],
+            Endpoints = [new EndpointSpec { Id = id, Target = new ServiceTarget("localhost", _port) }],
             BindAddress = "127.0.0.1:0",
             GracePeriod = TimeSpan.Zero,
         }));
