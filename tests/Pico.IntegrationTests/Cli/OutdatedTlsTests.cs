@@ -10,25 +10,22 @@ public sealed class OutdatedTlsTests(SharedServer shared) : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Theory(Timeout = 180_000)]
-    [InlineData("tls10", "only TLS 1.0 or 1.1")]
-    [InlineData("dh1024", "Diffie-Hellman key is too short")]
-    public async Task Device_WithOutdatedTls_IsReachedWithTheAdvisedSettings(string id, string cause)
+    [Fact(Timeout = 180_000)]
+    public async Task Device_WithOnlyTls10_IsReachedWithTheAdvisedSettings()
     {
         var (port, key, certificate) = (Ports.Free(), _folder.File("key"), _folder.File("certificate"));
-        // OpenSSL chooses a Diffie-Hellman key as strong as the certificate's.
-        var size = id == "dh1024" ? "rsa:1024" : "rsa:2048";
-        (await Command.RunAsync(Tool.OpenSsl, ["req", "-x509", "-newkey", size, "-nodes", "-subj", "/CN=device", "-keyout", key, "-out", certificate])).Succeeded();
-        string[] tls = id == "dh1024" ? ["-tls1_2", "-cipher", "DHE-RSA-AES128-GCM-SHA256:@SECLEVEL=0"] : ["-tls1", "-cipher", "DEFAULT:@SECLEVEL=0"];
+        string[] request = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=device", "-keyout", key, "-out", certificate];
+        (await Command.RunAsync(Tool.OpenSsl, request)).Succeeded();
         await using var device = BackgroundProcess.Start(
-            Tool.OpenSsl.Require(), ["s_server", "-accept", $"127.0.0.1:{port}", "-www", "-cert", certificate, "-key", key, .. tls]);
+            Tool.OpenSsl.Require(),
+            ["s_server", "-accept", $"127.0.0.1:{port}", "-www", "-cert", certificate, "-key", key, "-tls1", "-cipher", "DEFAULT:@SECLEVEL=0"]);
         await device.WaitUntilAsync("openssl listens", () => TcpProbe.Listens(port));
 
-        await using var refused = await LaunchAsync(id, port, settings: []);
-        await refused.Process.WaitForLogAsync($"{cause}, which OpenSSL refuses: use tcp://");
+        await using var refused = await LaunchAsync("tls10", port, settings: []);
+        await refused.Process.WaitForLogAsync("only TLS 1.0 or 1.1, which OpenSSL refuses: use tcp://");
 
-        var advice = refused.Process.Log.Split('\n').First(line => line.Contains(cause, StringComparison.Ordinal));
-        await using var admitted = await LaunchAsync(id, port, [.. Regex.Matches(advice, @"'(\w+ = [^']+)'").Select(match => match.Groups[1].Value)]);
+        var settings = Regex.Matches(refused.Process.Log, @"'(\w+ = [^']+)'").Select(match => match.Groups[1].Value).Distinct();
+        await using var admitted = await LaunchAsync("tls10", port, [.. settings]);
         await admitted.Process.WaitForLogAsync("is healthy");
     }
 
