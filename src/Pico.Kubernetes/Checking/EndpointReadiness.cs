@@ -60,7 +60,11 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
             return ("AgentsReady", count, "");
         // An agent's pod stays ready when its tunnel fails.
         if (serving.TrueForAll(a => a.IsSilent))
-            count = $"{serving.Count} of {total} {(total == 1 ? "pod is" : "pods are")} ready, but the controller cannot tell whether the agents are connected.";
+        {
+            count = $"{serving.Count} of {total} {(total == 1 ? "pod is" : "pods are")} ready, "
+                + "but the controller cannot tell whether the agents are connected.";
+        }
+
         return ("NotVerified", count, $" Pod {serving[0].Pod.Key.Name}: {serving[0].Doubt}.");
     }
 

@@ -41,9 +41,10 @@ public static partial class AgentPlacement
     }
 
     /// <summary>Returns why the agents' pods cannot have this label, or null if they can.</summary>
-    internal static string? CheckPodLabel(string key, string value) => key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal) || ReservedLabels.Contains(key)
-        ? $"the label {key} is reserved for Pico or Kubernetes: remove it"
-        : CheckLabel(key, value);
+    internal static string? CheckPodLabel(string key, string value) =>
+        key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal) || ReservedLabels.Contains(key)
+            ? $"the label {key} is reserved for Pico or Kubernetes: remove it"
+            : CheckLabel(key, value);
 
     // Fields are read as text, because a YAML options file passes numbers as strings, and helm --set passes "true" as a boolean.
     private static V1Toleration Read(JsonElement written, ICollection<string> problems)

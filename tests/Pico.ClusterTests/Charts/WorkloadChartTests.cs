@@ -42,7 +42,8 @@ public sealed class WorkloadChartTests
             """);
 
         Assert.Equal(defaults.Objects.Select(o => o.Json.ToJsonString()), rendering.Objects.Select(o => o.Json.ToJsonString()));
-        Assert.All(rendering.Arguments(Controller), argument => Assert.DoesNotMatch(@"^--(local-servers|agent\.(config|tolerations|node-|priority-|pod-))", argument));
+        Assert.All(
+            rendering.Arguments(Controller), argument => Assert.DoesNotMatch(@"^--(local-servers|agent\.(config|tolerations|node-|priority-|pod-))", argument));
     }
 
     [Theory]
