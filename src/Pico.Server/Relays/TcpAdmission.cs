@@ -50,7 +50,7 @@ internal sealed partial class TcpAdmission(
         if (login.Unnamed is { } endpointId)
             outcomes.RecordOpen(endpointId, login.Error, login.Token);
         var watch = caller.Observe(observer);
-        watch?.Explain(login.Note);
+        watch?.Explain(access.Explain(login));
         watch?.End("", status: 0, login.Error);
     }
 

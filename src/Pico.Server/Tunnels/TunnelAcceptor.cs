@@ -89,7 +89,7 @@ internal sealed partial class TunnelAcceptor(
         var tunnel = new TunnelRecord(connection, token, time.GetTimestamp(), handler.End, TokenShare.Of(token, time)) { ConnectedAt = time.GetUtcNow() };
         try
         {
-            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, connection.RemoteAddress);
+            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, FormatSite(tunnel), connection.RemoteAddress);
             connection.Credential = token.Identity;
             using var access = new TunnelAccess(tunnel, authenticator, admission, tunnels, lifecycle.GracePeriod, time, _logger);
             handler.Attach(tunnel, access);
@@ -101,7 +101,7 @@ internal sealed partial class TunnelAcceptor(
                 connection.GoAway(TunnelError.Draining, admission.Draining);
             var end = await connection.Completion; // 6
             var reason = TunnelRecord.NameReason(end);
-            LogEnded(connection.Remote.Name, connection.Remote.Id, connection.RemoteAddress, reason, end.Message);
+            LogEnded(connection.Remote.Name, connection.Remote.Id, FormatSite(tunnel), connection.RemoteAddress, reason, end.Message);
         }
         catch (Exception exception)
         {
@@ -110,6 +110,8 @@ internal sealed partial class TunnelAcceptor(
 
         await EndAsync(tunnel, handler, hasBuffer);
     }
+
+    private static string FormatSite(TunnelRecord tunnel) => tunnel.Site is { } site ? $", {site}" : "";
 
     private async Task EndAsync(TunnelRecord tunnel, AgentTunnelHandler handler, bool hasBuffer)
     {
@@ -176,11 +178,11 @@ internal sealed partial class TunnelAcceptor(
     public Task CloseAsync(CancellationToken patience) =>
         Task.WhenAll(tunnels.All.Select(tunnel => tunnel.FinishAsync(TunnelError.Draining, admission.Draining, patience)));
 
-    [LoggerMessage(2311, LogLevel.Information, "Agent {Agent} ({AgentId}, {Software}) connected from {Address}.")]
-    private partial void LogConnected(string agent, string agentId, string software, string address);
+    [LoggerMessage(2311, LogLevel.Information, "Agent {Agent} ({AgentId}, {Software}{Site}) connected from {Address}.")]
+    private partial void LogConnected(string agent, string agentId, string software, string site, string address);
 
-    [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}) from {Address} ended ({Reason}): {Message}")]
-    private partial void LogEnded(string agent, string agentId, string address, string reason, string message);
+    [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}{Site}) from {Address} ended ({Reason}): {Message}")]
+    private partial void LogEnded(string agent, string agentId, string site, string address, string reason, string message);
 
     [LoggerMessage(2381, LogLevel.Error, "Internal error in the tunnel of agent {Agent} ({AgentId}).")]
     private partial void LogFault(Exception exception, string agent, string agentId);

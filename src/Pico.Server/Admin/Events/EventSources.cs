@@ -61,6 +61,8 @@ internal sealed class EventSources(EventLog log)
             return;
         // The customer's status has the last address.
         var reason = refusal.Customer.Length > 0 ? WithoutAddress(refusal) : refusal.Why;
+        if (refusal.IsOfWorkloadCluster && !reason.Contains(refusal.Issuer, StringComparison.Ordinal))
+            reason = $"Workload cluster {refusal.Issuer}: {reason}";
         if (log.CountIfRepeated(refusal.Who, reason, refusal.Endpoints, refusal.Customer))
             return;
         var why = untold == 0 ? reason : $"{reason.TrimEnd('.')} (earlier refusals not reported: {untold}).";
@@ -94,7 +96,7 @@ internal sealed class EventSources(EventLog log)
     private static string Describe(TunnelEnd? end) =>
         end is { Message.Length: > 0 } ? $"{end.Message.TrimEnd('.')} ({TunnelRecord.NameReason(end)})" : TunnelRecord.NameReason(end);
 
-    private static string OwnerOf(TunnelRecord tunnel) => tunnel.Token.Customer.Length > 0 ? $" of customer {tunnel.Token.Customer}" : "";
+    private static string OwnerOf(TunnelRecord tunnel) => tunnel.Site is { } site ? $" of {site}" : "";
 
     private void Listen(RouteTable routes)
     {

@@ -92,19 +92,23 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     /// <summary>What the access log is to say of a client that <paramref name="verdict"/> refuses.</summary>
     public RefusalNote Explain(in AdmissionFacts facts, in AdmissionVerdict verdict)
     {
-        if (facts.Token is { IsJudged: true, IsValid: false, Failure: TokenFailure.Revoked })
-            return new(EndCause.TokenRevoked, facts.Pass?.EndpointId);
+        var isRevoked = facts.Token is { IsJudged: true, IsValid: false, Failure: TokenFailure.Revoked };
         if (facts.Name.IsEmpty)
-            return default;
+            return isRevoked ? new(EndCause.TokenRevoked, facts.Pass?.EndpointId) : default;
 
         var id = facts.Name.ToString().ToLowerInvariant();
         var isNamed = (facts.Token.Token ?? facts.Pass?.Token)?.Endpoints.Name(id) == true;
+        var knownId = isNamed || verdict.IsPrivate || streams.Knows(id) ? id : null;
+        if (isRevoked)
+            return new(EndCause.TokenRevoked, knownId);
         if (verdict.Error != ProxyError.NoAvailableUpstreams)
-            return new(EndCause.None, isNamed ? id : null);
-        var terms = streams.TermsOf(id);
-        var cause = terms.Closure?.Cause ?? (verdict.IsPrivate ? EndCause.EndpointPrivate : EndCause.None);
-        return new(cause, isNamed || verdict.IsPrivate || terms.Entry is not null ? id : null);
+            return new(EndCause.None, knownId);
+        return new(streams.TermsOf(id).Closure?.Cause ?? (verdict.IsPrivate ? EndCause.EndpointPrivate : EndCause.None), knownId);
     }
+
+    /// <summary>What the access log is to say of a client whose login is refused.</summary>
+    public RefusalNote Explain(DoorLogin login) =>
+        login.Requested?.ToLowerInvariant() is { } id && streams.Knows(id) ? login.Note with { EndpointId = id } : login.Note;
 
     /// <summary>True if a password counts as a token. It does for an endpoint that is away: a browser would take the 401 for a wrong password.</summary>
     /// <remarks>So it does for a private endpoint, which must not differ from one that is away.</remarks>

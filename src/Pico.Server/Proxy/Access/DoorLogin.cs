@@ -34,6 +34,9 @@ internal sealed class DoorLogin(AuthGates gates, CancellationToken cancellationT
     /// <summary>The refusal's details for the access log. They include the endpoint if the login was accepted earlier.</summary>
     public RefusalNote Note { get; private set; }
 
+    /// <summary>The user name, if it has the form of an endpoint ID. It may still be a secret, so log it only if such an endpoint exists.</summary>
+    public string? Requested => _login is { } login && EndpointId.IsValid(login.User) ? login.User : null;
+
     /// <summary>The requested endpoint ID, if the client was refused only because its valid token does not name that ID; otherwise null.</summary>
     public string? Unnamed => Error == ProxyError.EndpointNotPermitted ? _login!.User : null;
 

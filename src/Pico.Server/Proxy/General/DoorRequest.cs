@@ -46,7 +46,7 @@ internal static class DoorRequest
         {
             access.RecordRefusal(login);
             var refused = TokenResult.Refused(TokenFailure.Malformed, login.Reason) with { Holder = login.Token };
-            return new(login.Error, EndpointPolicy.None, Token: refused) { Problem = ProblemCase.RefusesLogin, Note = login.Note };
+            return new(login.Error, EndpointPolicy.None, Token: refused) { Problem = ProblemCase.RefusesLogin, Note = access.Explain(login) };
         }
 
         // Otherwise the node would send an https request in cleartext.

@@ -146,6 +146,10 @@ internal sealed partial class OpenStreams
     /// <summary>What this node's records and PicoEndpoints say of <paramref name="endpointId"/> now.</summary>
     public StreamTerms TermsOf(string endpointId) => _routes.Policies.TermsOf(endpointId);
 
+    /// <summary>True if an agent serves <paramref name="endpointId"/>, or lately has, or a record, item or port names it.</summary>
+    public bool Knows(string endpointId) =>
+        _routes.TryGet(endpointId, out _) || _routes.Offline.Find(endpointId) is not null || TermsOf(endpointId).Entry is not null;
+
     /// <summary>Has <paramref name="watch"/> judge its stream again at <paramref name="date"/>. Never throws.</summary>
     public async Task ReviewAtAsync(StreamWatch watch, DateTimeOffset date, CancellationToken cancellationToken)
     {

@@ -72,6 +72,21 @@ public sealed class DoorLogTests
         Assert.Equal([null, "unauthorized"], Fields(lines[1], "subject", "error"));
     }
 
+    [Theory(Timeout = 120_000)]
+    [InlineData(Socks, "ACME-net", "acme-net")]
+    [InlineData(Connect, "acme-net", "acme-net")]
+    [InlineData(Connect, "a-secret", null)]
+    public async Task RefusedLogin_HasItsEndpoint_OnlyIfThatExists(string protocol, string user, string? logged)
+    {
+        await using var scene = await DoorScene.StartAsync();
+        await scene.AddCustomerAsync("acme");
+
+        await scene.AskAsync(protocol, user, scene.Token("globex-net"));
+
+        var fields = Fields((await scene.LinesAsync(1))[0], "endpoint", "error");
+        Assert.Equal([logged, "endpoint_not_permitted"], [fields[0] is "" ? null : fields[0], fields[1]]);
+    }
+
     [Fact(Timeout = 120_000)]
     public async Task ForwardClient_IsNamedInBothLogsToo()
     {
@@ -102,6 +117,7 @@ public sealed class DoorLogTests
         string[] lines = [];
         await Eventually.TrueAsync(() => File.Exists(file) && (lines = File.ReadAllText(file).Split('\n')[..^1]).Length == 2);
         Assert.Equal(["/known tests", "/unknown "], lines.Select(line => string.Join(' ', Fields(line, "path", "subject"))).Order(StringComparer.Ordinal));
+        Assert.All(lines, line => Assert.Equal("web", Fields(line, "endpoint")[0]));
     }
 
     private static List<string?> Fields(string line, params string[] names) =>
