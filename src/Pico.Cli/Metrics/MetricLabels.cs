@@ -16,6 +16,8 @@ internal static class MetricLabels
         ["pico.endpoint.bytes"] = ["endpoint", "direction"],
         ["pico.endpoint.in_flight"] = ["endpoint"],
         ["pico.endpoint.upstreams"] = ["endpoint", "state"],
+        ["pico.endpoint.unresponsive_upstreams"] = ["endpoint"],
+        ["pico.endpoint.problem"] = ["endpoint"],
         ["pico.session.resumes"] = ["result"],
         ["pico.streams.refused"] = ["error"],
         ["pico.upstream.ejections"] = ["endpoint", "error"],
@@ -62,10 +64,10 @@ internal static class MetricLabels
         ("status", "the HTTP status; `0` if there was no response"),
         ("error", "the `x-pico-error` code (requests, relays) or the reason for a failure to open (streams); empty on success"),
         ("direction", "`received` or `sent`, as seen by this process"),
-        ("state", "upstreams: `open` or `ejected` (temporarily skipped); members: `alive`, `suspect`, `left` or `dead`; "
+        ("state", "upstreams: `open` or `ejected` (skipped, or recently failed and not yet recovered); members: `alive`, `suspect`, `left` or `dead`; "
             + "customers: `connected`, `offline` or `suspended`; workload clusters: those three, `invalid`, "
             + "or `pending` (never seen connected, and either less than 30 s old or defined in `auth.issuers`)"),
-        ("workload_cluster", "the name of a PicoWorkloadCluster, or of an issuer with `namespaces`"),
+        ("workload_cluster", "the name of a PicoWorkloadCluster, or of an issuer with `namespaces`; empty for an endpoint that is not an item of `spec.endpoints`"),
         ("holder", "a secret's customer; for a token, the same as `subject`"),
         ("credential", "`secret`, or `token` for a JWT whose `exp` is at least a week after its `iat`"),
         ("customer", "the name of the customer's PicoCustomer; empty for an endpoint without one"),
@@ -91,7 +93,11 @@ internal static class MetricLabels
     public static IEnumerable<string> With(string label) => Known.Where(k => k.Value.Contains(label)).Select(static k => k.Key);
 
     /// <summary>The labels of the instrument of that name.</summary>
-    public static IReadOnlyList<string> Of(string instrument) => Known.GetValueOrDefault(instrument, []);
+    public static IReadOnlyList<string> Of(string instrument)
+    {
+        var labels = Known.GetValueOrDefault(instrument, []);
+        return labels.Contains("endpoint") ? [.. labels.Union(["customer", "workload_cluster"])] : labels;
+    }
 
     private static string CodesAbout(FindingSubject subject)
     {

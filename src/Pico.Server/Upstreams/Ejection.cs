@@ -15,6 +15,12 @@ internal sealed class Ejection(TimeProvider time)
     // A probe of which nothing was heard for this long is given up: longer than any open lasts.
     private static readonly TimeSpan ProbeTime = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// How long a failure still counts once its back-off is over, if no client probes the upstream.
+    /// With the longest back-off, that is less than the two minutes of PicoEndpointUnavailable, so that a single failure raises no alert.
+    /// </summary>
+    public static readonly TimeSpan Memory = TimeSpan.FromMinutes(1);
+
     private readonly Lock _changing = new();
     private long _until;  // timestamp; 0 while not ejected. Written under _changing, read by anyone.
     private int _failures; // under _changing
@@ -25,6 +31,9 @@ internal sealed class Ejection(TimeProvider time)
 
     /// <summary>True while the upstream is to be left out.</summary>
     public bool IsEjected => Until is not 0 and var until && time.GetTimestamp() < until;
+
+    /// <summary>True while the upstream is left out, and for <see cref="Memory"/> afterwards unless an open succeeds.</summary>
+    public bool HasRecentlyFailed => Until is not 0 and var until && time.GetElapsedTime(until) < Memory;
 
     /// <summary>True if the upstream may be used: it isn't ejected, or the caller is now the one that probes it.</summary>
     public bool TryTake()

@@ -104,6 +104,9 @@ internal abstract class Upstream(string endpointId, EndpointProtocol protocol, T
     /// <summary>True while it is ejected for a reason that the status should show. A route that briefly outlives its agent's move is none.</summary>
     public virtual bool HasFault => IsSilent || (Volatile.Read(ref _ejection) is { IsEjected: true } && !_hasMoved);
 
+    /// <summary>True if its last open has failed, recently. The end of an ejection only permits a probe, and does not show that the service is back.</summary>
+    public bool HasRecentlyFailed => Volatile.Read(ref _ejection) is { HasRecentlyFailed: true } && !_hasMoved;
+
     /// <summary>The timestamp until which it is left out: of ejected ones the earliest is used first.</summary>
     public virtual long EjectedUntil => IsSilent ? long.MaxValue - 1 : Volatile.Read(ref _ejection)?.Until ?? 0;
 

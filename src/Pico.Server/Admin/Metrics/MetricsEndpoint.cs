@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.IO.Compression;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Admin.Metrics;
@@ -10,7 +11,7 @@ namespace Pico.Server.Admin.Metrics;
 /// Answers a scrape. OpenTelemetry's exporter never frees a set of labels, and takes no new ones once it is full. So (1) it chooses the format and
 /// writes the instruments with fixed labels, and (2) this class adds the series of the endpoints, customers and subjects that exist now.
 /// </summary>
-internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics requests, WorkloadClusterMetrics clusters, TimeProvider time)
+internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics requests, WorkloadClusterMetrics clusters, EndpointEntries entries, TimeProvider time)
 {
     private const string Gzip = "gzip";
     private const string EndOfOpenMetrics = "# EOF";
@@ -31,7 +32,7 @@ internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics reques
 
         var isOpenMetrics = response.ContentType?.StartsWith("application/openmetrics-text", StringComparison.Ordinal) == true;
         await clusters.RefreshAsync(aborted);
-        var lines = Collect(new SeriesText(isOpenMetrics, _startedAt)); // 2
+        var lines = Collect(new SeriesText(isOpenMetrics, _startedAt, entries.IsEnabled ? new(entries) : null)); // 2
         response.ContentLength = null;
         if (compresses)
             response.Headers.ContentEncoding = Gzip;
@@ -66,12 +67,12 @@ internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics reques
     {
         lock (_collecting)
         {
-            var values = Observe().SelectMany(family => text.Format(family.Key, family.Value));
+            var values = Observe(text).SelectMany(family => text.Format(family.Key, family.Value));
             return values.Concat(requests.MeasureHistograms().SelectMany(family => text.Format(family.Instrument, family.Series)));
         }
     }
 
-    private Dictionary<Instrument, Dictionary<string, double>> Observe()
+    private Dictionary<Instrument, Dictionary<string, double>> Observe(SeriesText text)
     {
         var families = new Dictionary<Instrument, Dictionary<string, double>>();
         using var listener = new MeterListener();
@@ -80,9 +81,9 @@ internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics reques
             if (instrument.Meter.Scope == meters && instrument.IsObservable && SeriesLimits.HasChangingLabels(instrument))
                 listener.EnableMeasurementEvents(instrument);
         };
-        listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => Add(instrument, SeriesText.Labels(tags), value));
-        listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Add(instrument, SeriesText.Labels(tags), value));
-        listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Add(instrument, SeriesText.Labels(tags), value));
+        listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => Add(instrument, text.Labels(tags), value));
+        listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Add(instrument, text.Labels(tags), value));
+        listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Add(instrument, text.Labels(tags), value));
         listener.Start();
         try
         {

@@ -32,7 +32,8 @@ internal static class SeriesLimits
     public static FrozenSet<string> PerEndpoint { get; } = FrozenSet.Create(
         StringComparer.Ordinal,
         "pico.requests", "pico.request.duration", "pico.request.time_to_head", "pico.tcp.connections", "pico.endpoint.bytes", "pico.endpoint.in_flight", "pico.endpoint.upstreams",
-        "pico.upstream.ejections", "pico.upstream.recoveries", "pico.tcp.failures", "pico.tcp.cuts");
+        "pico.upstream.ejections", "pico.upstream.recoveries", "pico.tcp.failures", "pico.tcp.cuts", "pico.endpoint.unresponsive_upstreams",
+        "pico.endpoint.problem");
 
     /// <summary>True if the values of its labels come and go.</summary>
     public static bool HasChangingLabels(Instrument instrument) =>

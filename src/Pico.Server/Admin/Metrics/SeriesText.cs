@@ -9,19 +9,25 @@ namespace Pico.Server.Admin.Metrics;
 /// <summary>Formats series as OpenTelemetry's exporter does. <c>Format</c> returns whole lines without trailing newlines.</summary>
 /// <param name="isOpenMetrics">True for OpenMetrics, and false for Prometheus's text format.</param>
 /// <param name="startedAt">When the node began to count.</param>
-internal sealed class SeriesText(bool isOpenMetrics, DateTimeOffset startedAt)
+/// <param name="sites">Adds the site to an endpoint's labels.</param>
+internal sealed class SeriesText(bool isOpenMetrics, DateTimeOffset startedAt, SiteLabels? sites = null)
 {
+    private const string Scope = $"otel_scope_name=\"{ServerMeter.Name}\"";
+
     private readonly string _created = Seconds(startedAt);
 
+    /// <summary>Formats a label that follows another.</summary>
+    public static string NextLabel(string name, string value) => $",{name}=\"{Escape(value)}\"";
+
     /// <summary>Formats the label list between a series' braces.</summary>
-    public static string Labels(params ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    public string Labels(params ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         var sorted = tags.ToArray();
         Array.Sort(sorted, static (one, other) => string.CompareOrdinal(one.Key, other.Key));
-        var text = new StringBuilder($"otel_scope_name=\"{ServerMeter.Name}\"", capacity: 128);
+        var text = new StringBuilder(Scope, capacity: 160);
         foreach (var (name, value) in sorted)
             text.Append(',').Append(name).Append("=\"").Append(Escape(value?.ToString() ?? "")).Append('"');
-        return text.ToString();
+        return text.Append(sites?.Find(tags)).ToString();
     }
 
     /// <summary>Formats a counter or gauge. Each value is keyed by its formatted <see cref="Labels"/>.</summary>

@@ -14,6 +14,7 @@ internal sealed class WorkloadClusterMetrics
     private readonly PeerReports _peers;
     private readonly NodeLifecycle _lifecycle;
     private volatile (string Cluster, string State)[] _states = [];
+    private volatile HashSet<string> _connected = [];
 
     public WorkloadClusterMetrics(IMeterFactory meters, OwnWorkloadClusters clusters, PeerReports peers, NodeLifecycle lifecycle)
     {
@@ -28,7 +29,11 @@ internal sealed class WorkloadClusterMetrics
         // A server that has not joined the others would report their clusters as offline.
         var verdicts = _clusters.Exist && _lifecycle.IsReady ? _clusters.Assess(await _peers.WorkloadClustersAsync(cancellationToken)) : [];
         _states = [.. verdicts.Select(static verdict => (verdict.Name, StateOf(verdict.Health)))];
+        _connected = [.. verdicts.Where(static verdict => verdict.Health.Connection.IsConnected).Select(static verdict => verdict.Name)];
     }
+
+    /// <summary>True if the cluster was connected at the last <see cref="RefreshAsync"/>.</summary>
+    public bool IsConnected(string cluster) => _connected.Contains(cluster);
 
     private static string StateOf(WorkloadClusterHealth health) =>
         health is { State: WorkloadClusterState.Offline, IsProblem: false } ? "pending" : MetricLabel.Of(health.State);

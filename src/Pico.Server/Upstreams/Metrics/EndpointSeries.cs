@@ -11,12 +11,15 @@ internal sealed class EndpointSeries(RouteTable routes, TimeProvider time)
     /// <summary>How many endpoints are told apart.</summary>
     public const int MaxEndpoints = 1000;
 
+    /// <summary>The label of the endpoints that are not told apart.</summary>
+    public const string Other = "other";
+
     /// <summary>How long what was counted of an endpoint that is gone can still be asked for: some scrapes, so that its last errors are seen, and a restart of its agents.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
 
     private readonly ConcurrentDictionary<string, EndpointCounters> _endpoints = new(StringComparer.Ordinal);
     private readonly EndpointCounters _none = new("");
-    private readonly EndpointCounters _other = new("other");
+    private readonly EndpointCounters _other = new(Other);
     private int _known; // endpoints that have a name of their own
 
     /// <summary>Where <paramref name="endpointId"/> (as the route table spells it; empty: no endpoint was found) is counted.</summary>

@@ -39,6 +39,9 @@ internal sealed class ServerMetrics
         meter.CreateObservableGauge("pico.endpoint.in_flight", MeasureInFlight, "{request}", "This server's in-flight requests and streams to the endpoint.");
         meter.CreateObservableGauge(
             "pico.endpoint.upstreams", MeasureUpstreams, "{upstream}", "Upstreams per endpoint, for endpoints requested through this server.");
+        meter.CreateObservableGauge(
+            "pico.endpoint.unresponsive_upstreams", MeasureUnresponsive, "{upstream}",
+            "Ejected upstreams whose agent or server does not respond. Absent if there are none.");
         meter.CreateObservableCounter("pico.streams.opened", () => Volatile.Read(ref _streamsOpened), "{stream}", "Streams opened to services.");
         _streamsRefused = meter.CreateCounter<long>("pico.streams.refused", "{stream}", "Failed attempts to open a stream.");
         _resumes = meter.CreateCounter<long>("pico.session.resumes", "{attempt}", "Attempts by forwarders to resume a connection on this server.");
@@ -114,6 +117,22 @@ internal sealed class ServerMetrics
         }
     }
 
+    private IEnumerable<Measurement<long>> MeasureUnresponsive()
+    {
+        foreach (var (counters, endpoint) in _endpoints.Present())
+        {
+            var unresponsive = 0L;
+            foreach (var upstream in endpoint.Upstreams)
+            {
+                if (upstream is { IsOpen: true, IsSilent: true })
+                    unresponsive += upstream.Weight;
+            }
+
+            if (unresponsive > 0)
+                yield return new Measurement<long>(unresponsive, new KeyValuePair<string, object?>("endpoint", counters.Label));
+        }
+    }
+
     private IEnumerable<Measurement<long>> MeasureUpstreams()
     {
         foreach (var (counters, endpoint) in _endpoints.Present())
@@ -123,7 +142,7 @@ internal sealed class ServerMetrics
             {
                 if (!upstream.IsOpen)
                     continue;
-                if (upstream.IsEjected)
+                if (upstream.IsEjected || upstream.HasRecentlyFailed)
                     ejected += upstream.Weight;
                 else
                     open += upstream.Weight;
