@@ -28,7 +28,6 @@ public sealed class DocumentedCommandsTests
         ["docs/ingress.md"] = "needs a cluster: IngressGuideTests of Pico.ClusterTests",
         ["docs/door.md"] = "needs a customer's network: DoorGuideTests",
         ["docs/workers.md"] = "needs a database with TLS: WorkersGuideTests",
-        ["docs/rolls.md"] = "needs an old server behind a balancer",
         ["docs/install.md"] = "needs the files of a release",
         ["docs/customers.md"] = "installs a service: ServiceTests run its commands in a root of their own",
         ["docs/aspnetcore.md"] = "needs the files of a release: LibraryTests",
@@ -62,7 +61,6 @@ public sealed class DocumentedCommandsTests
             "pico server",
             "pico agent --name edge-berlin --endpoints printers/localhost:1,my-endpoint/localhost:4000",
         ],
-        ["docs/first-customer.md"] = ["unset http_proxy no_proxy NO_PROXY"], // or curl would pass the door by
         ["docs/expose.md"] = ["pico server"],
         ["docs/admin-api.md"] = ["pico server --node-id pico-1"],
         ["docs/runbook.md"] = ["pico server", "pico agent --endpoints my-endpoint/localhost:4000"],
