@@ -36,6 +36,7 @@ internal static class AdminServices
         services.AddMetrics();
         services.AddSingleton<ServerMetrics>().AddSingleton<NodeMetrics>().AddSingleton<CustomerMetrics>().AddSingleton<HealthMetrics>();
         services.AddSingleton<OwnWorkloadClusters>().AddSingleton<WorkloadClusterPages>().AddSingleton<WorkloadClusterMetrics>();
+        services.AddSingleton<EndpointProblemMetrics>().AddSingleton<FailingServices>();
         services.AddSingleton<EventLog>().AddSingleton<EventSources>();
         services
             .AddSingleton<NodeReporter>()

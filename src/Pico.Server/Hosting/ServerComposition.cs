@@ -157,6 +157,7 @@ internal static class ServerComposition
         services.GetRequiredService<CustomerMetrics>();
         services.GetRequiredService<HealthMetrics>();
         services.GetRequiredService<WorkloadClusterMetrics>();
+        services.GetRequiredService<EndpointProblemMetrics>();
         services.GetRequiredService<UpstreamMetrics>();
         services.GetRequiredService<TcpSeries>();
         services.GetRequiredService<AuthMetrics>();
