@@ -28,6 +28,9 @@ public enum FindingSubject
 
     /// <summary>The load balancer between the agents and the servers.</summary>
     Balancer,
+
+    /// <summary>A server's pod.</summary>
+    Server,
 }
 
 /// <summary>How much a kind of finding matters.</summary>

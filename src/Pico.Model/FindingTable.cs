@@ -52,6 +52,7 @@ public static class FindingTable
         new(HealthCause.CertificateEnding, Certificate, Warning, "Certificate expiring"),
         new(HealthCause.EmptyKey, Option, Warning, "Empty key"),
         new(HealthCause.BalancerFailed, Balancer, Error, "Load balancer failed"),
+        new(HealthCause.ServerNotJoined, FindingSubject.Server, Error, "Server not joined"),
     ];
 
     /// <summary>The rows that can apply to a customer or its endpoints.</summary>
@@ -161,6 +162,9 @@ public enum HealthCause
 
     /// <summary>Most sites have fallen silent at the same time. See <see cref="BalancerOutage"/>.</summary>
     BalancerFailed,
+
+    /// <summary>A server's pod is ready, but has not been a member of the cluster for a minute.</summary>
+    ServerNotJoined,
 
     /// <summary>The upstream port requires no token, so a PicoWorkloadCluster has no effect.</summary>
     AuthenticationOff,

@@ -1,5 +1,7 @@
 using Pico.Model;
 using Pico.Server.Admin.Status;
+using Pico.Server.Cluster;
+using Pico.Server.Cluster.Discovery;
 using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
@@ -9,7 +11,7 @@ namespace Pico.Server.Admin.Fleet;
 /// and customers or endpoints that never connected.
 /// </summary>
 internal sealed class ProblemFinder(
-    CustomerReporter customers, EndpointReporter endpoints, OwnWorkloadClusters workloadClusters, IPortList ports, TimeProvider time)
+    CustomerReporter customers, EndpointReporter endpoints, OwnWorkloadClusters workloadClusters, IPortList ports, ICluster servers, TimeProvider time)
 {
     private const int MaxProblems = 10;
 
@@ -24,7 +26,7 @@ internal sealed class ProblemFinder(
             .Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
         List<ClusterProblem> ofServers =
         [
-            .. nodes.Select(node => Of(node, cluster)).OfType<ClusterProblem>(),
+            .. OfServers(nodes, cluster, now),
             .. ClusterHealth.Assess(cluster.Snapshot, now).Select(Of),
             .. OfPorts(),
         ];
@@ -154,6 +156,20 @@ internal sealed class ProblemFinder(
             _ => null,
         };
         return reason is null ? null : new ClusterProblem("node", node.Id, node.State == "ready" ? "silent" : node.State, reason);
+    }
+
+    private static ClusterProblem Of(MissingServer server, DateTimeOffset now)
+    {
+        var kind = FindingTable.Of(HealthCause.ServerNotJoined);
+        return new("node", server.Name, kind.ProblemState, server.Explain(), now - server.MissingFor) { Cause = kind.Code };
+    }
+
+    // A missing server may also be listed as failed. It is one problem, and that its pod still gets traffic matters more.
+    private IEnumerable<ClusterProblem> OfServers(IReadOnlyList<NodeStatus> nodes, ClusterView cluster, DateTimeOffset now)
+    {
+        var missing = servers.Missing;
+        var known = nodes.Where(node => !missing.Any(server => server.Name == node.Id)).Select(node => Of(node, cluster)).OfType<ClusterProblem>();
+        return missing.Select(server => Of(server, now)).Concat(known);
     }
 
     private IEnumerable<ClusterProblem> OfPorts() => ports.Look().Where(static port => port.State == PortState.Failed)
