@@ -85,8 +85,8 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     /// <summary>How often a stream was blocked because its send window was exhausted.</summary>
     public long WindowWaits => Sender.WindowWaits;
 
-    /// <summary>True if a stream has used up its send window, so that its transfer waits for the reader at the other end.</summary>
-    public bool HasBlockedStream => Streams.All.Any(static stream => stream.SendWindow <= 0);
+    /// <summary>True if a transfer waits for its reader: a stream has used up its send window, or holds bytes that were not taken.</summary>
+    public bool HasBlockedStream => Streams.All.Any(static stream => stream.SendWindow <= 0 || stream.Received.HasUnread);
 
     /// <summary>Carries renewed credentials. Created on first use, since many tunnels never see one.</summary>
     public Renewals Renewals => field ?? Interlocked.CompareExchange(ref field, new Renewals(this), null) ?? field;

@@ -234,7 +234,7 @@ internal sealed partial class TunnelSet(
                 return true;
         }
 
-        // A download to a slow client moves in bursts, between which its window is closed.
+        // A transfer to a slow reader moves in bursts, between which it is blocked.
         static bool IsIdle(TunnelSession session) => Array.TrueForAll(session.Streams, static kind => kind.IsLong) && !session.Tunnel.HasBlockedStream;
     }
 

@@ -38,6 +38,16 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
     private bool _isWanted; // after an error: what was not read
     private string _errorMessage = "";
 
+    /// <summary>True if it holds bytes that the consumer has not taken.</summary>
+    public bool HasUnread
+    {
+        get
+        {
+            lock (_lock)
+                return Unread > 0;
+        }
+    }
+
     private long EndIndex => _tail?.EndIndex ?? _examined;
 
     private long Unread => _head is null ? 0 : EndIndex - _head.RunningIndex - _headIndex;

@@ -76,18 +76,26 @@ public sealed class InterruptTests : IAsyncLifetime
         Assert.Equal(0, await agent.WaitForExitAsync(Patience));
     }
 
-    [Fact(Timeout = 240_000)]
-    public async Task CtrlC_AtATerminal_ClosesAnIdleConnection_ButWaitsForASlowReader()
+    [Theory(Timeout = 240_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task CtrlC_AtATerminal_ClosesAnIdleConnection_ButWaitsForASlowReader(bool isUpload)
     {
-        var dump = new byte[64 << 20];
+        var accepted = new TaskCompletionSource<RawConnection>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var echo = RawService.Echoing();
-        await using var source = RawService.Start(connection => connection.SendAsync(dump));
+        await using var database = RawService.Start(async connection =>
+        {
+            accepted.SetResult(connection);
+            await _resumed.Task.WaitAsync(TestContext.Current.CancellationToken);
+        });
         var (idlePort, slowPort) = (Ports.Free(), Ports.Free());
         await using var server = await ServerProcess.StartAsync("--proxy.ports", $"idle=127.0.0.1:{idlePort}?open=true,slow=127.0.0.1:{slowPort}?open=true");
         await using var withIdle = await StartAgentAsync(server, "terminal", $"idle/tcp://127.0.0.1:{echo.Port}");
-        await using var withSlow = await StartAgentAsync(server, "terminal", $"slow/tcp://127.0.0.1:{source.Port}");
-        await using var slow = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{slowPort}"));
-        var received = await slow.ReadAsync(new byte[1]);
+        await using var withSlow = await StartAgentAsync(server, "terminal", $"slow/tcp://127.0.0.1:{database.Port}");
+        await using var client = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{slowPort}"));
+        var (writer, reader) = isUpload ? (client, await accepted.Task) : (await accepted.Task, client);
+        var dump = new byte[64 << 20];
+        var sending = writer.SendAsync(dump);
         await using var idle = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{idlePort}"));
         await idle.SendAsync("x");
         await idle.ReadToAsync("x");
@@ -96,11 +104,19 @@ public sealed class InterruptTests : IAsyncLifetime
         await withSlow.WaitForLogAsync("Press Ctrl-C again");
         withIdle.Signal(User1);
 
-        Assert.Equal(0, await withIdle.WaitForExitAsync(Patience));
-        var buffer = new byte[1 << 20];
-        while (await slow.ReadAsync(buffer) is > 0 and var count)
-            received += count;
-        Assert.Equal(dump.Length, received);
+        try
+        {
+            Assert.Equal(0, await withIdle.WaitForExitAsync(Patience));
+            var (buffer, received) = (new byte[1 << 20], 0);
+            while (received < dump.Length && await reader.ReadAsync(buffer) is > 0 and var count)
+                received += count;
+            Assert.Equal(dump.Length, received);
+            await sending;
+        }
+        finally
+        {
+            _resumed.SetResult();
+        }
     }
 
     [Theory(Timeout = 240_000)]
