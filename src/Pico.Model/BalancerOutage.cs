@@ -66,8 +66,12 @@ public sealed class BalancerOutage
         // A site that left later was still connected then, so it speaks against an outage as one that is heard does.
         var later = latest.Where(Counts).Select(static absence => absence.Since).ToList();
         var spared = heardCount;
+        var lastArrival = fleet.Reports.SelectMany(ListArrivals).Where(each => heard.Contains(each.Site)).Max(static each => (DateTimeOffset?)each.At);
         foreach (var run in Enumerable.Reverse(SplitByTime(latest.Where(static absence => absence.IsLoss))))
         {
+            // A site that has connected since then shows that the way is open again.
+            if (lastArrival > run[^1].Since + MaxGap)
+                return null;
             for (; later.Count > 0 && later[^1] > run[^1].Since + MaxGap; spared++)
                 later.RemoveAt(later.Count - 1);
             var lost = run.Count(Counts);
@@ -107,6 +111,17 @@ public sealed class BalancerOutage
         var clusters = (report.WorkloadAgents ?? []).Where(static cluster => cluster.Agents.Count > 0)
             .Select(static cluster => new SiteId(SiteId.Cluster, cluster.Name));
         return customers.Concat(clusters).Except((report.Contact?.Silent ?? []).Select(static silent => silent.Site));
+    }
+
+    private static IEnumerable<(SiteId Site, DateTimeOffset At)> ListArrivals(NodeReport report)
+    {
+        var customers = from customer in report.Customers
+                        from agent in customer.Agents
+                        select (new SiteId(SiteId.Customer, customer.Name), agent.ConnectedAt);
+        var clusters = from cluster in report.WorkloadClusters ?? []
+                       where cluster.ConnectedSince is not null
+                       select (new SiteId(SiteId.Cluster, cluster.Setup.Name), cluster.ConnectedSince!.Value);
+        return customers.Concat(clusters);
     }
 
     private static List<List<Absence>> SplitByTime(IEnumerable<Absence> ordered)

@@ -8,7 +8,7 @@ public sealed class BalancerOutageTests
     private static readonly DateTimeOffset Now = new(2027, 1, 1, 12, 0, 0, TimeSpan.Zero);
 
     // A word is a site. Its letter is its kind (customer, workload cluster, agent), and '|' begins another server's report.
-    // It is heard, or has been silent (~), lost (!) or stopped (-) for so many seconds.
+    // It is heard, or has been silent (~), lost (!), stopped (-) or connected (+) for so many seconds.
     [Theory]
     [InlineData("c1~10 | c2~12 | w1~14", 3)] // no server has three
     [InlineData("c1~10 c2~10 w1~10 c3 | w2", 3)]
@@ -23,6 +23,8 @@ public sealed class BalancerOutageTests
     [InlineData("c1~10 c2~10 c3~10 c4 c5 w1", 0)] // one region, or the rest after the balancer's return
     [InlineData("c1~10 c2~10 w1~10 | c1 c2 w1", 0)] // one server is cut off
     [InlineData("c1~10 c2~10 w1~10 | old c1 c2 w1", 0)]
+    [InlineData("c1!900 c2!900 c3!900 c4+60 c5+60", 0)] // the balancer is back, and these three stay away for other reasons
+    [InlineData("c1!900 c2!900 c3!900 c4+1000", 3)]
     [InlineData("c1!100 c2!200 c3!300", 0)]
     [InlineData("c1-10 c2-10 c3-10", 0)]
     [InlineData("c1!900 c2!900 c3!900 c4-60 c5-60 c6-60", 0)] // the others have closed for the night
@@ -52,14 +54,18 @@ public sealed class BalancerOutageTests
     private static NodeReport ReportOf(string[] words)
     {
         var silent = words.Where(word => word is [_, _, '~', ..]).ToList();
-        var withTunnels = words.Where(word => word.Length == 2).Concat(silent).Select(SiteOf).ToLookup(site => site.Kind, site => site.Name);
+        var withTunnels = words.Where(word => word is [_, _] or [_, _, '+', ..]).Concat(silent).Select(SiteOf).ToLookup(site => site.Kind, site => site.Name);
         var agent = new PresentAgent("id", "host", "pico/1.0.0", "192.0.2.1", Now.AddDays(-1), "secret", []);
         var contact = new AgentContact([.. silent.Select(word => new SilentSite(SiteOf(word), TimeOf(word), [$"{word[..2]}-db"]))], words.Count(IsHeardAgent));
-        return new("pico", 0, 0, [], [], [.. withTunnels[SiteId.Customer].Select(name => new CustomerPresence(name, [agent]))])
+        return new("pico", 0, 0, [], [], [.. withTunnels[SiteId.Customer].Select(name => new CustomerPresence(name, [AgentOf(name)]))])
         {
             WorkloadAgents = [.. withTunnels[SiteId.Cluster].Select(name => new WorkloadClusterAgents(name, ["id"], [], [], []))],
             Contact = words.Contains("old") ? null : contact,
         };
+
+        PresentAgent AgentOf(string name) => Array.Find(words, word => word.StartsWith($"{name}+", StringComparison.Ordinal)) is { } arrival
+            ? agent with { ConnectedAt = TimeOf(arrival) }
+            : agent;
     }
 
     private static bool IsHeardAgent(string word) => word is ['a', _];

@@ -121,7 +121,9 @@ internal sealed class ProblemFinder(
     {
         var warnings = all.Where(static warning => warning.Kind.IsProblem).ToList();
         var reason = string.Join(' ', warnings.Select(static warning => warning.Reason));
-        return warnings is [var first, ..] ? new(kind, name, "warning", reason, first.Since) { Cause = first.Kind.Code } : null;
+        // Cut connections follow from any outage, and must not make a lasting warning vanish in their group.
+        var lasting = warnings.Find(static warning => warning.Kind.Subject != FindingSubject.Connections);
+        return warnings is [var first, ..] ? new(kind, name, "warning", reason, first.Since) { Cause = (lasting ?? first).Kind.Code } : null;
     }
 
     private static ClusterProblem Of(HealthFinding finding) =>

@@ -49,7 +49,9 @@ internal sealed class WorkloadClusterProblems
     private static ClusterProblem? Describe(WorkloadClusterVerdict verdict)
     {
         var (report, health) = verdict;
-        var problem = new ClusterProblem(SiteId.Cluster, verdict.Name, "warning", Reason: null) { Cause = FindingTable.CodeOf(health.Cause) };
+        var fault = health.Cause == HealthCause.InvalidRecord ? report.Setup.FindSuspensionGap() ?? report.Setup.Fault : null;
+        var cause = fault?.FindKind()?.Code ?? FindingTable.CodeOf(health.Cause);
+        var problem = new ClusterProblem(SiteId.Cluster, verdict.Name, "warning", Reason: null) { Cause = cause };
         if (health.IsProblem)
             return problem with { State = MetricLabel.Of(health.State), Reason = health.Reason, Since = health.Since };
         if (health.Cause == HealthCause.StillConnected)

@@ -138,6 +138,16 @@ public sealed class ClusterEndpointsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task InvalidClusters_WithDifferentFaults_AreNotOneRow()
+    {
+        foreach (var number in Enumerable.Range(1, 4))
+            _scene.Apply($"keys-{number}", spec => spec["jwks"] = "{");
+        _scene.Apply("typo", spec => spec["suspend"] = true);
+
+        await _scene.Server.ShowsAsync("all", @"(?s)\A(?=.*\n4 clusters +invalid )(?=.*\ncluster typo +invalid )");
+    }
+
+    [Fact]
     public async Task Refusal_ThatIsNotRetried_Expires()
     {
         var time = new HeldTimers(typeof(RegistrationRefusal));
