@@ -17,6 +17,7 @@ var root = new RootCommand("Measures Pico beside SSH and nginx. Writes artifacts
     DatabaseService.CreateVerb(),
     DatabaseVerb.Create(),
     DistanceVerb.Create(),
+    DrillVerb.Create(),
     EchoVerb.Create(),
     ForwarderVerb.Create(),
     ScaleVerb.Create(),
