@@ -51,4 +51,5 @@ monitoring:
   podMonitor: {enabled: true}
   serviceMonitor: {enabled: true, labels: {release: prometheus}}
   prometheusRule: {enabled: true, labels: {release: prometheus}, runbookBase: "https://docs.example.com/pico/"}
+  alertmanagerConfig: {enabled: true, labels: {release: prometheus}}
   dashboards: {enabled: true, annotations: {grafana_folder: Pico}}

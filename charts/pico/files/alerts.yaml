@@ -1,10 +1,34 @@
 # Alerts of Prometheus: docs/observability.md#dashboards-and-alerts. The chart makes a PrometheusRule of them (monitoring.prometheusRule); without it, name this file in rule_files.
 # runbook_url is relative to the documentation's folder; the chart puts monitoring.prometheusRule.runbookBase before it.
 # `make docs` writes the runbook's sections from the annotations. They are Markdown, and their links are relative to the same folder.
-# Every aggregation keeps the namespace label, by which an AlertmanagerConfig routes.
+# Every aggregation keeps the labels namespace, by which an AlertmanagerConfig routes, and cluster, which tells installations apart in a shared store.
+# inhibition.yaml has Alertmanager's rules for these alerts.
 groups:
   - name: pico
     rules:
+      # After a restart of all servers, an offline cluster of auth.issuers is pending.
+      - record: pico:sites_offline
+        expr: >-
+          max by (namespace, cluster, job) (sum by (namespace, cluster, job, instance) (
+          pico_customers{state="offline"} or pico_workload_cluster_state{state=~"offline|pending"}))
+      - record: pico:sites_connected
+        expr: >-
+          max by (namespace, cluster, job) (sum by (namespace, cluster, job, instance) (
+          pico_customers{state="connected"} or pico_workload_cluster_state{state="connected"}))
+          or 0 * pico:sites_offline
+      - record: pico:fleet_outage
+        expr: >-
+          pico:sites_offline >= 5 and pico:sites_offline > pico:sites_connected
+          and pico:sites_connected < 0.5 * max_over_time(pico:sites_connected[1d])
+      # A server that has restarted without a drain, or is gone while its peers report a failure. The peers' counters do not say which one failed.
+      # Twelve minutes outlast the PicoConnectionsCut alerts that PicoNodeFailed inhibits.
+      - record: pico:server_failed
+        expr: >-
+          (changes(pico_node_start_time_seconds[12m]) > 0
+          or (count_over_time(pico_node_start_time_seconds[12m]) unless pico_node_start_time_seconds)
+          and on (namespace, cluster, job) increase(pico_events_total{kind="node_failed"}[12m]) > 0)
+          unless on (namespace, cluster, job, instance) max_over_time(pico_node_draining[20m]) == 1
+          unless on (namespace, cluster, job) increase(pico_events_total{kind="node_left"}[20m]) > 0
       - alert: PicoNoServer
         expr: >-
           absent(pico_node_info)
@@ -38,12 +62,12 @@ groups:
           cause: 'Streams are still open, and `grace-period` is long. An [extended drain](rolls.md#configure-an-extended-drain) does not trigger this alert.'
           remedy: 'Check `pico status tunnels --node ID`. Wait, or send a second signal to abort the streams.'
           runbook_url: 'runbook.md#piconodedrainslong'
+      # If a minute of scrapes has not shown which server failed, one alert without a pod stands for it.
       - alert: PicoNodeFailed
         expr: >-
-          increase(pico_events_total{kind="node_failed"}[10m]) > 0
-          or changes(pico_node_start_time_seconds[10m]) > 0
-          unless on (namespace, job, instance) max_over_time(pico_node_draining[20m]) == 1
-          unless on (namespace, job) increase(pico_events_total{kind="node_left"}[20m]) > 0
+          pico:server_failed
+          or max by (namespace, cluster, job) (increase(pico_events_total{kind="node_failed"}[11m] offset 1m)) > 0
+          unless on (namespace, cluster, job) count_over_time(pico:server_failed[5m])
         labels: {severity: warning}
         annotations:
           summary: 'A server has failed'
@@ -54,7 +78,7 @@ groups:
           runbook_url: 'runbook.md#piconodefailed'
       - alert: PicoClusterSplit
         expr: >-
-          count by (namespace, job) (pico_node_info) - 1 > on (namespace, job) min by (namespace, job) (pico_cluster_peers)
+          count by (namespace, cluster, job) (pico_node_info) - 1 > on (namespace, cluster, job) min by (namespace, cluster, job) (pico_cluster_peers)
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -65,7 +89,7 @@ groups:
           runbook_url: 'runbook.md#picoclustersplit'
       - alert: PicoGossipDropped
         expr: >-
-          sum by (namespace, job, reason) (rate(pico_gossip_dropped_total[5m])) > 0.1
+          sum by (namespace, cluster, job, reason) (rate(pico_gossip_dropped_total[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -74,10 +98,26 @@ groups:
           cause: 'The sender uses a different gossip key. `not_admitted` means that it is on [an untrusted network](clustering.md#join-a-single-server).'
           remedy: 'Find the sender in the debug log. If it is your server, compare the keys. Otherwise, block it from port 8002.'
           runbook_url: 'runbook.md#picogossipdropped'
+      # It lasts ten minutes longer than the outage, as the alerts that it inhibits do. A restart of Prometheus would lose keep_firing_for.
+      - alert: PicoFleetOffline
+        expr: >-
+          pico:fleet_outage
+          or max_over_time((pico:fleet_outage and pico:fleet_outage offset 30s and pico:fleet_outage offset 1m)[10m:30s])
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Most customers and workload clusters are offline'
+          description: >-
+            At least five are offline, more than are connected, and fewer than half of the last day's maximum are connected.
+            The alert resolves ten minutes after they return.
+          cause: 'The load balancer, DNS name or certificate that the agents use has failed.'
+          remedy: >-
+            Run `pico status`, and `pico check` from outside the cluster. If your sites close at night, add this alert to `monitoring.prometheusRule.disabled`.
+          runbook_url: 'runbook.md#picofleetoffline'
       - alert: PicoWorkloadClusterOffline
         expr: >-
-          max by (namespace, job, workload_cluster) (pico_workload_cluster_state{state="offline"})
-          unless max by (namespace, job, workload_cluster) (pico_workload_cluster_state{state=~"connected|suspended"})
+          max by (namespace, cluster, job, workload_cluster) (pico_workload_cluster_state{state="offline"})
+          unless max by (namespace, cluster, job, workload_cluster) (pico_workload_cluster_state{state=~"connected|suspended"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -90,7 +130,7 @@ groups:
           runbook_url: 'runbook.md#picoworkloadclusteroffline'
       - alert: PicoWorkloadClusterInvalid
         expr: >-
-          max by (namespace, job, workload_cluster) (pico_workload_cluster_state{state="invalid"})
+          max by (namespace, cluster, job, workload_cluster) (pico_workload_cluster_state{state="invalid"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -101,8 +141,8 @@ groups:
           runbook_url: 'runbook.md#picoworkloadclusterinvalid'
       - alert: PicoCustomerOffline
         expr: >-
-          count by (namespace, job, customer) (pico_customer_offline)
-          == on (namespace, job) group_left count by (namespace, job) (pico_customers{state="offline"})
+          count by (namespace, cluster, job, customer) (pico_customer_offline)
+          == on (namespace, cluster, job) group_left count by (namespace, cluster, job) (pico_customers{state="offline"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -111,9 +151,22 @@ groups:
           cause: 'The agent is stopped, disconnected, rejected or not yet installed. Suspended customers do not trigger this alert.'
           remedy: 'See [Troubleshoot a customer](runbook.md#troubleshoot-a-customer).'
           runbook_url: 'runbook.md#picocustomeroffline'
+      # Once it fires, the part after "or" bridges the scrapes in which a tunnel moves to another server.
+      - alert: PicoEndpointOffline
+        expr: >-
+          max by (namespace, cluster, job, endpoint, customer, workload_cluster) (pico_endpoint_problem
+          or max_over_time(pico_endpoint_problem[2m]) and on (namespace, cluster, job, endpoint) max_over_time(pico_endpoint_problem[2m] offset 630s))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The endpoint {{ $labels.endpoint }} is offline, but its customer or workload cluster is connected'
+          description: 'It has lost its agents, or none of them reaches its service.'
+          cause: 'The service is down or fails its health check, or its agent has stopped.'
+          remedy: 'Run `pico status endpoint {{ $labels.endpoint }}`. If the service has recovered but has no health check, connect to it once.'
+          runbook_url: 'runbook.md#picoendpointoffline'
       - alert: PicoCredentialExpiring
         expr: >-
-          min by (namespace, job, holder, credential) (pico_expiring_credential_remaining_seconds)
+          min by (namespace, cluster, job, holder, credential) (pico_expiring_credential_remaining_seconds)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -124,7 +177,7 @@ groups:
           runbook_url: 'runbook.md#picocredentialexpiring'
       - alert: PicoAgentCloned
         expr: >-
-          max by (namespace, job) (pico_customers_warned{cause="cloned_agent"}) > 0
+          max by (namespace, cluster, job) (pico_customers_warned{cause="cloned_agent"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -138,8 +191,8 @@ groups:
           runbook_url: 'runbook.md#picoagentcloned'
       - alert: PicoCertificateEnding
         expr: >-
-          min by (namespace, job, port) (pico_certificate_remaining_seconds{port!="ingress"}) < 1209600 > 0
-          or max by (namespace, job, port) (pico_certificate_remaining_seconds{port="ingress"}) < 1209600
+          min by (namespace, cluster, job, port) (pico_certificate_remaining_seconds{port!="ingress"}) < 1209600 > 0
+          or max by (namespace, cluster, job, port) (pico_certificate_remaining_seconds{port="ingress"}) < 1209600
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -152,9 +205,9 @@ groups:
           runbook_url: 'runbook.md#picocertificateending'
       - alert: PicoCertificateEnded
         expr: >-
-          min by (namespace, job, port) (pico_certificate_remaining_seconds{port!="ingress"}) <= 0
-          or max by (namespace, job, port) (pico_certificate_remaining_seconds{port="ingress"}) <= 0
-          and on (namespace, job) sum by (namespace, job) (pico_tunnels) < 0.9 * sum by (namespace, job) (pico_tunnels offset 1h)
+          min by (namespace, cluster, job, port) (pico_certificate_remaining_seconds{port!="ingress"}) <= 0
+          or max by (namespace, cluster, job, port) (pico_certificate_remaining_seconds{port="ingress"}) <= 0
+          and on (namespace, cluster, job) sum by (namespace, cluster, job) (pico_tunnels) < 0.9 * sum by (namespace, cluster, job) (pico_tunnels offset 1h)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -169,7 +222,7 @@ groups:
           runbook_url: 'runbook.md#picocertificateended'
       - alert: PicoListBroken
         expr: >-
-          max by (namespace, job, list) (pico_list_broken) == 1
+          max by (namespace, cluster, job, list) (pico_list_broken) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -182,7 +235,7 @@ groups:
           runbook_url: 'runbook.md#picolistbroken'
       - alert: PicoListsDiffer
         expr: >-
-          min by (namespace, job, list) (pico_list_digest) != max by (namespace, job, list) (pico_list_digest)
+          min by (namespace, cluster, job, list) (pico_list_digest) != max by (namespace, cluster, job, list) (pico_list_digest)
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -197,8 +250,8 @@ groups:
           runbook_url: 'runbook.md#picolistsdiffer'
       - alert: PicoEndpointDown
         expr: >-
-          sum by (namespace, job, endpoint) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m]))
-          / sum by (namespace, job, endpoint) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.5
+          sum by (namespace, cluster, job, endpoint, customer, workload_cluster) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m]))
+          / sum by (namespace, cluster, job, endpoint, customer, workload_cluster) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.5
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -209,8 +262,8 @@ groups:
           runbook_url: 'runbook.md#picoendpointdown'
       - alert: PicoEndpointErrors
         expr: >-
-          sum by (namespace, job, endpoint) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m]))
-          / sum by (namespace, job, endpoint) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.05
+          sum by (namespace, cluster, job, endpoint, customer, workload_cluster) (rate(pico_requests_total{endpoint!="", status=~"5.."}[5m]))
+          / sum by (namespace, cluster, job, endpoint, customer, workload_cluster) (rate(pico_requests_total{endpoint!=""}[5m])) > 0.05
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -221,10 +274,11 @@ groups:
           runbook_url: 'runbook.md#picoendpointerrors'
       - alert: PicoConnectionsFail
         expr: >-
-          sum by (namespace, job, endpoint, customer, cause) (rate(pico_tcp_failures_total{cause=~"not_admitted|unknown_endpoint"}[3m])) > 0
-          or sum by (namespace, job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m])) > 0
-          unless sum by (namespace, job, endpoint, customer, cause) (rate(pico_tcp_failures_total[3m]))
-          < on (namespace, job, endpoint) group_left 0.05 * sum by (namespace, job, endpoint) (rate(pico_tcp_connections_total[3m]))
+          sum by (namespace, cluster, job, endpoint, customer, workload_cluster, cause) (
+          rate(pico_tcp_failures_total{cause=~"not_admitted|unknown_endpoint"}[3m])) > 0
+          or sum by (namespace, cluster, job, endpoint, customer, workload_cluster, cause) (rate(pico_tcp_failures_total[3m])) > 0
+          unless sum by (namespace, cluster, job, endpoint, customer, workload_cluster, cause) (rate(pico_tcp_failures_total[3m]))
+          < on (namespace, cluster, job, endpoint) group_left 0.05 * sum by (namespace, cluster, job, endpoint) (rate(pico_tcp_connections_total[3m]))
         for: 6m
         labels: {severity: warning}
         annotations:
@@ -240,9 +294,10 @@ groups:
           runbook_url: 'runbook.md#picoconnectionsfail'
       - alert: PicoConnectionsCut
         expr: >-
-          sum by (namespace, job, endpoint, customer, cause) (
+          sum by (namespace, cluster, job, endpoint, customer, workload_cluster, cause) (
           increase(pico_tcp_cuts_total{cause!="withdrawn"}[10m]) > 0
-          or pico_tcp_cuts_total{cause!="withdrawn"} > 0 and on (namespace, job, instance) time() - pico_node_start_time_seconds < 600)
+          or pico_tcp_cuts_total{cause!="withdrawn"} > 0 and on (namespace, cluster, job, instance) time() - pico_node_start_time_seconds < 600)
+        for: 3m
         labels: {severity: warning}
         annotations:
           summary: 'Open TCP connections to {{ $labels.endpoint }} were dropped ({{ $labels.cause }})'
@@ -257,8 +312,9 @@ groups:
           runbook_url: 'runbook.md#picoconnectionscut'
       - alert: PicoEndpointUnavailable
         expr: >-
-          max by (namespace, job, endpoint) (pico_endpoint_upstreams{state="open"}) == 0
-          and on (namespace, job, endpoint) max by (namespace, job, endpoint) (pico_endpoint_upstreams{state="ejected"}) > 0
+          max by (namespace, cluster, job, endpoint, customer, workload_cluster) (pico_endpoint_upstreams{state="open"}) == 0
+          and on (namespace, cluster, job, endpoint) (pico_endpoint_upstreams{state="ejected"} > 0
+          unless ignoring (state) pico_endpoint_upstreams{state="ejected"} <= ignoring (state) pico_endpoint_unresponsive_upstreams)
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -269,7 +325,8 @@ groups:
           runbook_url: 'runbook.md#picoendpointunavailable'
       - alert: PicoEndpointSlow
         expr: >-
-          histogram_quantile(0.99, sum by (namespace, job, endpoint, le) (rate(pico_request_time_to_head_seconds_bucket{endpoint!=""}[5m]))) > 2.5
+          histogram_quantile(0.99, sum by (namespace, cluster, job, endpoint, customer, workload_cluster, le) (
+          rate(pico_request_time_to_head_seconds_bucket{endpoint!=""}[5m]))) > 2.5
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -282,8 +339,8 @@ groups:
           runbook_url: 'runbook.md#picoendpointslow'
       - alert: PicoRequestsForNobody
         expr: >-
-          sum by (namespace, job) (rate(pico_requests_total{error="no_available_upstreams"}[5m]))
-          / sum by (namespace, job) (rate(pico_requests_total[5m])) > 0.1
+          sum by (namespace, cluster, job) (rate(pico_requests_total{error="no_available_upstreams"}[5m]))
+          / sum by (namespace, cluster, job) (rate(pico_requests_total[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -294,7 +351,7 @@ groups:
           runbook_url: 'runbook.md#picorequestsfornobody'
       - alert: PicoLimitReached
         expr: >-
-          sum by (namespace, job, limit) (rate(pico_limit_hits_total[5m])) > 0.1
+          sum by (namespace, cluster, job, limit) (rate(pico_limit_hits_total[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -305,7 +362,7 @@ groups:
           runbook_url: 'runbook.md#picolimitreached'
       - alert: PicoTokensRefused
         expr: >-
-          sum by (namespace, job, port, reason) (rate(pico_token_refusals_total[5m])) > 0.1
+          sum by (namespace, cluster, job, port, reason) (rate(pico_token_refusals_total[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -316,7 +373,7 @@ groups:
           runbook_url: 'runbook.md#picotokensrefused'
       - alert: PicoAgentsLost
         expr: >-
-          sum by (namespace, job) (increase(pico_events_total{kind="agent_lost"}[10m])) > 0.5 * sum by (namespace, job) (pico_tunnels) + 1
+          sum by (namespace, cluster, job) (increase(pico_events_total{kind="agent_lost"}[10m])) > 0.5 * sum by (namespace, cluster, job) (pico_tunnels) + 1
         labels: {severity: warning}
         annotations:
           summary: 'More than half of the tunnels were lost within ten minutes'
@@ -383,20 +440,22 @@ groups:
           cause: 'The agent''s `token-file` was not renewed. In Kubernetes, the kubelet should renew it at 80% of the token''s lifetime.'
           remedy: '[Replace the token](security.md#rotate-a-token), or read the kubelet''s log.'
           runbook_url: 'runbook.md#picoagenttokenexpires'
+      # The part after "or" finds controllers that are gone. The chart leaves it out of a release without a controller.
       - alert: PicoControllerNoLeader
         expr: >-
-          max by (namespace, job) (pico_controller_leader) == 0
+          max by (namespace, cluster, job) (pico_controller_leader) == 0
+          or max by (namespace, cluster, job) (max_over_time(pico_controller_leader[1d])) unless on (namespace, cluster) pico_controller_leader
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: 'The controller has no leader'
           description: 'Changes to PicoEndpoints have no effect. Traffic continues.'
-          cause: 'No controller can write the Lease.'
-          remedy: 'Read the controller''s log. Check the API server and the [permissions](permissions.md).'
+          cause: 'No controller can write the Lease, or Prometheus reaches none but did within the last day.'
+          remedy: 'Check the controller''s pods and log, the API server and the [permissions](permissions.md).'
           runbook_url: 'runbook.md#picocontrollernoleader'
       - alert: PicoReconcilesFail
         expr: >-
-          sum by (namespace, job, kind) (rate(pico_controller_reconcile_duration_seconds_count{result="error"}[5m])) > 0
+          sum by (namespace, cluster, job, kind) (rate(pico_controller_reconcile_duration_seconds_count{result="error"}[5m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -407,7 +466,7 @@ groups:
           runbook_url: 'runbook.md#picoreconcilesfail'
       - alert: PicoPodsMissed
         expr: >-
-          max by (namespace, job) (pico_controller_pods_missed) > 0
+          max by (namespace, cluster, job) (pico_controller_pods_missed) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -420,7 +479,7 @@ groups:
           runbook_url: 'runbook.md#picopodsmissed'
       - alert: PicoInjectionFails
         expr: >-
-          sum by (namespace, job) (rate(pico_controller_admissions_total{outcome="failed"}[5m])) > 0
+          sum by (namespace, cluster, job) (rate(pico_controller_admissions_total{outcome="failed"}[5m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -431,7 +490,7 @@ groups:
           runbook_url: 'runbook.md#picoinjectionfails'
       - alert: PicoWebhookCertificateExpires
         expr: >-
-          min by (namespace, job) (pico_controller_certificate_remaining_seconds) < 259200
+          min by (namespace, cluster, job) (pico_controller_certificate_remaining_seconds) < 259200
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -442,7 +501,7 @@ groups:
           runbook_url: 'runbook.md#picowebhookcertificateexpires'
       - alert: PicoControllerProblem
         expr: >-
-          max by (namespace, job, kind) (pico_controller_problems{kind!="other_release"}) > 0
+          max by (namespace, cluster, job, kind) (pico_controller_problems{kind!="other_release"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:

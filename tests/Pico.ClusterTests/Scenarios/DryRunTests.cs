@@ -9,7 +9,7 @@ public sealed class DryRunTests(PicoRelease release)
     private const string Namespace = Kubectl.DryRunNamespace;
 
     /// <summary>What no plain cluster serves: those are checked on the rendered objects alone.</summary>
-    private static readonly string[] Foreign = ["HTTPRoute", "PodMonitor", "ServiceMonitor", "PrometheusRule", "Certificate", "Issuer"];
+    private static readonly string[] Foreign = ["HTTPRoute", "PodMonitor", "ServiceMonitor", "PrometheusRule", "AlertmanagerConfig", "Certificate", "Issuer"];
 
     public static IEnumerable<TheoryDataRow<string>> Sets => ValueSets.Names.Except(ValueSets.Platforms).Append("openshift").Select(n => new TheoryDataRow<string>(n));
 

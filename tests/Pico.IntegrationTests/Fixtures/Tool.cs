@@ -7,6 +7,7 @@ internal sealed record Tool(string Program, string Package)
     public static Tool Bash { get; } = new("bash", "bash");
     public static Tool Chromium { get; } = new("chromium-headless-shell", "chromium-headless-shell"); // the whole browser takes much more CPU
     public static Tool Compiler { get; } = new("cc", "gcc libc6-dev");
+    public static Tool Alertmanager { get; } = new("prometheus-alertmanager", "prometheus-alertmanager");
     public static Tool Curl { get; } = new("curl", "curl");
     public static Tool Docker { get; } = new("docker", "docker.io");
     public static Tool Fish { get; } = new("fish", "fish");

@@ -7,10 +7,9 @@ namespace Pico.IntegrationTests.Metrics;
 public sealed class AlertNamespaceTests
 {
     [Fact]
-    public void Aggregations_KeepTheNamespace() => Assert.DoesNotMatch(@"\b(by|on) \((?!namespace,)", File.ReadAllText(Alerts.File));
+    public void Aggregations_KeepNamespaceAndCluster() => Assert.DoesNotMatch(@"\b(by|on) \((?!namespace, cluster\b)", File.ReadAllText(Alerts.File));
 
     [Fact]
-    [Slow(OnlyWaits = true)]
     public async Task RenderedAlerts_HaveTheNamespaceOfTheirSeries_OrElseThatOfTheRelease()
     {
         using var folder = new TempFolder();

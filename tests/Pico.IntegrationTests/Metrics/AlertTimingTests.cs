@@ -3,9 +3,29 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.IntegrationTests.Metrics;
 
 /// <summary>When the alerts fire with their real delays, by promtool.</summary>
-[Slow(OnlyWaits = true)]
 public sealed class AlertTimingTests
 {
+    [Fact]
+    public async Task FaultsOfAFleet_RaiseTheirAlerts_AndInnocentEventsDoNot()
+    {
+        var tests = Path.Combine(Repository.Root, "tests", "Pico.IntegrationTests", "Metrics", "alerts.test.yaml");
+
+        (await new Command(Tool.Promtool, "test", "rules", tests).RunAsync()).Succeeded();
+    }
+
+    // SiteMetricsTests shows that a server exports these series: the last item has no name in the other metrics.
+    [Fact]
+    public Task LastItem_OfAThousandClusters_RaisesItsAlert() => PassAsync($$"""
+        - input_series:
+        {{string.Join('\n', Enumerable.Range(1, 1000).Select(ConnectedStore))}}
+            - {series: 'pico_tcp_failures_total{endpoint="other", cause="unreachable"}', values: 0x20}
+            - {series: 'pico_endpoint_problem{endpoint="store-1000-db", workload_cluster="store-1000"}', values: 1x20}
+          promql_expr_test:
+            - expr: count by (alertname, endpoint, workload_cluster) (ALERTS{alertstate="firing", alertname!="PicoNoServer"})
+              eval_time: 10m
+              exp_samples: [{labels: '{alertname="PicoEndpointOffline", endpoint="store-1000-db", workload_cluster="store-1000"}', value: 1}]
+        """);
+
     [Fact]
     public Task WorkloadCluster_AlertsIfOfflineOrInvalid_AlsoWhileServersAreReplaced() => PassAsync("""
         - input_series:
@@ -57,6 +77,9 @@ public sealed class AlertTimingTests
               eval_time: 90m
               exp_samples: []
         """);
+
+    private static string ConnectedStore(int number) =>
+        $$"""    - {series: 'pico_workload_cluster_state{workload_cluster="store-{{number}}", state="connected"}', values: 1x20}""";
 
     private static async Task PassAsync(string test)
     {

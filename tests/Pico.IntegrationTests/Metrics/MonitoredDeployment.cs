@@ -14,6 +14,7 @@ namespace Pico.IntegrationTests.Metrics;
 ///   Prometheus ─▶ three nodes (the second drains, the third is killed), a neglected fourth that finds nobody
 ///              ─▶ an agent of whose endpoints some are broken, one whose tunnels are lost when it is killed, one that loses its only node, two clones
 ///              ─▶ a controller that leads at an API server in memory, one that reaches none
+///              ─▶ a single server with five customers, of which the only connected one loses its endpoints
 /// </code>
 /// </summary>
 public sealed class MonitoredDeployment : IAsyncLifetime
@@ -45,9 +46,11 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         var agents = Enumerable.Range(0, 4).Select(_ => Ports.Free()).ToArray();
         var controllers = Enumerable.Range(0, 2).Select(_ => Ports.Free()).ToArray();
         var webhook = Ports.Free();
+        var fleet = ServerAddresses.Of(hosts[0], Ports.Free(), Ports.Free(), Ports.Free());
         Prometheus = await PrometheusProcess.StartAsync(
             [
                 ("pico-server", [.. hosts.Select(h => $"{h}:{admin}")]),
+                ("pico-fleet", [fleet.Admin.Authority]),
                 ("pico-agent", [.. agents.Select(p => $"127.0.0.1:{p}")]),
                 ("pico-controller", [$"127.0.0.1:{controllers[0]}"]),
                 ("pico-controller-alone", [$"127.0.0.1:{controllers[1]}"]),
@@ -135,6 +138,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
 
         await WaitForAsync("the fourth node has read its list", $"pico_node_info{{instance=\"{hosts[3]}:{admin}\"}}");
         File.Delete(_folder.File("revoked"));
+        await LoseFleetAsync(fleet, web.Port);
     }
 
     public async ValueTask DisposeAsync()
@@ -177,6 +181,24 @@ public sealed class MonitoredDeployment : IAsyncLifetime
 
     private static BackgroundProcess Agent(int port, Uri server, string endpoints, params string[] options) =>
         PicoProgram.Start("agent", ["--endpoints", endpoints, "--server", server.GetLeftPart(UriPartial.Authority), "--bind-addr", $"127.0.0.1:{port}", .. options]);
+
+    private async Task LoseFleetAsync(ServerAddresses addresses, int service)
+    {
+        var secret = CustomerSecret.Create();
+        var records = Enumerable.Range(1, 5).Select(number => $$"""
+            {apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {name: site-{{number}} },
+              spec: {credentials: [{sha256: '{{CustomerSecret.Hash(number == 1 ? secret : CustomerSecret.Create())}}'}], endpoints: [{name: a}, {name: b}] } }
+
+            """);
+        var file = _folder.Write("fleet.yaml", string.Join("---\n", records));
+        var server = Keep(ServerProcess.Launch(addresses, new Surroundings(), "--upstream.auth.customers-file", file));
+        var first = Keep(Agent(Ports.Free(), server.Upstream, $"site-1-a/http://127.0.0.1:{service}", "--connections", "1", "--token", secret));
+        var second = Keep(Agent(Ports.Free(), server.Upstream, $"site-1-b/http://127.0.0.1:{service}", "--connections", "1", "--token", secret));
+        await WaitForAsync("the customer is connected", "pico_endpoints{job=\"pico-fleet\"} == 2");
+        first.Signal(Sigterm);
+        await WaitForAsync("one of its endpoints is missed", "pico_endpoint_problem{job=\"pico-fleet\"}");
+        second.Signal(Sigterm);
+    }
 
     private async Task StartControllersAsync(int[] ports, int webhook)
     {

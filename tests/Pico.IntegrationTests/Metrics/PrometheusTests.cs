@@ -61,7 +61,9 @@ public sealed partial class PrometheusTests(MonitoredDeployment pico) : IClassFi
         {
             var metric = documented.ContainsKey(name) ? name : Part().Replace(name, "");
             Assert.True(documented.TryGetValue(metric, out var row), $"{name} is not in docs/metrics.md.");
-            var labels = (await pico.Prometheus.LabelsOfAsync(name)).Except(["__name__", "instance", "job", "le", "otel_scope_name"]).Order();
+            var scraped = (await pico.Prometheus.LabelsOfAsync(name)).Except(["__name__", "instance", "job", "le", "otel_scope_name"]);
+            // Only a site's endpoints have its label. SiteMetricsTests checks that.
+            var labels = scraped.Union(row.Labels.Contains("endpoint") ? ["customer", "workload_cluster"] : []).Order();
             Assert.True(row.Labels.SequenceEqual(labels), $"{name} has the labels {string.Join(", ", labels)}; docs/metrics.md says {string.Join(", ", row.Labels)}.");
             if (types.TryGetValue(metric, out var type) || types.TryGetValue(Total().Replace(metric, ""), out type))
                 Assert.True(row.Type == type, $"{name} is a {type}; docs/metrics.md says {row.Type}.");

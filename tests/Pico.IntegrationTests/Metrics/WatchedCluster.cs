@@ -28,7 +28,7 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
     private readonly Dictionary<string, (string Secret, int[] Ports)> _customers =
         ((string[])["acme", "bolt"]).ToDictionary(name => name, _ => (CustomerSecret.Create(), new[] { Ports.Free(), Ports.Free(), Ports.Free() }));
 
-    /// <summary>How long a rule waits before it fires. Only with PICO_TEST_FULL_SIZE does the rule for failed connections keep its wait.</summary>
+    /// <summary>How long a rule waits before it fires. Only with PICO_TEST_FULL_SIZE do the rules for failed and cut connections wait.</summary>
     public static TimeSpan LongestWait => BalancedRestartTests.IsFullSize ? TimeSpan.FromMinutes(6) : TimeSpan.Zero;
 
     /// <summary>Watches the jobs <c>cluster</c> and <c>single</c>.</summary>
@@ -130,7 +130,7 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
         _folder.Dispose();
     }
 
-    [GeneratedRegex(@"(?<=alert: PicoConnectionsFail\n(?:(?!.*\bfor:).*\n)* +for: )\w+")]
+    [GeneratedRegex(@"(?<=alert: PicoConnections(?:Fail|Cut)\n(?:(?!.*\bfor:).*\n)* +for: )\w+")]
     private static partial Regex WaitOfFailures();
 
     private T Keep<T>(T started)

@@ -12,6 +12,7 @@ internal sealed class AlertRule(JsonElement rule)
         .. from document in YamlDocuments.Read(File.ReadAllText(Path.Combine(Repository.Root, "charts", "pico", "files", "alerts.yaml")))
            from set in document.Value.GetProperty("groups").EnumerateArray()
            from one in set.GetProperty("rules").EnumerateArray()
+           where one.TryGetProperty("alert", out _)
            select new AlertRule(one),
     ];
 

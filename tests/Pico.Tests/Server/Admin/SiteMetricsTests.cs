@@ -145,8 +145,8 @@ public sealed class SiteMetricsTests
         Assert.NotNull(await agent.RegisterAsync("forbidden"));
         await agent.Tunnel.CloseAsync(TunnelError.None, "it stops");
 
-        await scene.Server.ShowsAsync(
-            "events --output wide", @"(?s)\A(?=.*of workload cluster store connected)(?=.*cluster '?store[^\n]*forbidden)(?=.*of workload cluster store from)");
+        foreach (var kind in (string[])["agentConnected", "agentRefused", "agentLeft"])
+            await scene.Server.ShowsAsync("events --output wide", $"{kind} .*workload cluster store");
     }
 
     private static async Task<string> ScrapeAsync(TestServer server)
