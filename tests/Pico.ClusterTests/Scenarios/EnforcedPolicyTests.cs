@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
+using Pico.Options.Customers;
 
 namespace Pico.ClusterTests.Scenarios;
 
@@ -53,20 +54,18 @@ public sealed class EnforcedPolicyTests(PicoRelease pico)
             var starting = ProbePod.StartAsync(kubectl, clients.Name, "client");
             string[] peers = ["proxy", "upstream", "admin", "remote"];
             await pico.InstallAsync(["server.replicas=1", "controller.replicas=1", "networkPolicy.enabled=true", .. peers.SelectMany(ValuesFor)]);
-            await kubectl.ApplyAsync(Home, Manifests.RemoteEndpoint("shared", "TCP", 5432));
-            var ownPeers = "port: 5432, from: [{namespaceSelector: {}, podSelector: {matchLabels: {peer: own}}}]";
-            await kubectl.ApplyAsync(Home, Manifests.RemoteEndpoint("own", "TCP", 5432).Replace("port: 5432", ownPeers, StringComparison.Ordinal));
+            var client = await starting;
+            await ConnectCustomerAsync(clients, client.Address);
             var admitted = new Dictionary<string, string[]>
             {
                 ["proxy"] = [await AddressOfServiceAsync("pico-proxy")],
                 ["upstream"] = [await AddressOfServiceAsync("pico-upstream")],
                 ["admin"] = [await AddressOfServiceAsync("pico-admin"), await AddressOfPodAsync(PicoRelease.ControllerPods, 8005)],
-                ["remote"] = [await AddressOfServiceAsync("shared")],
-                ["own"] = [await AddressOfServiceAsync("own")],
+                ["remote"] = [await AddressOfServiceAsync("acme-shared")],
+                ["own"] = [await AddressOfServiceAsync("acme-own")],
                 ["stranger"] = [],
             };
             var gossip = await AddressOfPodAsync(PicoRelease.ServerPods, 8002);
-            var client = await starting;
 
             foreach (var (peer, expected) in admitted)
             {
@@ -76,7 +75,7 @@ public sealed class EnforcedPolicyTests(PicoRelease pico)
         }
         finally
         {
-            await kubectl.TryAsync("delete", "pep/shared", "pep/own", "--namespace", Home);
+            await kubectl.TryAsync("delete", "pcu/acme", "--cascade=foreground", "--namespace", Home);
             await pico.ClusterWithoutItAsync();
         }
 
@@ -85,6 +84,25 @@ public sealed class EnforcedPolicyTests(PicoRelease pico)
             $@"networkPolicy.{peer}From[0].namespaceSelector.matchLabels.kubernetes\.io/metadata\.name={clients.Name}",
             $"networkPolicy.{peer}From[0].podSelector.matchLabels.peer={peer}",
         ];
+    }
+
+    // The port of a Service refuses connections until its agent is connected. The second endpoint has peers of its own.
+    private async Task ConnectCustomerAsync(TestNamespace place, string service)
+    {
+        var secret = CustomerSecret.Create();
+        await pico.Kubectl.ApplyAsync(Home, $$"""
+            apiVersion: pico.dev/v1alpha1
+            kind: PicoCustomer
+            metadata: {name: acme}
+            spec:
+              credentials: [{sha256: "{{CustomerSecret.Hash(secret)}}"}]
+              endpoints:
+                - {name: shared, port: 80}
+                - {name: own, port: 80, from: [{namespaceSelector: {}, podSelector: {matchLabels: {peer: own} } }]}
+            """);
+        await pico.Kubectl.RunAsync(
+            "run", "agent", "--namespace", place.Name, $"--image={Images.Agent}", "--labels=peer=upstream", "--",
+            "agent", "--server", $"ws://pico-upstream.{Home}.svc:8001", "--token", secret, "--endpoints", $"acme-shared/{service},acme-own/{service}");
     }
 
     private async Task<string> AddressOfServiceAsync(string name)

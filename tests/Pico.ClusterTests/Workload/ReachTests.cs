@@ -135,10 +135,10 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
         await scene.StartAsync();
         await using var hq = await TestNamespace.CreateAsync(Clusters.Pico);
         await scene.Servers.RunAsync("label", "namespace", hq.Name, $"pico.dev/release={hq.Name}-pico");
-        var values = $"clusterName=hq,crd.install=false,controller.replicas=1,controller.watchNamespaces={{{hq.Name}}}";
+        var values = $"crd.install=false,controller.replicas=1,controller.watchNamespaces={{{hq.Name}}}";
         try
         {
-            await Clusters.RunAsync($"helm -n {hq.Name} install pico {Chart} --set '{values}' --wait");
+            await Clusters.RunAsync($"helm -n {hq.Name} install pico {Chart} --set-string clusterName=hq --set '{values}' --wait");
             await Task.WhenAll(DeployTwinAsync(), hq.DeployAsync(Twin, "twin"));
             await Task.WhenAll(VerifyAsync("edge", Workload, Shop), VerifyAsync("hq", scene.Servers, hq.Name));
         }
@@ -180,7 +180,7 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
         await scene.Servers.ApplyAsync(Home, ClusterKey.Resource("store-18", other));
         try
         {
-            await Clusters.RunAsync($"{WorkloadHelm} upgrade pico {Chart} --set clusterName=store-18");
+            await Clusters.RunAsync($"{WorkloadHelm} upgrade pico {Chart} --set-string clusterName=store-18");
 
             var endpoint = await Workload.UntilAsync("it is refused", Shop, "pep/pods", Patience, found =>
                 Conditions.IsFalse(found, "Ready", "RegistrationRefused"));
