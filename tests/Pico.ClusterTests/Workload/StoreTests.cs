@@ -77,7 +77,7 @@ public sealed class StoreTests(StoreScene scene) : IClassFixture<StoreScene>
 
     [Theory]
     [RunsLast(2)]
-    [InlineData($"{Ca} --set-string clusterName=1042", "rollout is waiting.*1042-kube.*workload cluster edge")]
+    [InlineData($"{Ca} --set-string clusterName=1042", "1042-kube.*clusterName")]
     [InlineData(Name, "rollout is waiting.*certificate.*server-tls.ca")]
     [InlineData($"{Name} {Ca} --set injector.agent.server=wss://absent.default.svc:30443", "rollout is waiting.*absent.default.svc.*injector.agent.server")]
     [InlineData($"{Name} {Ca} --set images.agent.repository=127.0.0.1:1/absent", "rollout is waiting.*absent.* cannot be pulled")]

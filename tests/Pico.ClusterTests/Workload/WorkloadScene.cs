@@ -167,8 +167,8 @@ public sealed class WorkloadScene : IAsyncDisposable
         var host = IsHardened ? await HardenAsync() : ServerAddress;
         _terminal = await Terminal.OpenAsync(
             Pico,
-            ("-f values.yaml", IsHardened ? "-f values.yaml -f default-deny.yaml" : "-f values.yaml"),
-            ("-f workload.yaml", IsHardened ? "-f workload.yaml -f default-deny.yaml -f single.yaml" : "-f workload.yaml"),
+            ("-f values.yaml", IsHardened ? "-f values.yaml -f egress.yaml" : "-f values.yaml"),
+            ("-f workload.yaml", IsHardened ? "-f workload.yaml -f egress.yaml -f single.yaml" : "-f workload.yaml"),
             // As in the guide's section "Connect without DNS".
             ("server: wss://agents.example.com", $"server: wss://{host}:30443\n    config: {{server-tls: {{server-name: agents.example.com}}}}"),
             ("http://proxy.example.com:3128", _proxy.Url),

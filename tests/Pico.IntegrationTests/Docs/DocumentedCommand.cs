@@ -86,7 +86,7 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
 
     private static bool IsIndented(string line) => line.StartsWith("    ", StringComparison.Ordinal) && line.Length > 4;
 
-    [GeneratedRegex(@"^```(yaml|python)\n# (?<name>[a-z-]+\.(yaml|py))\n(?<text>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
+    [GeneratedRegex(@"^```(yaml|python)\n# (?<name>[a-z]+\.(yaml|py))\n(?<text>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex ShownFile();
 
     [GeneratedRegex("^ *```(?<language>[a-z]*)")]
