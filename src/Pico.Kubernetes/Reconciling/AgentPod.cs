@@ -4,6 +4,7 @@ using Pico.Kubernetes.Auditing;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Options;
+using Pico.Options.Endpoints;
 
 namespace Pico.Kubernetes.Reconciling;
 
@@ -37,6 +38,9 @@ internal sealed record AgentPod(
 
     /// <summary>The endpoints that its sidecar got from the annotation <see cref="PicoNames.Endpoints"/> when the pod was created.</summary>
     public IReadOnlyList<string> EndpointIds { get; private init; } = [];
+
+    /// <summary>The <c>access</c> that the agent of a <c>serviceRef</c> was started with.</summary>
+    public AccessRule Access { get; private init; } = AccessRule.OfPort;
 
     /// <summary>Warnings about annotations that were edited after it was created.</summary>
     public IReadOnlyList<string> Drift { get; private init; } = [];
@@ -112,6 +116,7 @@ internal sealed record AgentPod(
             IsOfOlderInjector = problems != Annotation(pod, PicoNames.Problems),
             ForwarderCrash = CrashOf(forwarder),
             EndpointIds = agent == PicoNames.Sidecar ? IdsOf(AnnotationDrift.EndpointsOf(pod)) : [],
+            Access = agent == PicoNames.Gateway ? GatewayAccess.Of(pod) : AccessRule.OfPort,
             Drift = AnnotationDrift.Find(pod, clusterName),
             ReadySince = pod.Status?.Conditions?.FirstOrDefault(c => c is { Type: "Ready", Status: "True" })?.LastTransitionTime?.ToUniversalTime(),
             Server = Annotation(pod, PicoNames.Prefix + "server"),

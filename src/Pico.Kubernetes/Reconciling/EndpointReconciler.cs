@@ -34,6 +34,8 @@ internal sealed class EndpointReconciler(
         }
 
         var verdict = Verdict.Of(endpoint, view.Claims); // 1.
+        if (verdict.KeepsAgents && endpoint.IsForService && !gateways.CanKeep(endpoint))
+            verdict = Verdict.OfLostName(endpoint.Spec);
         var programming = await ProgramAsync(endpoint, verdict, stop); // 2.
         var readiness = EndpointReadiness.Of(endpoint, programming, view, options.CheckAgents); // 3.
         // A new leader has asked no agent yet. What the last one found stands until the answers come.
@@ -81,7 +83,7 @@ internal sealed class EndpointReconciler(
             return Programming.Of(verdict);
         // The upgrade that lost the cluster's name may have lost its URL or CA too, so the Deployment gets none of its values.
         if (endpoint.IsForService && verdict.KeepsAgents)
-            return gateways.Keep(endpoint) ?? Programming.Of(verdict);
+            return Programming.Kept;
         if (endpoint.IsForService)
             return options.ServiceRefs ? await gateways.ReconcileAsync(endpoint, stop) : Programming.Disabled;
         var content = NamespaceReconciler.ContentOf(view.ConfigMaps.Get(new ObjectKey(endpoint.Key.Namespace, PicoNames.ConfigMap)));

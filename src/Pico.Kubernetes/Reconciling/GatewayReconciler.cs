@@ -28,6 +28,10 @@ internal sealed record Programming(bool IsDone, string Reason, string Message)
     public static readonly Programming Disabled = new(false, "ServiceRefDisabled", "This installation does not run agents for Services: "
         + "use spec.selector, or set the chart value controller.serviceRefs to true.");
 
+    /// <summary>The agents of a Service stay as they are (<see cref="Verdict.KeepsAgents"/>).</summary>
+    public static readonly Programming Kept = new(
+        true, "AgentsDeployed", "The agents' Deployment is left unchanged until the chart value clusterName is corrected.");
+
     /// <summary>Nothing is done for a resource that is not accepted. The message repeats why, so that each condition names the cause.</summary>
     public static Programming Of(Verdict refusal) => new(false, NotAccepted, refusal.Message);
 }
@@ -96,10 +100,12 @@ internal sealed partial class GatewayReconciler(
         return new Programming(true, "AgentsDeployed", $"The Deployment {key.Name} forwards traffic to {reference.Name}:{port}.");
     }
 
-    /// <summary>Leaves the resource's Deployment as it is. Null if it has none.</summary>
-    public Programming? Keep(PicoEndpoint endpoint) => view.GatewayOf(endpoint) is { } existing && existing.OwnerUid == endpoint.Metadata.Uid
-        ? new(true, "AgentsDeployed", $"The Deployment {existing.Key.Name} is left unchanged until the chart value clusterName is corrected.")
-        : null;
+    /// <summary>
+    /// True if the resource has a Deployment that may be left as it is. A stalled rollout may never finish then, so no pod may still have a looser
+    /// <c>access</c> than the spec.
+    /// </summary>
+    public bool CanKeep(PicoEndpoint endpoint) => view.GatewayOf(endpoint)?.OwnerUid == endpoint.Metadata.Uid
+        && !Array.Exists(view.Pods.In(endpoint.Key.Namespace), pod => pod.IsLive && pod.Serves(endpoint) && GatewayAccess.IsLooser(pod, endpoint.Spec));
 
     /// <summary>Removes what the resource no longer wants.</summary>
     public async Task RemoveAsync(PicoEndpoint endpoint, CancellationToken stop)

@@ -37,12 +37,15 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
                 + "use a different spec.endpointId.");
     }
 
+    /// <summary>The verdict on a spec with <see cref="PicoEndpointSpec.IdKeptBecause"/>, if its agents cannot stay.</summary>
+    public static Verdict OfLostName(PicoEndpointSpec spec) => new(false, "Invalid", $"spec.endpointId is \"{spec.IdTemplate}\": {spec.IdKeptBecause}.");
+
     private static Verdict OfOwner(PicoEndpointSpec spec)
     {
-        if (spec.IdKeptBecause is not { } problem)
+        if (spec.IdKeptBecause is null)
             return new(true, "Accepted", "The spec is valid and the endpoint ID has no conflicts.");
-        var message = $"spec.endpointId is \"{spec.IdTemplate}\": {problem}. Until then, the agents keep the ID {spec.EndpointId}. "
-            + "Any other change to the spec takes the endpoint offline.";
-        return new(false, "Invalid", message) { KeepsAgents = true };
+        var invalid = OfLostName(spec);
+        var note = $"Until then, the agents keep the ID {spec.EndpointId}. Any other change to the spec takes the endpoint offline.";
+        return invalid with { Message = $"{invalid.Message} {note}", KeepsAgents = true };
     }
 }

@@ -10,6 +10,8 @@ public sealed class LostClusterNameTests : IDisposable
     private const string Endpoint = RunningLeader.Orders;
     private const string Deployment = "/apis/apps/v1/namespaces/shop/deployments/pico-agent-orders";
     private const string ConfigMap = "/api/v1/namespaces/shop/configmaps/pico-agent-endpoints";
+    private const string Remote = "wss://agents.example.com";
+    private const string Local = "ws://pico-upstream.pico.svc:8001";
     private const string TooLong = "a234567890123456789012345678901234567890123456789012345678901";
 
     private readonly FakeApiServer _api = new();
@@ -95,6 +97,39 @@ public sealed class LostClusterNameTests : IDisposable
             await UntilGoneAsync(Deployment);
     }
 
+    // With a release's own Service as the server, the pods get their settings as files.
+    [Theory]
+    [InlineData(Remote, "null", "{token: true}", false)]
+    [InlineData(Remote, "{token: true, networks: [10.0.0.0/8]}", "{token: true, networks: [10.1.0.0/16]}", false)]
+    [InlineData(Local, "{token: true, networks: [10.0.0.0/8]}", "{token: true, networks: [10.1.0.0/16]}", false)]
+    [InlineData(Remote, "{token: true, networks: [10.0.0.0/8, 'fd00::/8']}", "{token: true, networks: [10.0.0.0/8, 'fd00::/8']}", true)]
+    [InlineData(Local, "{token: true, networks: [10.0.0.0/8, 'fd00::/8']}", "{token: true, networks: [10.0.0.0/8, 'fd00::/8']}", true)]
+    [InlineData(Remote, "{token: true, networks: [10.0.0.0/8]}", "{token: true}", true)]
+    [InlineData(Remote, "null", "null", true)]
+    public async Task StalledRollout_ThenNoName_KeepsTheAgentsUnlessAnOldPodHasALooserAccess(string server, string before, string after, bool stays)
+    {
+        await InstallAsync(Deployment);
+        await ApplyAsync(server, before);
+        _api.Put($"{InjectedPods.Path}old", _api.Get(Deployment)!["spec"]!["template"]!.ToJsonString());
+        await ApplyAsync("wss://wrong.example.com", after);
+        _api.Put($"{InjectedPods.Path}new", _api.Get(Deployment)!["spec"]!["template"]!.ToJsonString());
+
+        await using var leader = Lead("");
+        var message = await leader.EventAsync("orders", "Invalid");
+
+        Assert.Equal(stays, _api.Get(Deployment) is not null);
+        Assert.Equal(stays, message.Contains("the agents keep", StringComparison.Ordinal));
+
+        async Task ApplyAsync(string url, string access)
+        {
+            Edit(spec => spec["access"] = access == "null" ? null : Manifests.Parse(access));
+            await using var named = Lead("edge", url);
+            await _api.WaitAsync(_ => IsObserved() && _api.Get(Deployment)!.ToJsonString().Contains(url, StringComparison.Ordinal), "the spec is applied");
+        }
+
+        bool IsObserved() => $"{Condition("Programmed")!["observedGeneration"]}" == $"{_api.Get(Endpoint)!["metadata"]!["generation"]}";
+    }
+
     [Fact]
     public async Task Deployment_DeletedWithoutAName_IsNotReportedAsKept()
     {
@@ -132,7 +167,7 @@ public sealed class LostClusterNameTests : IDisposable
         await _api.WaitAsync(_ => _api.Get(Endpoint)!["status"]!["claim"] is not null, "the claim is recorded");
     }
 
-    private RunningLeader Lead(string name, string server = "wss://agents.example.com") =>
+    private RunningLeader Lead(string name, string server = Remote) =>
         new(_api, new ControllerOptions { ClusterName = name, HasLocalServers = false, Agent = { Server = server } });
 
     private void RequireToken() => Edit(spec => spec["access"] = new JsonObject { ["token"] = true });
