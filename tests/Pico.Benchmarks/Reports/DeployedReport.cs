@@ -19,10 +19,9 @@ internal static class DeployedReport
             return null;
         var peaks = measurements.Where(m => m.Target is Deployed.OneNode or Deployed.Relayed).Select(m => m.ResidentPeak).ToArray();
         var idle = measurements.First(m => m is { Target: Deployed.OneNode, Scenario: "idle" }).Resident;
-        return MarkdownTable.Of(Columns, rows) + $"\n{Memory("agent")}\n{Memory("server")}";
+        return $"{MarkdownTable.Of(Columns, rows)}\n{MarkdownTable.Of(["resident memory", "idle", "peak"], [Memory("agent"), Memory("server")])}";
 
-        string Memory(string process) =>
-            $"The {process} has {Megabytes(idle[process])} of resident memory when idle, and {Megabytes(peaks.Max(peak => peak[process]))} at its peak.";
+        string[] Memory(string process) => [process, Megabytes(idle[process]), Megabytes(peaks.Max(peak => peak[process]))];
     }
 
     private static string[]? Row(IReadOnlyList<Measurement> measurements, DeployedLoad load)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pico.Benchmarks.Reports;
 
 namespace Pico.Benchmarks.Soak;
 
@@ -130,13 +131,10 @@ internal sealed class SoakRun : IDisposable
         await _pool.CheckAsync();
         await QueryAsync(transaction, "commit; select count(*) from ledger", $"{_rows}");
         Say($"The run has passed. The agent with tokens has opened {await _agents.CountRenewedTunnelsAsync()} tunnels, and the transaction has {_rows} rows.");
-        return string.Create(CultureInfo.InvariantCulture, $"""
-            {verdict.ToTable()}
-            Retained memory is measured after a full garbage collection: the server's live heap less unused buffers and pooled connections,
-            or another process's anonymous resident memory.
-            The events took {played.TotalMinutes:0.0} minutes, and the whole run {_context.Time.GetElapsedTime(_start).TotalMinutes:0.0}.
-            Requests and unprotected connections that were lost with a node: {_cluster.Losses.Counts.Values.Sum()}.
-            """);
+        Say(string.Create(CultureInfo.InvariantCulture, $"The events took {played.TotalMinutes:0.0} minutes."));
+        var losses = _cluster.Losses.Counts.Values.Sum().ToString("N0", CultureInfo.InvariantCulture);
+        var lost = MarkdownTable.Of(["lost when a server stopped or crashed", "count"], [["requests and unprotected connections", losses]]);
+        return $"{verdict.ToTable()}\n{lost}";
     }
 
     private async Task PlayPeriodAsync(int period)

@@ -15,10 +15,10 @@ internal sealed record SoakVerdict(IReadOnlyList<Holdings> Middle, IReadOnlyList
     private static readonly Quantity[] Quantities =
     [
         new("retained memory in MiB", held => held.Memory, middle => Math.Max(2, middle.Memory / 10)),
-        new("malloc in MiB", held => held.Native, middle => Math.Max(4, middle.Native / 4)),
-        new("descriptors", held => held.Descriptors, middle => 8 + (middle.Tunnels > 0 ? Math.Max(0, KeptTunnels - middle.Tunnels) : 0)),
+        new("native memory in MiB", held => held.Native, middle => Math.Max(4, middle.Native / 4)),
+        new("file descriptors", held => held.Descriptors, middle => 8 + (middle.Tunnels > 0 ? Math.Max(0, KeptTunnels - middle.Tunnels) : 0)),
         new("threads", held => held.Threads, _ => 3),
-        new("series", held => held.Series, _ => 20),
+        new("metric series", held => held.Series, _ => 20),
     ];
 
     /// <summary>Describes all that has grown; null if nothing has.</summary>
@@ -31,7 +31,7 @@ internal sealed record SoakVerdict(IReadOnlyList<Holdings> Middle, IReadOnlyList
     }
 
     /// <summary>The figures as a table in Markdown.</summary>
-    public string ToTable() => MarkdownTable.Of(["process", .. Quantities.Select(quantity => quantity.Name), "resident peak in MiB"], Middle.Zip(End, Row));
+    public string ToTable() => MarkdownTable.Of(["process", .. Quantities.Select(quantity => quantity.Name), "peak memory in MiB"], Middle.Zip(End, Row));
 
     private static string[] Row(Holdings middle, Holdings end) =>
         [end.Name, .. Quantities.Select(quantity => quantity.Describe(middle, end)), end.Peak.ToString("0", CultureInfo.InvariantCulture)];

@@ -38,16 +38,16 @@ internal static class ClusterPart
         var withoutKeyId = CreateStore(now, hasKeyId: false).Token;
         string[][] rows =
         [
-            await CompareAsync("Handshake", HandshakesPerRound, server => server.HandshakeAsync(cancellationToken)),
-            await CompareAsync("Unknown `kid`", RefusalsPerRound, server => server.RefuseAsync(unknown, cancellationToken)),
-            await CompareAsync("No `kid`", RefusalsPerRound, server => server.RefuseAsync(withoutKeyId, cancellationToken)),
-            ["Memory, MiB", .. servers.Select(server => $"{server.Bytes / 1024.0 / 1024:N0}")],
+            await CompareAsync("CPU to accept a tunnel", HandshakesPerRound, server => server.HandshakeAsync(cancellationToken)),
+            await CompareAsync("CPU to refuse a token with an unknown `kid`", RefusalsPerRound, server => server.RefuseAsync(unknown, cancellationToken)),
+            await CompareAsync("CPU to refuse a token without a `kid`", RefusalsPerRound, server => server.RefuseAsync(withoutKeyId, cancellationToken)),
+            ["Private memory", .. servers.Select(server => $"{server.Bytes / 1024.0 / 1024:N0} MiB")],
         ];
         figures.Add(ScaleFigure.AtMost("memory per resource", (all.Bytes - one.Bytes) / 1024.0 / (count - 1), MaxKibibytes, null, "0.0", " KiB"));
         var ran = $"Three servers with 1, {some.Count:N0} and {count:N0} resources, each with its own RSA key of 2,048 bits, which has verified a token. "
             + $"The servers take turns in {WatchingServer.Rounds} rounds, and the median of their CPU counts. A handshake is TLS, token and WebSocket upgrade, "
             + "by each cluster in turn. Memory is private memory at the end.";
-        return new(ran, figures) { Summary = MarkdownTable.Of(["Clusters", .. servers.Select(server => $"{server.Count:N0}")], rows) };
+        return new(ran, figures) { Summary = MarkdownTable.Of(["Workload clusters", .. servers.Select(server => $"{server.Count:N0}")], rows) };
 
         async Task<string[]> CompareAsync(string what, int times, Func<WatchingServer, Task> step)
         {
@@ -55,7 +55,7 @@ internal static class ClusterPart
             var costs = await WatchingServer.MeasureInTurnsAsync(times, [.. servers.Select(server => (server, step))]);
             foreach (var (server, cost) in servers.Zip(costs).Skip(1))
                 figures.Add(ScaleFigure.AtMost($"{what}: {server.Count:N0} against 1", cost / costs[0], MaxGrowth, null, "0.00", " ×"));
-            return [$"{what}, CPU µs", .. costs.Select(cost => $"{cost:N0}")];
+            return [what, .. costs.Select(cost => $"{cost:N0} µs")];
         }
     }
 

@@ -1,4 +1,3 @@
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Reports;
 
 namespace Pico.Benchmarks.Scale.Fleet;
@@ -39,6 +38,5 @@ internal sealed record FleetCase(string Name, Func<StandingFleet, CancellationTo
     }
 
     /// <summary>What stands below a table of such figures.</summary>
-    public static string Note(ScaleContext context) =>
-        $"{(context.Baseline is null ? "" : "The baseline's figures stand in parentheses. ")}The key exchange was {KeyExchange.Group}.";
+    public static string Note(ScaleContext context) => context.Baseline is null ? "" : "The baseline's figures stand in parentheses.";
 }

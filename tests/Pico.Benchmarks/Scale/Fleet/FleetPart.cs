@@ -39,7 +39,7 @@ internal static class FleetPart
         var byIsOutage = figures.Where(figure => figure.IsPublished || figure.IsMissed)
             .ToLookup(figure => figure.What.StartsWith(OutageCases.BalancerAway, StringComparison.Ordinal));
         var cells = (from figure in byIsOutage[true]
-                     let name = figure.What[OutageCases.BalancerAway.Length..].Split(':', 2, StringSplitOptions.TrimEntries)
+                     let name = Split(figure.What[OutageCases.BalancerAway.Length..])
                      select (Column: name[0], Row: name[1], figure.Value)).ToList();
         if (cells.Count > 0)
         {
@@ -47,7 +47,11 @@ internal static class FleetPart
             yield return MarkdownTable.Of([OutageCases.BalancerAway, .. cells.Select(cell => cell.Column).Distinct()], rows);
         }
 
-        if (byIsOutage.Contains(false))
-            yield return MarkdownTable.Of(["measurement", "result"], byIsOutage[false].Select(figure => new[] { figure.What, figure.Value }));
+        string[][] others = [.. byIsOutage[false].Select(figure => (string[])[.. Split(figure.What), figure.Value])];
+        if (others.Length > 0)
+            yield return MarkdownTable.Of(["event", "measurement", "result"], others);
     }
+
+    /// <summary>Splits a figure's name into the event and the measurement.</summary>
+    private static string[] Split(string what) => what.Split(':', 2, StringSplitOptions.TrimEntries);
 }

@@ -57,8 +57,8 @@ internal static class TransferCase
             figures.Add(new($"{what}: Mbit/s beside the pool, and alone", $"{beside:N1} of {before:N1}", goal) { IsMissed = !isMet });
         }
 
-        var range = $"{rates.Min():N0} to {rates.Max():N0} Mbit/s, and alone {alone.Min():N0} to {alone.Max():N0}";
-        figures.Add(new($"{rates.Count} transfers alongside the idle pool", range) { IsPublished = true });
+        figures.Add(new("a transfer alone: throughput", $"{alone.Min():N0} to {alone.Max():N0} Mbit/s") { IsPublished = true });
+        figures.Add(new("a transfer alongside the idle pool: throughput", $"{rates.Min():N0} to {rates.Max():N0} Mbit/s") { IsPublished = true });
         await FleetSession.CountEndedAsync(pool, cancellationToken);
         figures.Add(ended.Report() with { IsPublished = false });
         Array.ForEach(pool, session => session.Dispose());

@@ -145,7 +145,7 @@ internal sealed class RollPart(ScaleContext context, ServiceBalancer balancer, S
         var figures = updates.SelectMany((update, index) => update.Select(figure => figure with { What = $"update {index + 1}: {figure.What}" }));
         var rows = updates.SelectMany(update => update).GroupBy(figure => figure.What, figure => figure.Value).Select(row => row.Prepend(row.Key).ToArray());
         var table = MarkdownTable.Of(["update", .. Enumerable.Range(1, updates.Count).Select(number => $"{number}")], rows);
-        var ran = $"{Sizes.Customers:N0} customers, with `server.minReadySeconds: {Sizes.MinReadySeconds}` and the key exchange {KeyExchange.Group}.";
+        var ran = $"There were {Sizes.Customers:N0} customers, and `server.minReadySeconds` was {Sizes.MinReadySeconds}.";
         return new(ran, [.. figures]) { Summary = $"{table}\n{ran}" };
     }
 }
