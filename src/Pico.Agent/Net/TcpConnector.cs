@@ -93,9 +93,12 @@ internal static class TcpConnector
         _ => static socket => Admit(socket, SocketPriority.Normal),
     };
 
-    /// <summary>The same for a socket whose buffers come from <paramref name="budget"/>, if there is one.</summary>
-    public static Action<Socket>? Admitting(SocketPriority priority, SocketBudget? budget) =>
-        budget is null ? Admitting(priority) : Admitting(priority) + SocketBudget.Prepare;
+    /// <summary>The same for a socket whose bytes are relayed. Its buffers come from <paramref name="budget"/>, if there is one.</summary>
+    public static Action<Socket>? Admitting(SocketPriority priority, SocketBudget? budget)
+    {
+        var prepare = Admitting(priority) + RelayedSocket.Prepare;
+        return budget is null ? prepare : prepare + SocketBudget.Prepare;
+    }
 
     /// <summary>Picks the error to report for two addresses. The later error wins, unless it only means that this machine cannot use that address.</summary>
     internal static Exception MoreTelling(Exception? earlier, Exception later) =>

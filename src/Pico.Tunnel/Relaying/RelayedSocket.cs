@@ -51,6 +51,11 @@ public sealed class RelayedSocket(Socket socket)
     /// <summary>Bounds what the kernel holds unsent for each connection that <paramref name="listener"/> accepts, relayed or not.</summary>
     public static void LimitUnsent(Socket listener) => listener.TrySet(LinuxOptions.UnsentLowWater, MaxUnsent);
 
+    /// <summary>
+    /// Makes a socket that has not connected yet close with a reset. A cancelled connect may have succeeded, but never reaches <see cref="Begin"/>.
+    /// </summary>
+    public static void Prepare(Socket connecting) => SetLinger(connecting, Resets); // 3
+
     /// <summary>Sets the socket up for relaying. Call it before writing unframed data, whose truncation the peer could not detect. Idempotent.</summary>
     /// <param name="budget">What the buffers come from, under a memory limit.</param>
     /// <param name="ownBytes">What the owner holds for this connection beyond the usual, such as the state of TLS.</param>
@@ -59,7 +64,7 @@ public sealed class RelayedSocket(Socket socket)
         if (_hasBegun)
             return;
         _hasBegun = true;
-        SetLinger(Resets); // 3
+        SetLinger(socket, Resets); // 3
         LimitUnsent(socket);
         // Windows bounds its buffers itself, and a sandbox that reports no round-trip time ignores most options too. So leave the receive buffer alone.
         if (TcpState.Sample(socket) is not { } sample)
@@ -77,7 +82,7 @@ public sealed class RelayedSocket(Socket socket)
     public void Finish() // 2
     {
         if (_hasBegun && !_isFinished)
-            SetLinger(Delivers);
+            SetLinger(socket, Delivers);
         _isFinished = true;
     }
 
@@ -151,7 +156,7 @@ public sealed class RelayedSocket(Socket socket)
             KernelBuffer.Relieve(socket, size);
     }
 
-    private void SetLinger(LingerOption linger)
+    private static void SetLinger(Socket socket, LingerOption linger)
     {
         try
         {
