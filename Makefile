@@ -19,7 +19,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 # Pico needs no workload. At its first use by another user than root, the SDK would warn that it cannot verify them.
 export DOTNET_SKIP_WORKLOAD_INTEGRITY_CHECK := 1
 
-.PHONY: run build build-basic build-quick lock $(TOOLS) test test-full test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak simulate
+.PHONY: run build build-basic build-quick lock $(TOOLS) test test-full test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak drill simulate
 .PHONY: format lint publish publish-agent publish-server kit images test-images released-images released-names release docs site pictures manifests cluster-up cluster-down
 
 # `make run` and `make test` build without analyzers. That build has its own folder, so that no other build takes its unchecked files as up to date.
@@ -122,6 +122,10 @@ bench-scale: tools-bench publish benchmarks
 ## soak: a year's tokens, customers, rolls and crashes in about 20 minutes; fails if retained memory, descriptors, threads or series outgrow a margin; ARGS=--quick for less
 soak: tools-bench publish benchmarks
 	@exec $(BENCHMARKS) soak $(ARGS)
+
+## drill: what Alertmanager sends when the balancer, a site, a database or a server fails, in real time, about 35 minutes; ARGS="--only crash" for one fault
+drill: tools-bench publish benchmarks
+	@exec $(BENCHMARKS) drill $(ARGS)
 
 ## simulate: the gossip in its simulator, 24 hours of one cluster and 2000 seeds of ten minutes; ARGS="--seeds 10 --hours 1" for less
 simulate: benchmarks
