@@ -108,14 +108,17 @@ public sealed partial class PermissionTests
     {
         var row = Row().Match(line);
         Assert.True(row.Success, $"docs/permissions.md: this row is not as the others: {line}");
-        return row.Groups["verbs"].Value.Split(", ").Select(verb =>
-            new Permission(row.Groups["where"].Value, row.Groups["group"].Value, row.Groups["resource"].Value, row.Groups["name"].Value, verb));
+        return
+            from resource in row.Groups["resource"].Captures
+            from verb in row.Groups["verbs"].Value.Split(", ")
+            select new Permission(row.Groups["where"].Value, row.Groups["group"].Value, resource.Value, row.Groups["name"].Value, verb);
     }
 
     [GeneratedRegex("^## `(.+)`$")]
     private static partial Regex Account();
 
-    [GeneratedRegex(@"^\| (?<where>watched|own|cluster) \| `(?<resource>[a-z0-9/]+)`( \((?<group>[a-z0-9.]+|URL)\))?( named `(?<name>[a-z-]+)`)? \| (?<verbs>[a-z]+(, [a-z]+)*) \| .+ \|$")]
+    [GeneratedRegex(@"^\| (?<where>watched|own|cluster) \| `(?<resource>[a-z0-9/]+)`(, `(?<resource>[a-z0-9/]+)`)*"
+        + @"( \((?<group>[a-z0-9.]+|URL)\))?( named `(?<name>[a-z-]+)`)? \| (?<verbs>[a-z]+(, [a-z]+)*) \| .+ \|$")]
     private static partial Regex Row();
 
     private sealed record Permission(string Where, string Group, string Resource, string Name, string Verb);
