@@ -21,7 +21,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     /// <summary>Their examples need the samples of the first page, so they run before that page cleans up.</summary>
-    private static readonly string[] SamplePages = ["docs/picoendpoint.md", "docs/sidecars.md", "docs/clustering.md"];
+    private static readonly string[] SamplePages = ["docs/picoendpoint.md", "docs/clustering.md"];
 
     /// <summary>In this order: each page builds on what the one before has left.</summary>
     private static readonly string[] ProductionPages = ["docs/kubernetes.md", CustomerPage, LastPage];
@@ -75,7 +75,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         {
             await terminal.StopJobsAsync();
             await kubectl.TryAsync(["delete", "namespace", .. QuickStartTests.Namespaces, "jobs", "--ignore-not-found"]);
-            await kubectl.TryAsync("delete", "picocustomer/acme", "picoendpoint/partner-db", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
+            await kubectl.TryAsync("delete", "picocustomer/acme", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
             await pico.ClusterWithoutItAsync();
             await kubectl.TryAsync("delete", "secret/agents-tls", "configmap/pico-ca", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
         }

@@ -19,7 +19,6 @@ public sealed class DocumentedCommandsTests
         ["docs/kubernetes.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/picoendpoint.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
-        ["docs/sidecars.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
         ["docs/sign-up.md"] = "needs a cluster: SignUpTests of Pico.ClusterTests",
         ["docs/public-url.md"] = "needs a cluster: PublicUrlTests of Pico.ClusterTests",
