@@ -30,7 +30,7 @@
 {{- $_ := set $group "rules" $kept }}
 {{- end }}
 {{- with $unknown }}
-{{- fail (printf "monitoring.prometheusRule.disabled: there is no alert %q. Use the names in the chart's files/alerts.yaml, such as PicoFleetOffline." (first .)) }}
+{{- fail (printf "monitoring.prometheusRule.disabled: there is no alert %q. Use a name from files/alerts.yaml, such as PicoFleetOffline." (first .)) }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

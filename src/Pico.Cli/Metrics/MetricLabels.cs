@@ -67,7 +67,8 @@ internal static class MetricLabels
         ("state", "upstreams: `open` or `ejected` (skipped, or recently failed and not yet recovered); members: `alive`, `suspect`, `left` or `dead`; "
             + "customers: `connected`, `offline` or `suspended`; workload clusters: those three, `invalid`, "
             + "or `pending` (never seen connected, and either less than 30 s old or defined in `auth.issuers`)"),
-        ("workload_cluster", "the name of a PicoWorkloadCluster, or of an issuer with `namespaces`; empty for an endpoint that is not an item of `spec.endpoints`"),
+        ("workload_cluster", "the name of a PicoWorkloadCluster, or of an issuer with `namespaces`; "
+            + "empty for an endpoint that is not an item of `spec.endpoints`"),
         ("holder", "a secret's customer; for a token, the same as `subject`"),
         ("credential", "`secret`, or `token` for a JWT whose `exp` is at least a week after its `iat`"),
         ("customer", "the name of the customer's PicoCustomer; empty for an endpoint without one"),

@@ -87,9 +87,15 @@ internal sealed partial class TunnelAcceptor(
     private async Task RunAsync(TunnelConnection connection, VerifiedToken token, AgentTunnelHandler handler, bool hasBuffer)
     {
         var tunnel = new TunnelRecord(connection, token, time.GetTimestamp(), handler.End, TokenShare.Of(token, time)) { ConnectedAt = time.GetUtcNow() };
+        var site = token switch
+        {
+            { Customer.Length: > 0 } => token.Customer,
+            { IsOfWorkloadCluster: true } => token.Issuer,
+            _ => "none",
+        };
         try
         {
-            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, FormatSite(tunnel), connection.RemoteAddress);
+            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, site, connection.RemoteAddress);
             connection.Credential = token.Identity;
             using var access = new TunnelAccess(tunnel, authenticator, admission, tunnels, lifecycle.GracePeriod, time, _logger);
             handler.Attach(tunnel, access);
@@ -101,7 +107,7 @@ internal sealed partial class TunnelAcceptor(
                 connection.GoAway(TunnelError.Draining, admission.Draining);
             var end = await connection.Completion; // 6
             var reason = TunnelRecord.NameReason(end);
-            LogEnded(connection.Remote.Name, connection.Remote.Id, FormatSite(tunnel), connection.RemoteAddress, reason, end.Message);
+            LogEnded(connection.Remote.Name, connection.Remote.Id, site, connection.RemoteAddress, reason, end.Message);
         }
         catch (Exception exception)
         {
@@ -110,8 +116,6 @@ internal sealed partial class TunnelAcceptor(
 
         await EndAsync(tunnel, handler, hasBuffer);
     }
-
-    private static string FormatSite(TunnelRecord tunnel) => tunnel.Site is { } site ? $", {site}" : "";
 
     private async Task EndAsync(TunnelRecord tunnel, AgentTunnelHandler handler, bool hasBuffer)
     {
@@ -178,10 +182,10 @@ internal sealed partial class TunnelAcceptor(
     public Task CloseAsync(CancellationToken patience) =>
         Task.WhenAll(tunnels.All.Select(tunnel => tunnel.FinishAsync(TunnelError.Draining, admission.Draining, patience)));
 
-    [LoggerMessage(2311, LogLevel.Information, "Agent {Agent} ({AgentId}, {Software}{Site}) connected from {Address}.")]
+    [LoggerMessage(2311, LogLevel.Information, "Agent {Agent} ({AgentId}, {Software}, site: {Site}) connected from {Address}.")]
     private partial void LogConnected(string agent, string agentId, string software, string site, string address);
 
-    [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}{Site}) from {Address} ended ({Reason}): {Message}")]
+    [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}, site: {Site}) from {Address} ended ({Reason}): {Message}")]
     private partial void LogEnded(string agent, string agentId, string site, string address, string reason, string message);
 
     [LoggerMessage(2381, LogLevel.Error, "Internal error in the tunnel of agent {Agent} ({AgentId}).")]

@@ -17,14 +17,6 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     /// <summary>What the agent may do. A renewal replaces it with one of the same holder and rights, so read it once if you need its other parts.</summary>
     public VerifiedToken Token { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = token;
 
-    /// <summary>The customer or workload cluster of its agent, as logs and events name it; null if it has neither.</summary>
-    public string? Site => Token switch
-    {
-        { Customer.Length: > 0 } ofCustomer => $"customer {ofCustomer.Customer}",
-        { IsOfWorkloadCluster: true } ofCluster => $"workload cluster {ofCluster.Issuer}",
-        _ => null,
-    };
-
     /// <summary>How much of it at once; null: no limit of the token's own.</summary>
     public TokenShare? Share { get; } = share;
 

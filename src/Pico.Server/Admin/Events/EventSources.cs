@@ -96,7 +96,12 @@ internal sealed class EventSources(EventLog log)
     private static string Describe(TunnelEnd? end) =>
         end is { Message.Length: > 0 } ? $"{end.Message.TrimEnd('.')} ({TunnelRecord.NameReason(end)})" : TunnelRecord.NameReason(end);
 
-    private static string OwnerOf(TunnelRecord tunnel) => tunnel.Site is { } site ? $" of {site}" : "";
+    private static string OwnerOf(TunnelRecord tunnel) => tunnel.Token switch
+    {
+        { Customer.Length: > 0 } token => $" of customer {token.Customer}",
+        { IsOfWorkloadCluster: true } token => $" of workload cluster {token.Issuer}",
+        _ => "",
+    };
 
     private void Listen(RouteTable routes)
     {

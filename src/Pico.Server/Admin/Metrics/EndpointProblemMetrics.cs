@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;

@@ -12,51 +12,76 @@ namespace Pico.Server.Admin.Metrics;
 /// A server asks for them only while a service fails through one of its own tunnels, and no scrape waits for the answer: the next one uses it.
 /// </summary>
 internal sealed class FailingServices(
-    EndpointEntries entries, AgentHistory history, RouteTable routes, ClusterViews views, EndpointReporter endpoints, ILogger<FailingServices> logger)
+    EndpointEntries entries, AgentHistory history, RouteTable routes, ClusterViews views, EndpointReporter endpoints, TimeProvider time,
+    ILogger<FailingServices> logger)
 {
-    private volatile HashSet<string> _confirmed = [];
-    private Task _confirming = Task.CompletedTask;
+    /// <summary>How long a verdict is used while its endpoints keep their agents. Reports are large, and a large fleet always has a failing service.</summary>
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
-    /// <summary>The IDs of the endpoints that fail here now, and failed everywhere at the previous call. Calls must not overlap.</summary>
+    /// <summary>For this long after a change, each scrape asks again, because reports can lag behind the routes.</summary>
+    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(10);
+
+    private volatile HashSet<string> _confirmed = [];
+    private HashSet<Suspect> _suspects = [];
+    private Task _confirming = Task.CompletedTask;
+    private long _changedAt;
+    private long _askedAt;
+
+    /// <summary>The IDs of the endpoints that fail here now, and failed everywhere when the servers were last asked. Calls must not overlap.</summary>
     public IReadOnlyList<string> Find()
     {
-        HashSet<string> suspects = [.. routes.Endpoints.Where(IsSuspect).Select(static endpoint => endpoint.EndpointId)];
+        HashSet<Suspect> suspects = [.. routes.Endpoints.Select(FindSuspect).OfType<Suspect>()];
+        if (!suspects.SetEquals(_suspects))
+            (_suspects, _changedAt) = (suspects, time.GetTimestamp());
         var confirmed = _confirmed;
+        var isDue = _askedAt < _changedAt || time.GetElapsedTime(_changedAt) < Settling || time.GetElapsedTime(_askedAt) >= Lifetime;
         if (suspects.Count == 0)
-            _confirmed = [];
-        else if (_confirming.IsCompleted)
-            _confirming = Task.Run(() => ConfirmAsync(suspects)).LogFaultAsync(logger, "asking other servers about failing services");
-        return [.. suspects.Where(confirmed.Contains)];
-    }
-
-    private bool IsSuspect(EndpointUpstreams endpoint)
-    {
-        foreach (var upstream in endpoint.Upstreams)
         {
-            if (upstream is LocalUpstream local && history.FindUnreachable(local) is not null)
-                return entries.Find(endpoint.EndpointId).Endpoint is not null;
+            _confirmed = [];
+        }
+        else if (isDue && _confirming.IsCompleted)
+        {
+            _askedAt = time.GetTimestamp();
+            _confirming = Task.Run(() => ConfirmAsync(suspects)).LogFaultAsync(logger, "asking other servers about failing services");
         }
 
-        return false;
+        return [.. suspects.Select(static suspect => suspect.EndpointId).Where(confirmed.Contains)];
     }
 
-    private async Task ConfirmAsync(HashSet<string> suspects)
+    private Suspect? FindSuspect(EndpointUpstreams endpoint)
+    {
+        var failsHere = false;
+        var registrations = 0;
+        foreach (var upstream in endpoint.Upstreams)
+        {
+            failsHere |= upstream is LocalUpstream local && history.FindUnreachable(local) is not null;
+            registrations += upstream.Weight;
+        }
+
+        return failsHere && entries.Find(endpoint.EndpointId).Endpoint is not null ? new(endpoint.EndpointId, registrations) : null;
+    }
+
+    private async Task ConfirmAsync(HashSet<Suspect> suspects)
     {
         var view = (await views.PrepareAsync(CancellationToken.None))();
-        _confirmed = [.. suspects.Where(id => FailsEverywhere(id, view))];
+        _confirmed = [.. suspects.Select(static suspect => suspect.EndpointId).Where(id => FailsEverywhere(id, view))];
     }
 
-    private bool FailsEverywhere(string endpointId, ClusterView view)
+    private bool FailsEverywhere(string endpointId, ClusterView cluster)
     {
         if (!routes.TryGet(endpointId, out var endpoint))
             return false;
         foreach (var upstream in endpoint.Upstreams)
         {
             // A server that has not answered may have a healthy replica.
-            if (view.Others.Unanswered.Contains(upstream.NodeId))
+            if (cluster.Others.Unanswered.Contains(upstream.NodeId))
                 return false;
         }
 
-        return endpoints.Look(endpoint, view).ServiceFailure is not null;
+        // The status keeps a customer's refuted failure, in order to agree with the controller. It must not raise an alert.
+        var view = endpoints.Look(endpoint, cluster);
+        return view.ServiceFailure is not null && !endpoints.IsServiceErrorRefuted(view);
     }
+
+    private sealed record Suspect(string EndpointId, int Registrations);
 }

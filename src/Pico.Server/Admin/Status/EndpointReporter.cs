@@ -119,6 +119,9 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
         return isOverloaded && view.Endpoint?.OverloadReason is { Length: > 0 } words ? PrintableText.Of(EventLog.Cut(words)) : null;
     }
 
+    /// <summary>True if requests succeed although an old failure stands. Pooled connections can serve them all, so that no new connection ends it.</summary>
+    public bool IsServiceErrorRefuted(in EndpointView view) => IsServiceErrorStale(view) && view.RequestsPerSecond > view.ErrorsPerSecond;
+
     private static string? ReasonHere(in EndpointView view)
     {
         var isSilent = view.StateHere == EndpointState.Unavailable;
@@ -140,9 +143,7 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
         // Reports list a customer's agents, so its verdict is by agent, and agrees with the controller's.
         var failure = customer is null ? byTunnels : cluster.Snapshot.ServiceFailureOf(customer, view.Id);
         var failing = widened with { ServiceFailure = failure, ServiceFailedAt = unreachable?.ConfirmedAt ?? failure?.At };
-        // Pooled connections can serve all requests, so that no new connection refutes an old failure.
-        var isRefuted = customer is null && IsServiceErrorStale(failing) && failing.RequestsPerSecond > failing.ErrorsPerSecond;
-        return isRefuted ? widened : failing;
+        return customer is null && IsServiceErrorRefuted(failing) ? widened : failing;
     }
 
     // The age comes first, because tables cut a long reason.

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Pico.Server.Upstreams;
 using Pico.Tests.Cli.Status;
@@ -78,6 +80,45 @@ public sealed class SiteMetricsTests
     }
 
     [Fact(Timeout = 240_000)]
+    public async Task CustomersService_ThatOnceRefusedAConnection_IsNoProblem_WhileAPooledOneServesItsRequests()
+    {
+        await using var scene = await DoorScene.StartAsync();
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        await scene.AddCustomerAsync("acme", address: $"http://{listener.LocalEndpoint}");
+        using var client = new HttpClient { BaseAddress = new($"http://{scene.Server.Server.ProxyAddress}/") };
+        client.DefaultRequestHeaders.Add("x-pico-endpoint", "acme-net");
+        client.DefaultRequestHeaders.Authorization = new("Bearer", scene.Token("acme-net"));
+        var first = GetAsync();
+        using var pooled = await listener.AcceptTcpClientAsync(Stop);
+        listener.Stop();
+        Assert.Equal(HttpStatusCode.BadGateway, await GetAsync());
+        await ProblemsAreAsync(scene.Server, "acme-net acme 1");
+
+        _ = AnswerAsync(pooled.GetStream());
+        Assert.Equal(HttpStatusCode.OK, await first);
+        scene.Date.Advance(TimeSpan.FromMinutes(2));
+
+        await Eventually.TrueAsync(async () => await GetAsync() == HttpStatusCode.OK && await scene.Server.SeriesAsync(Problem) is []);
+
+        async Task<HttpStatusCode> GetAsync()
+        {
+            using var response = await client.GetAsync("", Stop);
+            return response.StatusCode;
+        }
+
+        static async Task AnswerAsync(Stream stream)
+        {
+            using var reader = new StreamReader(stream);
+            while (await reader.ReadLineAsync(Stop) is { } line)
+            {
+                if (line.Length == 0)
+                    await stream.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"u8.ToArray(), Stop);
+            }
+        }
+    }
+
+    [Fact(Timeout = 240_000)]
     public async Task LastItem_OfAThousandClustersWithFourEach_HasItsOwnSeries()
     {
         await using var scene = new ClusterScene();
@@ -134,7 +175,7 @@ public sealed class SiteMetricsTests
 
         Assert.Contains(lines, line => line.StartsWith("pico_tcp_connections_total", StringComparison.Ordinal));
         Assert.All(lines, line => Assert.Equal(1, Regex.Count(line, "customer=\"acme\"")));
-        await scene.Log.WaitForAsync(", customer acme) connected from", DoorScene.Patience);
+        await scene.Log.WaitForAsync("site: acme) connected from", DoorScene.Patience);
     }
 
     [Fact]
