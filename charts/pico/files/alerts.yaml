@@ -87,9 +87,10 @@ groups:
           cause: 'The network is partitioned, the gossip keys differ, or a server [lacks `cluster.join`](clustering.md#join-a-single-server).'
           remedy: 'Compare `pico status nodes` across servers. Open port 8002 for UDP and TCP, and give all servers the same key.'
           runbook_url: 'runbook.md#picoclustersplit'
+      # Peers keep probing a failed server. A new pod that gets its address drops those packets as other_life, which does no harm.
       - alert: PicoGossipDropped
         expr: >-
-          sum by (namespace, cluster, job, reason) (rate(pico_gossip_dropped_total[5m])) > 0.1
+          sum by (namespace, cluster, job, reason) (rate(pico_gossip_dropped_total{reason!="other_life"}[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -144,6 +144,14 @@ tests:
           - {labels: '{job="gone", instance="a"}', value: 1}
           - {labels: '{job="cut off"}', value: 1}
 
+  - name: Packets for a failed server whose address is reused raise no alert
+    interval: 30s
+    input_series:
+      - {series: 'pico_gossip_dropped_total{reason="other_life"}', values: 0+30x24}
+      - {series: 'pico_gossip_dropped_total{reason="unknown_key"}', values: 0+30x24}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="PicoGossipDropped", reason="unknown_key"}', value: 1}]}
+
   - name: Two installations that differ only by the label cluster are judged apart
     interval: 30s
     input_series:
