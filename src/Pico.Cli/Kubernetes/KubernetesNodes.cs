@@ -32,6 +32,13 @@ internal sealed class KubernetesNodes(KubeAccess access, KubernetesSettings sett
 
         public void OnGone(ServerPod pod) => nodes.OnGone(Node(pod));
 
+        public void OnFirstList(IReadOnlyList<ServerPod> pods)
+        {
+            foreach (var pod in pods)
+                OnPod(pod);
+            OnListed();
+        }
+
         public void OnListed() => nodes.OnListed();
 
         public void OnWatchFailed() => nodes.OnWatchFailed();

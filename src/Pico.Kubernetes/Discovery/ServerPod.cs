@@ -57,6 +57,9 @@ public interface IServerPodObserver
     /// <summary>The pod is gone for good: deleted, come to its end, or replaced by another of the same name. Never said of pods that are merely out of sight.</summary>
     void OnGone(ServerPod pod);
 
+    /// <summary>The pods of the first list, without their zones, which can be slow to read. Each is also reported by <see cref="OnPod"/> afterwards.</summary>
+    void OnFirstList(IReadOnlyList<ServerPod> pods);
+
     /// <summary>All pods of a full list have been reported: at the start, and after each failure of the watch.</summary>
     void OnListed();
 

@@ -63,6 +63,8 @@ public sealed partial class ServerPods
             var watching = informer.RunAsync(end.Token);
             try
             {
+                await informer.Synced.WaitAsync(end.Token);
+                observer.OnFirstList(store.All());
                 await TellAsync(changed.Reader, observer, end.Token);
             }
             finally

@@ -364,6 +364,10 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
 
     void IServerPodObserver.OnGone(ServerPod pod) => _told.Writer.TryWrite($"gone {pod.Name} {pod.Uid}");
 
+    void IServerPodObserver.OnFirstList(IReadOnlyList<ServerPod> pods)
+    {
+    }
+
     void IServerPodObserver.OnListed()
     {
     }

@@ -50,6 +50,7 @@ internal sealed class RolloutScene : IAsyncDisposable
                 labels = new Dictionary<string, string> { ["release"] = release, ["pod-template-hash"] = name[..^1] },
                 deletionTimestamp = terminating ? "2100-01-01T00:00:00Z" : null,
             },
+            spec = new { nodeName = $"node-of-{name}" },
             status = new { podIP = AddressOf(name, blocked), conditions = new[] { new { type = "Ready", status = ready ? "True" : "False" } } },
         }));
 

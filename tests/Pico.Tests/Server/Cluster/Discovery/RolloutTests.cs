@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Members;
@@ -132,6 +133,20 @@ public sealed class RolloutTests : IAsyncDisposable
         _scene.List(name);
 
         await AssertUndisturbedAsync(await _scene.StartAsync(name, configure: _scene.WithIssuer(hasKeys)));
+    }
+
+    [Fact]
+    public async Task FirstInstallation_WhoseZonesAreSlowToRead_IsNotDelayed()
+    {
+        _scene.Api.Intercept = static request => request.RequestUri!.AbsolutePath.Contains("/nodes/", StringComparison.Ordinal)
+            ? new() { Content = new StreamContent(new Pipe().Reader.AsStream()) } // a body that never comes
+            : null;
+        string[] names = ["new1", "new2"];
+        foreach (var name in names)
+            _scene.List(name);
+
+        foreach (var server in await Task.WhenAll(names.Select(name => _scene.StartAsync(name))))
+            await AssertUndisturbedAsync(server);
     }
 
     [Fact]
