@@ -1,6 +1,6 @@
 namespace Pico.ClusterTests.Fixtures;
 
-/// <summary>Turns the words of <c>kubectl get</c> into paths of the API.</summary>
+/// <summary>Turns the words of <c>kubectl get</c> into paths of the API. An empty namespace stands for all.</summary>
 internal static class ApiPaths
 {
     private const string Core = "/api/v1";
@@ -58,6 +58,6 @@ internal static class ApiPaths
         var (group, isNamespaced, names) = Resources.FirstOrDefault(r => r.Names.Contains(resource));
         if (names is null)
             throw new ArgumentException($"Add the resource '{resource}' to {nameof(ApiPaths)}.", nameof(resource));
-        return isNamespaced ? $"{group}/namespaces/{@namespace}/{names[0]}" : $"{group}/{names[0]}";
+        return isNamespaced && @namespace.Length > 0 ? $"{group}/namespaces/{@namespace}/{names[0]}" : $"{group}/{names[0]}";
     }
 }
