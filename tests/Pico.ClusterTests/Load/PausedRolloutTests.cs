@@ -146,6 +146,6 @@ public sealed class PausedRolloutTests(PicoRelease pico)
     private async Task UntilStatusAsync(string wish, Func<string, bool> condition)
     {
         await using var admin = await PodPort.ForwardAsync(pico.Kubectl, Home, "deployment/pico-server", 8003);
-        await Eventually.TrueAsync($"the status: {wish}", Patience, async token => condition(await admin.Http.GetStringAsync("/status", token)));
+        await Eventually.TrueAsync($"the status: {wish}", Patience, async token => condition(await admin.Http.GetStringAsync("/status?scope=cluster", token)));
     }
 }

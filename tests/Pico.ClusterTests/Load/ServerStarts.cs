@@ -22,7 +22,7 @@ internal static class ServerStarts
         {
             Assert.DoesNotContain(Paused, await ReadLogAsync(pico, name), StringComparison.Ordinal);
             await using var admin = await PodPort.ForwardAsync(pico.Kubectl, PicoRelease.Namespace, $"pod/{name}", 8003);
-            using var status = await admin.Http.GetAsync("/status", TestContext.Current.CancellationToken);
+            using var status = await admin.Http.GetAsync("/status?scope=cluster", TestContext.Current.CancellationToken);
             Assert.DoesNotContain(NoMember, await status.Content.ReadAsStringAsync(TestContext.Current.CancellationToken), StringComparison.Ordinal);
         }
 
