@@ -89,12 +89,13 @@ class Cluster:
         local = [pod for pod in self.pods if pod["spec"].get("nodeName") == node]
         known = sorted(filter(address_of, local), key=address_of)
         lines = ["*mangle", ":Egress -", ":Ingress -"]
-        for pod in known:
-            lines += self.isolate(pod, "Egress", "-s") + self.isolate(pod, "Ingress", "-d")
-        # A pod runs before Kubernetes lists its address. It must not open connections meanwhile, because those would go on.
-        if any(self.isolating(pod, "Egress") for pod in local if not address_of(pod)):
-            lines += [f"-A Egress -s {address_of(pod)} -j RETURN" for pod in known]
-            lines.append("-A Egress -i cni0 -j DROP")
+        for direction, flag, interface in (("Egress", "-s", "-i"), ("Ingress", "-d", "-o")):
+            for pod in known:
+                lines += self.isolate(pod, direction, flag)
+            # A pod runs before its address is known here. It must have no connections meanwhile, because those would go on.
+            if any(self.isolating(pod, direction) for pod in local if not address_of(pod)):
+                lines += [f"-A {direction} {flag} {address_of(pod)} -j RETURN" for pod in known]
+                lines.append(f"-A {direction} {interface} cni0 -j DROP")
         return "\n".join([*lines, "COMMIT", ""])
 
     def isolating(self, pod, direction):
