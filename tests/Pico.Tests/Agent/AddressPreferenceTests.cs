@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Net;
-using Pico.Options.Net;
 
 namespace Pico.Tests.Agent;
 

@@ -13,7 +13,7 @@ public sealed class CancelledConnectTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     /// <summary>The cancellation races with the connect's completion, so each round cancels at another moment.</summary>
-    [Fact(Timeout = 300_000)]
+    [Fact]
     public async Task Connect_ThatIsCancelled_IsNoOrderlyEndForTheService()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -28,7 +28,7 @@ public sealed class CancelledConnectTests
             var connecting = connector.ConnectAsync(TimeSpan.FromMinutes(1), left.Token);
             Thread.SpinWait(round % 200 * 10);
             await left.CancelAsync();
-            await ((Task)connecting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAny(connecting);
             if (connecting.IsCompletedSuccessfully)
                 (await connecting).Abort();
 

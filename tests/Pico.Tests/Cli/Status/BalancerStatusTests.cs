@@ -45,7 +45,7 @@ public sealed class BalancerStatusTests : IAsyncLifetime
         foreach (var (server, customer) in secrets.Index())
             await ConnectAsync(customer.Name, server, customer.Secret, $"{customer.Name}-db");
         for (var pod = 0; pod < 4; pod++)
-            await ConnectAsync("store", server: 0, keys.Token(TimeProvider.System.GetUtcNow(), $"team-{pod}"), $"store-db{pod}");
+            await ConnectAsync("store", server: 0, keys.Token(PacedClock.Shared.GetUtcNow(), $"team-{pod}"), $"store-db{pod}");
         await _servers[0].ShowsAsync("all", @"\Anode:");
     }
 
