@@ -62,12 +62,14 @@ groups:
           cause: 'Streams are still open, and `grace-period` is long. An [extended drain](rolls.md#configure-an-extended-drain) does not trigger this alert.'
           remedy: 'Check `pico status tunnels --node ID`. Wait, or send a second signal to abort the streams.'
           runbook_url: 'runbook.md#piconodedrainslong'
-      # If a minute of scrapes has not shown which server failed, one alert without a pod stands for it.
+      # If a minute of scrapes has not shown which server failed, one alert without a pod stands for it. Routes may match the label kind.
       - alert: PicoNodeFailed
         expr: >-
+          label_replace(
           pico:server_failed
           or max by (namespace, cluster, job) (increase(pico_events_total{kind="node_failed"}[11m] offset 1m)) > 0
-          unless on (namespace, cluster, job) count_over_time(pico:server_failed[5m])
+          unless on (namespace, cluster, job) count_over_time(pico:server_failed[5m]),
+          "kind", "node_failed", "", "")
         labels: {severity: warning}
         annotations:
           summary: 'A server has failed'
