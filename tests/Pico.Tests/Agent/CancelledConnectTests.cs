@@ -13,7 +13,7 @@ public sealed class CancelledConnectTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     /// <summary>The cancellation races with the connect's completion, so each round cancels at another moment.</summary>
-    [Fact]
+    [Fact(Timeout = 300_000)]
     public async Task Connect_ThatIsCancelled_IsNoOrderlyEndForTheService()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

@@ -79,7 +79,7 @@ public sealed class SiteMetricsTests
         }
     }
 
-    [Fact]
+    [Fact(Timeout = 240_000)]
     public async Task CustomersService_ThatOnceRefusedAConnection_IsNoProblem_WhileAPooledOneServesItsRequests()
     {
         await using var scene = await DoorScene.StartAsync();
@@ -118,7 +118,7 @@ public sealed class SiteMetricsTests
         }
     }
 
-    [Fact]
+    [Fact(Timeout = 240_000)]
     public async Task LastItem_OfAThousandClustersWithFourEach_HasItsOwnSeries()
     {
         await using var scene = new ClusterScene();
@@ -164,7 +164,7 @@ public sealed class SiteMetricsTests
         Assert.DoesNotContain(lines[false], line => Regex.IsMatch(line, "endpoint=.*workload_cluster="));
     }
 
-    [Fact]
+    [Fact(Timeout = 120_000)]
     public async Task Series_OfACustomersEntry_NameItOnce_AndSoDoesTheLog()
     {
         await using var scene = await DoorScene.StartAsync();

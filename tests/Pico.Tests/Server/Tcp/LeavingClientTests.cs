@@ -25,7 +25,7 @@ public sealed class LeavingClientTests : IAsyncDisposable
     public static MatrixTheoryData<string, string, string> Resets => new(["port", "TLS port", "forward"], ["", "half a job"], ["", "hello"]);
 
     /// <summary>Nothing watches the client yet, so the relay must find the reset, even if sending the greeting has consumed the error.</summary>
-    [Theory]
+    [Theory(Timeout = 120_000)]
     [MemberData(nameof(Resets))]
     public async Task Client_ThatResetsAfter100Milliseconds_IsNoOrderlyEndForTheService(string entrance, string sent, string greeting)
     {
@@ -43,7 +43,7 @@ public sealed class LeavingClientTests : IAsyncDisposable
         });
     }
 
-    [Theory]
+    [Theory(Timeout = 120_000)]
     [InlineData("port", 0)]
     [InlineData("port", 400)]
     [InlineData("TLS port", 0)]
@@ -66,7 +66,7 @@ public sealed class LeavingClientTests : IAsyncDisposable
         await client.ExpectAsync("answer");
     }
 
-    [Theory]
+    [Theory(Timeout = 120_000)]
     [InlineData("port")]
     [InlineData("TLS port")]
     [InlineData("forward")]
@@ -82,7 +82,7 @@ public sealed class LeavingClientTests : IAsyncDisposable
     }
 
     /// <summary>A server's ports lack their agents, and <c>forward</c> its server. One endpoint lets fewer clients wait, so there are two.</summary>
-    [Theory]
+    [Theory(Timeout = 600_000)]
     [InlineData("port")]
     [InlineData("forward")]
     [Slow]

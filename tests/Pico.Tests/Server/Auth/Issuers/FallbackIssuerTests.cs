@@ -36,7 +36,7 @@ public sealed class FallbackIssuerTests : IAsyncDisposable
         _folder.Dispose();
     }
 
-    [Theory]
+    [Theory(Timeout = 60_000)]
     [InlineData("EC")]
     [InlineData("RSA")]
     public async Task LocalIssuer_WhoseKeysVerifyTheOwnToken_ServesClientsAndTheController(string keyType)
@@ -52,7 +52,7 @@ public sealed class FallbackIssuerTests : IAsyncDisposable
         Assert.True(_gates.HaveIssuerKeys());
     }
 
-    [Fact]
+    [Fact(Timeout = 60_000)]
     public async Task Fallback_KeepsTheAudiencesApart_AndServesOnlyTheOwnIssuer()
     {
         await StartAsync(_own.Jwks, requiredIssuer: "");
@@ -65,7 +65,7 @@ public sealed class FallbackIssuerTests : IAsyncDisposable
         Assert.True(await VerifyAsync(_gates.Accounts.Gate, stranger) is { IsKeyMissing: true, LacksKeys: false });
     }
 
-    [Theory]
+    [Theory(Timeout = 60_000)]
     [InlineData("its own")]
     [InlineData("this cluster's")]
     [InlineData("none")]
@@ -81,7 +81,7 @@ public sealed class FallbackIssuerTests : IAsyncDisposable
         Assert.False(_gates.HaveIssuerKeys());
     }
 
-    [Fact]
+    [Fact(Timeout = 60_000)]
     public async Task Issuer_ThatIsNotLocal_IsNoFallback()
     {
         await StartAsync(_own.Jwks, isLocal: false);
@@ -89,7 +89,7 @@ public sealed class FallbackIssuerTests : IAsyncDisposable
         Assert.Equal((false, false), await AdmitAsync(_own));
     }
 
-    [Fact]
+    [Fact(Timeout = 60_000)]
     public async Task LocalIssuer_WhileTheApiServerListsTheOwnKey_IsNoFallback()
     {
         var other = new ClusterSigner { Issuer = _issuer };
@@ -101,7 +101,7 @@ public sealed class FallbackIssuerTests : IAsyncDisposable
         Assert.Null(_gates.ExplainMissingIssuerKeys());
     }
 
-    [Fact]
+    [Fact(Timeout = 60_000)]
     public async Task Fallback_WithASharedSecretToo_AdmitsNoClientByIt()
     {
         var secret = new string('s', 40);
@@ -117,7 +117,7 @@ public sealed class FallbackIssuerTests : IAsyncDisposable
         }
     }
 
-    [Fact]
+    [Fact(Timeout = 60_000)]
     public async Task Key_ThatIsRemovedFromTheFallback_NoLongerAdmitsACachedToken()
     {
         var former = new ClusterSigner { Issuer = _issuer };
@@ -135,7 +135,7 @@ public sealed class FallbackIssuerTests : IAsyncDisposable
         Assert.Equal((true, true), await AdmitAsync(_own));
     }
 
-    [Fact]
+    [Fact(Timeout = 60_000)]
     public async Task Fallback_FollowsARotationOfTheClustersKey()
     {
         await StartAsync(_own.Jwks);
