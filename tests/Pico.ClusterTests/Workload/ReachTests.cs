@@ -173,7 +173,8 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
     [RunsLast(3)]
     public async Task Cluster_WithAnotherClustersName_GetsNoneOfItsIds_AndBothSidesSayWhy()
     {
-        await scene.StartAsync();
+        // pico status check needs the laptop's port-forward.
+        await scene.StartWithApiAsync();
         await using var clients = await TestNamespace.CreateAsync(Clusters.Pico);
         await DeployTwinAsync();
         var other = $"jwks: '{new ClusterKey().Jwks}', endpoints: [{{name: pods, namespace: {Shop}, public: true}}]";
