@@ -8,8 +8,8 @@ public sealed class PublicApiTests
     [Fact]
     public void Types_ThatOthersSee_AreThoseThatAreMeantForThem() => Assert.Equal(
         [
-            "AgentConfigurationException", "AgentOptions", "EndpointSpec", "EndpointSpecParser", "HealthCheckSettings", "HttpProxySettings",
-            "IEndpointSource", "PicoAgent", "PortForwarder", "PortForwarderOptions", "TlsSettings",
+            "AgentConfigurationException", "AgentOptions", "EndpointSpec", "EndpointSpecParser", "EndpointTarget", "HealthCheckSettings",
+            "HttpProxySettings", "IEndpointSource", "PicoAgent", "PortForwarder", "PortForwarderOptions", "ServiceTarget", "TlsSettings",
         ],
         typeof(PicoAgent).Assembly.GetExportedTypes().Select(t => t.Name).Order(StringComparer.Ordinal));
 }

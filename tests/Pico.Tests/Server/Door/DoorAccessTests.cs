@@ -36,7 +36,8 @@ public sealed class DoorAccessTests
         Assert.Single(answers);
         Assert.Equal(0, scene.Served);
         var lines = await scene.LinesAsync(logins.Length);
-        Assert.All(lines, line => Assert.Matches($"^(?!.*\"endpoint\":).*\"protocol\":\"{protocol}\",\"error\":", line));
+        // A user name can be a secret, so the log has only one that is an existing endpoint's ID.
+        Assert.All(lines, line => Assert.Matches($"^(?!.*\"endpoint\":(?!\"acme-net\")).*\"protocol\":\"{protocol}\",\"error\":", line));
         await scene.Log.WaitForAsync("does not list the exact ID 'acme-net'", DoorScene.Patience);
         Assert.DoesNotMatch("eyJ|pico_secret", string.Concat(lines.Concat(scene.Log.Messages.Select(message => message.Message))));
         Assert.Equal(Open, await scene.AskAsync(protocol, "ACME-net", good));

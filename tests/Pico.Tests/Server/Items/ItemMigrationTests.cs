@@ -90,8 +90,17 @@ public sealed class ItemMigrationTests : IDisposable
         return agent;
     }
 
-    private Task UntilAsync(TestServer server, string endpoint, HttpStatusCode status) =>
-        Eventually.TrueAsync(async () => await GetAsync(server, endpoint) == status);
+    private Task UntilAsync(TestServer server, string endpoint, HttpStatusCode status) => Eventually.TrueAsync(async () =>
+    {
+        try
+        {
+            return await GetAsync(server, endpoint) == status;
+        }
+        catch (HttpRequestException)
+        {
+            return false; // a request is cut if its endpoint closes meanwhile
+        }
+    });
 
     private async Task<HttpStatusCode> GetAsync(TestServer server, string endpoint)
     {
