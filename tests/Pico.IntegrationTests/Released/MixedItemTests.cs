@@ -75,7 +75,19 @@ public sealed class MixedItemTests
         await AssertNotPublicAsync();
 
         Task UntilAsync(HttpStatusCode status, string? token) => Task.WhenAll(servers.Select(server =>
-            server.Process.WaitUntilAsync($"store-web gets {status}", async _ => await scene.GetAsync(server, "store-web", token) == status)));
+            server.Process.WaitUntilAsync($"store-web gets {status}", _ => GetsAsync(server, status, token))));
+
+        async Task<bool> GetsAsync(ServerProcess server, HttpStatusCode status, string? token)
+        {
+            try
+            {
+                return await scene.GetAsync(server, "store-web", token) == status;
+            }
+            catch (HttpRequestException)
+            {
+                return false; // a request is cut if its endpoint becomes private meanwhile
+            }
+        }
 
         async Task AssertNotPublicAsync()
         {
