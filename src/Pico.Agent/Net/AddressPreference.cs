@@ -76,6 +76,7 @@ internal sealed partial class AddressPreference(TimeProvider time, ILogger logge
     }
 
     [LoggerMessage(3205, LogLevel.Warning,
-        "{Address} does not accept connections, so they go to {OtherAddress}. If that is another program, use the service's IP address instead of its hostname")]
+        "{Address} does not accept connections, so they go to {OtherAddress}. "
+        + "If that is another program, use the service's IP address instead of its hostname")]
     private static partial void LogFallback(ILogger logger, IPEndPoint address, IPEndPoint otherAddress);
 }

@@ -47,7 +47,8 @@ public sealed class OutdatedTlsTests(SharedServer shared) : IDisposable
 
     private async Task<AgentProcess> LaunchAsync(string id, int port, string[] settings)
     {
-        var file = _folder.Write($"{settings.Length}.cnf", $"openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\n{string.Join('\n', settings)}\n");
+        var file = _folder.Write(
+            $"{settings.Length}.cnf", $"openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\n{string.Join('\n', settings)}\n");
         var surroundings = Surroundings.Here with { Environment = new Dictionary<string, string> { ["OPENSSL_CONF"] = file } };
         var address = $"https://127.0.0.1:{port}?insecure=true&ciphers=legacy&health=/&health-timeout=1m&health-interval=1m";
         return AgentProcess.Launch((await shared.StartedAsync()).Upstream, $"{id}/{address}", surroundings);

@@ -15,7 +15,8 @@ public sealed class GrpcBalancerTests
     {
         await using var server = await ServerProcess.StartAsync("--proxy.restart-wait", "0s");
         await using var haproxy = await HAProxyService.StartAsync(server, TimeSpan.FromMinutes(5), TimeSpan.FromMinutes(5), "proto h2", "proto h2");
-        using var channel = GrpcChannel.ForAddress(haproxy.Proxy, new() { HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true });
+        using var channel = GrpcChannel.ForAddress(
+            haproxy.Proxy, new() { HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true });
         var options = new CallOptions([new("x-pico-endpoint", "absent")], cancellationToken: TestContext.Current.CancellationToken);
 
         for (var i = 0; i < 20; i++)

@@ -24,7 +24,8 @@ internal sealed class TestService : IDisposable
 
     public Channel<Socket> Connections { get; } = Channel.CreateUnbounded<Socket>();
 
-    public EndpointSpec Spec(string id = "echo") => new() { Id = id, Protocol = Pico.Tunnel.Protocol.EndpointProtocol.Tcp, Target = new ServiceTarget("127.0.0.1", Port) };
+    public EndpointSpec Spec(string id = "echo") =>
+        new() { Id = id, Protocol = Pico.Tunnel.Protocol.EndpointProtocol.Tcp, Target = new ServiceTarget("127.0.0.1", Port) };
 
     /// <summary>Sends back what it gets, and half-closes after the peer did.</summary>
     public static async Task EchoAsync(Socket socket)

@@ -165,14 +165,15 @@ public sealed class EveryWayInTests
     public async Task Refusal_OnBothPaths_NamesTheHeaderThatMayHaveCausedIt(string host, string fields, string code, string detail)
     {
         await using var ways = await StartAsync(hasAuth: false);
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         http.DefaultRequestHeaders.Host = host;
         foreach (var field in fields.Split('\n').Select(line => line.Split(": ")))
             http.DefaultRequestHeaders.Add(field[0], field[1]);
 
         foreach (var version in (Version[])[HttpVersion.Version11, HttpVersion.Version20])
         {
-            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{ways.Proxy}/") { Version = version, VersionPolicy = http.DefaultVersionPolicy };
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{ways.Proxy}/") { Version = version };
+            request.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
             using var response = await http.SendAsync(request, Stop);
 
             Assert.StartsWith(code, response.Headers.GetValues("x-pico-error").Single(), StringComparison.Ordinal);

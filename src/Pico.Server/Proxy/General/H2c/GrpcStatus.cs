@@ -59,7 +59,8 @@ internal static class GrpcStatus
 
     /// <summary>Ends the response at once, and then discards the rest of the request for at most <see cref="ResetDelay"/>. Never throws.</summary>
     /// <remarks>
-    /// Kestrel resets a stream whose request outlasts its handler. If that reset arrives together with the status, HAProxy drops the status and cancels the call.
+    /// Kestrel resets a stream whose request outlasts its handler.
+    /// If that reset arrives together with the status, HAProxy drops the status and cancels the call.
     /// </remarks>
     public static async Task DelayResetAsync(HttpContext context, TimeProvider time)
     {
