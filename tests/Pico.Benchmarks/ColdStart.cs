@@ -1,6 +1,5 @@
 using System.Globalization;
 using Pico.Benchmarks.Load;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Targets;
 
@@ -46,16 +45,16 @@ internal static class ColdStart
 
     private static async Task<Sample> NginxAsync(TargetContext context, CancellationToken cancellation)
     {
-        var port = FreePort.Take(1)[0];
+        var port = Ports.Free();
         var start = context.Time.GetTimestamp();
-        await using var nginx = NginxProcess.StartProxy(Name, context.Workspace, port, context.ServicePort, context.Time);
+        await using var nginx = NginxProcess.StartProxy(Name, context.Workspace, port, context.ServicePort);
         await RunningTarget.UntilOkAsync(port, Scenario.Small.Path, context.Time, cancellation);
         return await LoadAsync(nginx, port, context.Time.GetElapsedTime(start), cancellation);
     }
 
     private static async Task<Sample> PicoAsync(TargetContext context, CancellationToken cancellation)
     {
-        var ports = FreePort.Take(4);
+        var ports = Ports.Free(4);
         var (proxy, upstream, admin, agentPort) = (ports[0], ports[1], ports[2], ports[3]);
         var start = context.Time.GetTimestamp();
         await using var server = Target.Server("server", context, proxy, upstream, admin);
@@ -66,7 +65,7 @@ internal static class ColdStart
         return await LoadAsync(server, proxy, ready, cancellation);
     }
 
-    private static async Task<Sample> LoadAsync(ManagedProcess server, int port, TimeSpan ready, CancellationToken cancellation)
+    private static async Task<Sample> LoadAsync(BackgroundProcess server, int port, TimeSpan ready, CancellationToken cancellation)
     {
         var target = new RunningTarget(server.Name, port, [server]);
         var atRest = Megabytes();

@@ -1,5 +1,5 @@
 using System.Buffers.Text;
-using System.Net;
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -17,7 +17,7 @@ internal sealed record Credentials(string Folder)
     public string Certificate => Path.Combine(Folder, "certificate.pem");
 
     /// <summary>The certificate's private key.</summary>
-    public string Key => Path.Combine(Folder, "key.pem");
+    public string Key => Path.Combine(Folder, "certificate.key");
 
     /// <summary>A token that may register every endpoint.</summary>
     public string Token => Path.Combine(Folder, "agent.token");
@@ -41,18 +41,21 @@ internal sealed record Credentials(string Folder)
     public static Credentials Create(string folder, TimeProvider time)
     {
         var credentials = new Credentials(folder);
-        credentials.WriteCertificate(time.GetUtcNow());
+        new TestCertificate(ServerName) { Hosts = [ServerName, "127.0.0.1"], NotAfter = TestCertificate.InDays(90) }.Sign().WriteTo(folder, "certificate");
         credentials.WriteToken(time.GetUtcNow());
         return credentials;
     }
 
-    /// <summary>A handler that trusts this certificate alone.</summary>
-    public SocketsHttpHandler CreateHandler()
+    /// <summary>The options of a client that trusts only the certificates in <paramref name="file"/>.</summary>
+    public static SslClientAuthenticationOptions TrustOnly(string file)
     {
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        policy.CustomTrustStore.ImportFromPemFile(Certificate);
-        return new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = policy } };
+        policy.CustomTrustStore.ImportFromPemFile(file);
+        return new() { TargetHost = ServerName, CertificateChainPolicy = policy };
     }
+
+    /// <summary>A handler that trusts this certificate alone.</summary>
+    public SocketsHttpHandler CreateHandler() => new() { UseProxy = false, SslOptions = TrustOnly(Certificate) };
 
     /// <summary>A token of <paramref name="subject"/> that may register every endpoint.</summary>
     public string Mint(string subject, DateTimeOffset now)
@@ -64,19 +67,6 @@ internal sealed record Credentials(string Folder)
     }
 
     private static string Encode(string json) => Base64Url.EncodeToString(Encoding.ASCII.GetBytes(json));
-
-    private void WriteCertificate(DateTimeOffset now)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={ServerName}", key, HashAlgorithmName.SHA256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(ServerName);
-        names.AddIpAddress(IPAddress.Loopback);
-        request.CertificateExtensions.Add(names.Build());
-        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(90));
-        File.WriteAllText(Certificate, certificate.ExportCertificatePem());
-        File.WriteAllText(Key, key.ExportPkcs8PrivateKeyPem());
-    }
 
     private void WriteToken(DateTimeOffset now)
     {

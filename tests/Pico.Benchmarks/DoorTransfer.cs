@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Targets;
 
@@ -20,7 +19,7 @@ internal static class DoorTransfer
     /// <summary>Measures both ways in turn, and reports the medians.</summary>
     public static async Task<ScaleResult> RunAsync(TargetContext context, RunPlan plan, CancellationToken cancellation)
     {
-        var ports = FreePort.Take(5);
+        var ports = Ports.Free(5);
         var (door, own, upstream) = (ports[0], ports[1], ports[2]);
         var key = Path.Combine(context.Workspace.Temporary, "clients");
         await RunPicoAsync(context, ["token", "key", "--out", context.Workspace.Temporary, "--name", "clients"], cancellation);
@@ -109,11 +108,8 @@ internal static class DoorTransfer
     }
 
     /// <summary>Gives the first line that <c>pico</c> prints.</summary>
-    private static async Task<string> RunPicoAsync(TargetContext context, string[] arguments, CancellationToken cancellation)
-    {
-        var (output, exitCode) = await Tool.RunAsync(context.Pico!.Server, arguments, cancellation);
-        return exitCode == 0 ? output.Split('\n')[0] : throw new BenchmarkException($"pico {string.Join(' ', arguments)} ended with {exitCode}: {output}");
-    }
+    private static async Task<string> RunPicoAsync(TargetContext context, string[] arguments, CancellationToken cancellation) =>
+        (await new Tool(context.Pico!.Server, "pico").RunAsync(arguments, cancellation)).Succeeded().Text.Split('\n')[0];
 
     private sealed record Sample(double PerSecond, double Cpu);
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Targets;
 
@@ -16,10 +15,10 @@ internal static class TcpPort
     /// <summary>Measures nginx, two nginx in a row and Pico in turn, and reports the medians.</summary>
     public static async Task<ScaleResult> RunAsync(TargetContext context, RunPlan plan, CancellationToken cancellation)
     {
-        var ports = FreePort.Take(9);
+        var ports = Ports.Free(9);
         var (service, stream, port, upstream) = (ports[0], ports[1], ports[2], ports[3]);
-        await using var redis = new ManagedProcess(
-            "redis", Tool.Find("redis-server"), ["--bind", "127.0.0.1", "--port", $"{service}", "--save", "", "--dir", context.Workspace.Temporary], context.Time);
+        await using var redis = BackgroundProcess.StartDaemon(
+            "redis", [Tool.RedisServer.Require(), "--bind", "127.0.0.1", "--port", $"{service}", "--save", "", "--dir", context.Workspace.Temporary]);
         await using var nginx = new RunningTarget("nginx", stream, [Stream("nginx", stream, service)]);
         await using var chain = new RunningTarget("two nginx", ports[7], [Stream("first", ports[7], ports[8]), Stream("second", ports[8], service)]);
         await using var pico = new RunningTarget("pico", port,
@@ -30,7 +29,7 @@ internal static class TcpPort
         foreach (var target in new[] { nginx, chain, pico })
         {
             await target.WaitForAsync(
-                "PONG", "PING", async token => (await Tool.RunAsync(Tool.Find("redis-cli"), ["-p", $"{target.Port}", "ping"], token)).Output.Trim(), context.Time, cancellation);
+                "PONG", "PING", async token => (await Tool.RedisCli.RunAsync(["-p", $"{target.Port}", "ping"], token)).AllText.Trim(), context.Time, cancellation);
         }
 
         return new ScaleResult(
@@ -39,7 +38,7 @@ internal static class TcpPort
                 + $"With one connection no requests share a batch. Medians of {plan.Repeat} runs.",
             [.. await CompareAsync(Many, requests: 20_000 * plan.Seconds), .. await CompareAsync(connections: 1, requests: 5_000 * plan.Seconds)]);
 
-        ManagedProcess Stream(string name, int from, int to) => NginxProcess.StartStream(name, context.Workspace, from, to, context.Time);
+        BackgroundProcess Stream(string name, int from, int to) => NginxProcess.StartStream(name, context.Workspace, from, to);
 
         async Task<ScaleFigure[]> CompareAsync(int connections, int requests)
         {
@@ -74,14 +73,13 @@ internal static class TcpPort
     private static async Task<double> LoadAsync(RunningTarget target, int connections, int requests, CancellationToken cancellation)
     {
         // redis-benchmark has no time-out of its own.
-        var (output, exitCode) = await Tool.RunAsync(
-            Tool.Find("timeout"),
-            [$"{60 + (requests / 100)}", Tool.Find("redis-benchmark"), "-p", $"{target.Port}", "-c", $"{connections}", "-n", $"{requests / 2}", "-d", "128", "-t", "set,get", "--csv"],
+        var run = await Tool.Timeout.RunAsync(
+            [$"{60 + (requests / 100)}", Tool.RedisBenchmark.Require(), "-p", $"{target.Port}", "-c", $"{connections}", "-n", $"{requests / 2}", "-d", "128", "-t", "set,get", "--csv"],
             cancellation);
-        var rows = output.Split('\n').Select(line => line.Split(['"', ','], StringSplitOptions.RemoveEmptyEntries)).Where(row => row is ["SET" or "GET", _, ..]).ToArray();
-        return exitCode == 0 && rows.Length == 2
+        var rows = run.Text.Split('\n').Select(line => line.Split(['"', ','], StringSplitOptions.RemoveEmptyEntries)).Where(row => row is ["SET" or "GET", _, ..]).ToArray();
+        return run.ExitCode == 0 && rows.Length == 2
             ? rows.Average(row => double.Parse(row[1], CultureInfo.InvariantCulture))
-            : throw new BenchmarkException($"redis-benchmark through {target.Name} ended with {exitCode}: {output}\n{target.LastLines()}");
+            : throw new BenchmarkException($"redis-benchmark through {target.Name} ended with {run.ExitCode}: {run.AllText}\n{target.LastLines()}");
     }
 
     private sealed record Sample(double PerSecond, double Cpu);

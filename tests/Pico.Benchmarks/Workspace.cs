@@ -7,7 +7,6 @@ internal sealed class Workspace : IDisposable
 {
     public Workspace()
     {
-        Root = FindRoot();
         Artifacts = Directory.CreateDirectory(Path.Combine(Root, "artifacts")).FullName;
         Temporary = Directory.CreateTempSubdirectory("pico-bench-").FullName;
         // nginx's workers, which run as another user when started by root, must get in.
@@ -16,7 +15,10 @@ internal sealed class Workspace : IDisposable
         KeyExchange.Choose(Temporary);
     }
 
-    public string Root { get; }
+    /// <summary>The benchmarks' own executable, which also has the verbs of their services.</summary>
+    public static string ThisProgram { get; } = Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks");
+
+    public string Root { get; } = Repository.Root;
 
     public string Artifacts { get; }
 
@@ -44,12 +46,4 @@ internal sealed class Workspace : IDisposable
     }
 
     public void Dispose() => Directory.Delete(Temporary, recursive: true);
-
-    private static string FindRoot()
-    {
-        var folder = new DirectoryInfo(AppContext.BaseDirectory);
-        while (folder is not null && !File.Exists(Path.Combine(folder.FullName, "Pico.K8s.sln")))
-            folder = folder.Parent;
-        return folder?.FullName ?? throw new BenchmarkException("Run the benchmarks from a checkout: no Pico.K8s.sln above " + AppContext.BaseDirectory + ".");
-    }
 }

@@ -38,6 +38,9 @@ public static class Ports
         }
     }
 
+    /// <summary>Several such ports.</summary>
+    public static int[] Free(int count) => [.. Enumerable.Range(0, count).Select(_ => Free())];
+
     private static void ClaimBlock()
     {
         var start = Random.Shared.Next(Blocks);

@@ -1,4 +1,4 @@
-using Pico.Benchmarks.Lines;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Customer;
 

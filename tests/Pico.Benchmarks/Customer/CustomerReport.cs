@@ -1,6 +1,6 @@
 using System.Globalization;
-using Pico.Benchmarks.Lines;
 using Pico.Benchmarks.Reports;
+using Pico.TestSupport.Lines;
 using static Pico.Benchmarks.Customer.CustomerWay;
 
 namespace Pico.Benchmarks.Customer;

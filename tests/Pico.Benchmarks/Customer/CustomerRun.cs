@@ -19,7 +19,7 @@ internal sealed class CustomerRun(Workspace workspace, CustomerWay[] ways, TimeP
     public async Task<CustomerReport> RunAsync(CustomerCase[] cases, int rounds, CancellationToken cancellationToken)
     {
         var files = Task.Run(() => Array.ForEach(cases, row => row.Prepare(workspace)), cancellationToken);
-        await Task.WhenAll(files, RunOnEachAsync("The start", (site, stop) => site.StartAsync(cases[0].Shape, stop), cancellationToken));
+        await Task.WhenAll(files, RunOnEachAsync("The start", (site, _) => site.StartAsync(cases[0].Shape), cancellationToken));
         ConcurrentQueue<(CustomerCase Case, string Way, double Milliseconds)> samples = [];
         for (var round = 1; round <= rounds; round++)
         {

@@ -1,7 +1,6 @@
 using Pico.Benchmarks.Database;
-using Pico.Benchmarks.Lines;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Customer;
 
@@ -19,7 +18,7 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
     private readonly string _password = Guid.NewGuid().ToString("N");
     private readonly List<PsqlSession> _sessions = [];
     private Line? _line;
-    private ManagedProcess? _database;
+    private PostgresService? _database;
     private RunningTarget? _target;
 
     /// <summary>The way that leads to it.</summary>
@@ -35,16 +34,16 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
     public IReadOnlyList<PsqlSession> Sessions => _sessions;
 
     /// <summary>Makes the line, and starts the database.</summary>
-    public async Task StartAsync(LineShape shape, CancellationToken cancellationToken)
+    public async Task StartAsync(LineShape shape)
     {
         _line = await Line.CreateAsync(shape, time, way.CongestionControl);
-        _database = await Postgres.StartAtSiteAsync(Context, _password, cancellationToken);
+        _database = await Postgres.StartAtSiteAsync(Context, _password);
     }
 
     /// <summary>Starts the tunnel, and opens connections. Each has answered one query.</summary>
     public async Task ConnectAsync(int connections, CancellationToken cancellationToken)
     {
-        _target = way.StartTunnelAsync is { } start ? await start(Context, cancellationToken) : new(way.Name, DatabasePort, []);
+        _target = way.StartTunnelAsync is { } start ? await start(Context) : new(way.Name, DatabasePort, []);
         await _target.WaitForAsync(Connected, "a query", TryOpenAsync, time, cancellationToken);
         await Task.WhenAll(Enumerable.Range(1, connections - 1).Select(_ => OpenAsync(cancellationToken)));
     }
@@ -57,13 +56,13 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
             return;
         // Only sshd has children. It ends before its clients, while it still has all of them.
         foreach (var process in _target.Processes.Reverse())
-            await process.KillAsync(entireProcessTree: process.Name == SshWay.Bastion);
+            await process.KillAsync();
         await _target.DisposeAsync();
         _target = null;
     }
 
     /// <summary>What its processes have said last.</summary>
-    public string LastLines() => $"{_target?.LastLines()}\npostgres: {_database?.LastLines()}";
+    public string LastLines() => $"{_target?.LastLines()}\npostgres: {_database?.Process.LastLines()}";
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -75,7 +74,7 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
 
     private async Task<string> TryOpenAsync(CancellationToken cancellationToken)
     {
-        _database!.ThrowIfExited();
+        _database!.Process.ThrowIfExited();
         try
         {
             await OpenAsync(cancellationToken);

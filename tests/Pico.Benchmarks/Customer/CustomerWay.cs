@@ -1,7 +1,7 @@
 using Pico.Benchmarks.Database;
 using Pico.Benchmarks.Distance;
-using Pico.Benchmarks.Lines;
 using Pico.Benchmarks.Targets;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Customer;
 
@@ -9,7 +9,7 @@ namespace Pico.Benchmarks.Customer;
 /// <param name="Name">What the tables call it.</param>
 /// <param name="CongestionControl">The only one that its line allows; null lets Pico choose.</param>
 /// <param name="StartTunnelAsync">Starts its processes; null for direct connections.</param>
-internal sealed record CustomerWay(string Name, string? CongestionControl, Func<TargetContext, CancellationToken, Task<RunningTarget>>? StartTunnelAsync)
+internal sealed record CustomerWay(string Name, string? CongestionControl, Func<TargetContext, Task<RunningTarget>>? StartTunnelAsync)
 {
     /// <summary>The ways in the manual.</summary>
     public const string Direct = "direct", DirectBbr = "direct with BBR", Ssh = "reverse SSH", SshBbr = "reverse SSH with BBR", Forward = "forward";
@@ -21,8 +21,8 @@ internal sealed record CustomerWay(string Name, string? CongestionControl, Func<
         [
             new(Direct, Line.Cubic, null),
             new(DirectBbr, Line.Bbr, null),
-            new(Ssh, Line.Cubic, (context, token) => SshWay.StartAsync(Ssh, context, token)),
-            new(SshBbr, Line.Bbr, (context, token) => SshWay.StartAsync(SshBbr, context, token)),
+            new(Ssh, Line.Cubic, context => SshWay.StartAsync(Ssh, context)),
+            new(SshBbr, Line.Bbr, context => SshWay.StartAsync(SshBbr, context)),
             Through(Forward, setup.Programs),
         ];
         return baseline is null ? ways : [.. ways, Through(DatabaseReport.Baseline, baseline)];
@@ -30,7 +30,7 @@ internal sealed record CustomerWay(string Name, string? CongestionControl, Func<
         CustomerWay Through(string name, PicoExecutables programs)
         {
             var pico = new PicoWay(name, programs) { IsAsChart = true, LimitsNodes = true, LimitsAgent = limitsAgent, IsRelayed = setup.Relayed };
-            return new(name, setup.WithoutBbr ? Line.Cubic : null, (context, _) => Task.FromResult(pico.Start(context)));
+            return new(name, setup.WithoutBbr ? Line.Cubic : null, context => Task.FromResult(pico.Start(context)));
         }
     }
 }

@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Pico.Benchmarks.Database;
-using Pico.Benchmarks.Lines;
-using Pico.Benchmarks.Processes;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Customer;
 
@@ -19,8 +17,8 @@ internal sealed class PsqlSession : IDisposable
     /// <summary>Starts psql in <paramref name="space"/>, with the connection string <paramref name="address"/>.</summary>
     public PsqlSession(NetworkSpace space, string address)
     {
-        var command = space.Exec(Postgres.Find("psql"), "-XAtqw", "--set=ON_ERROR_STOP=1", @"--command=\timing on", "--file=-", address);
-        _process = Process.Start(new ProcessStartInfo(Tool.Find("ip"), command)
+        var command = space.Exec(PostgresService.Program("psql").Require(), "-XAtqw", "--set=ON_ERROR_STOP=1", @"--command=\timing on", "--file=-", address);
+        _process = Process.Start(new ProcessStartInfo(Tool.Ip.Require(), command)
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

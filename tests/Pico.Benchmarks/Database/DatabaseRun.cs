@@ -1,7 +1,6 @@
-using Pico.Benchmarks.Lines;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Targets;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Database;
 
@@ -38,6 +37,7 @@ internal sealed class DatabaseRun : IAsyncDisposable
 
     private readonly List<RunningTarget> _ways = [];
     private readonly TimeProvider _time;
+    private PostgresService? _database;
 
     private DatabaseRun(TimeProvider time) => _time = time;
 
@@ -56,20 +56,19 @@ internal sealed class DatabaseRun : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        // The database stops last, because it waits for its clients.
-        await Task.WhenAll(_ways.Skip(1).Select(way => way.DisposeAsync().AsTask()));
-        if (_ways is [var database, ..])
-            await database.DisposeAsync();
+        await Task.WhenAll(_ways.Select(way => way.DisposeAsync().AsTask()));
+        await (_database?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
     private async Task StartAsync(TargetContext context, PicoExecutables? baseline, DatabaseLoad[] loads, CancellationToken cancellationToken)
     {
-        await AddAsync(await Postgres.StartAsync(DatabaseReport.Direct, context, cancellationToken));
-        context = context with { ServicePort = _ways[0].Port };
+        _database = await Postgres.StartAsync();
+        context = context with { ServicePort = _database.Port };
+        await AddAsync(new(DatabaseReport.Direct, _database.Port, []));
         foreach (var load in loads)
             await load.PrepareAsync(context.ServicePort, cancellationToken);
 
-        await AddAsync(await SshWay.StartAsync(DatabaseReport.Ssh, context, cancellationToken));
+        await AddAsync(await SshWay.StartAsync(DatabaseReport.Ssh, context));
         await AddAsync(new PicoWay(DatabaseReport.OneNode, context.Pico!).Start(context));
         await AddAsync(new PicoWay("relayed", context.Pico!) { IsRelayed = true }.Start(context));
         await AddAsync(new PicoWay("chart defaults", context.Pico!) { IsAsChart = true }.Start(context));
@@ -77,7 +76,6 @@ internal sealed class DatabaseRun : IAsyncDisposable
         if (baseline is not null)
             await AddAsync(new PicoWay(DatabaseReport.Baseline, baseline).Start(context));
 
-        // A way has bound its ports before the next looks for free ones.
         Task AddAsync(RunningTarget way)
         {
             _ways.Add(way);

@@ -32,7 +32,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         context = context with { Pico = Programs, SecuresTunnels = true };
         // Clients have another key than agents.
         var clients = Credentials.Create(Directory.CreateDirectory(Path.Combine(context.Workspace.Temporary, Name)).FullName, context.Time);
-        var ports = new Queue<int>(FreePort.Take(10));
+        var ports = new Queue<int>(Ports.Free(10));
         var (local, probe, proxy, upstream) = (ports.Dequeue(), ports.Dequeue(), ports.Dequeue(), ports.Dequeue());
         string[] tls = !IsAsChart ? ["--proxy.tls.certificate-file", clients.Certificate, "--proxy.tls.key-file", clients.Key] : [];
         var nodes = StartNodes(context, proxy, upstream, ports, [.. tls, "--proxy.auth.public-key-files", clients.TokenKey]);
@@ -49,8 +49,8 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         string[] forward = [Programs.Agent, "forward", $"127.0.0.1:{local}={Endpoint}", "--probe-addr", $"127.0.0.1:{probe}", .. server];
         return new(Name, local,
         [
-            ManagedProcess.Start("forward", context.Line?.Cloud, forward, context.Time, IsAsChart ? ContainerMemory.LimitTo(SidecarMemory) : null),
-            ManagedProcess.Start("agent", context.Line?.Site, agent, context.Time, LimitsAgent ? ContainerMemory.LimitTo(SidecarMemory) : null),
+            BackgroundProcess.StartDaemon("forward", [.. context.Line?.Cloud.Launcher ?? [], .. forward], IsAsChart ? ContainerMemory.LimitTo(SidecarMemory) : null),
+            BackgroundProcess.StartDaemon("agent", [.. context.Line?.Site.Launcher ?? [], .. agent], LimitsAgent ? ContainerMemory.LimitTo(SidecarMemory) : null),
             .. nodes,
         ]);
     }
@@ -67,7 +67,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         }
     }
 
-    private ManagedProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)
+    private BackgroundProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)
     {
         var limit = LimitsNodes ? ContainerMemory.LimitTo(NodeMemory) : null;
         if (!IsRelayed)

@@ -1,29 +1,26 @@
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Database;
 
 /// <summary>What vendors use instead of Pico: <c>ssh -R</c> from the customer's network to a bastion, and <c>ssh -L</c> from the pod to it.</summary>
 internal static class SshWay
 {
-    /// <summary>The name of the bastion's process.</summary>
-    public const string Bastion = "sshd";
-
     /// <summary>
     /// Waits until its connection ends. sshd turns Nagle's algorithm off only for a client that runs a command, so <c>-N</c> would make SSH slower.
     /// </summary>
     private const string IdleCommand = "exec sh -c 'exec tail --pid=$PPID -f /dev/null'";
 
     /// <summary>Starts the bastion and both clients, with keys of their own and none of the machine's configuration.</summary>
-    public static async Task<RunningTarget> StartAsync(string name, TargetContext context, CancellationToken cancellationToken)
+    public static async Task<RunningTarget> StartAsync(string name, TargetContext context)
     {
-        var (sshd, ssh) = (Tool.Find("sshd"), Tool.Find("ssh"));
-        var folder = await PlainUser.CreateFolderAsync(context.Workspace, context.Line is { } line ? $"ssh-{line.Site.Name}" : "ssh", cancellationToken);
+        var folder = Directory.CreateDirectory(Path.Combine(context.Workspace.Temporary, $"ssh-{context.Line?.Site.Name}")).FullName;
+        await PlainUser.GiveAsync(folder);
         var (hostKey, userKey) = (Path.Combine(folder, "host"), Path.Combine(folder, "user"));
         foreach (var key in new[] { hostKey, userKey }.Where(key => !File.Exists(key)))
-            await PlainUser.RunAsync(Tool.Find("ssh-keygen"), ["-q", "-t", "ed25519", "-N", "", "-f", key], cancellationToken);
+            await PlainUser.RunAsync(Tool.SshKeygen, ["-q", "-t", "ed25519", "-N", "", "-f", key]);
 
-        var ports = FreePort.Take(3);
+        var ports = Ports.Free(3);
         var (local, bastion, remote) = (ports[0], ports[1], ports[2]);
         string[] server =
         [
@@ -37,13 +34,16 @@ internal static class SshWay
             "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", "-oConnectionAttempts=30", "-oExitOnForwardFailure=yes",
             $"-oPort={bastion}", $"{PlainUser.Name}@{context.CloudHost}", IdleCommand,
         ];
-        var listening = PlainUser.Start(Bastion, context.Line?.Cloud, sshd, server, context.Time);
+        var listening = Start("sshd", context.Line?.Cloud, Tool.Sshd, server);
         // The clients stop first, which ends sshd's children.
         return new(name, local,
         [
-            PlainUser.Start("ssh -L", context.Line?.Cloud, ssh, ["-L", $"127.0.0.1:{local}:127.0.0.1:{remote}", .. client], context.Time),
-            PlainUser.Start("ssh -R", context.Line?.Site, ssh, ["-R", $"127.0.0.1:{remote}:127.0.0.1:{context.ServicePort}", .. client], context.Time),
+            Start("ssh -L", context.Line?.Cloud, Tool.Ssh, ["-L", $"127.0.0.1:{local}:127.0.0.1:{remote}", .. client]),
+            Start("ssh -R", context.Line?.Site, Tool.Ssh, ["-R", $"127.0.0.1:{remote}:127.0.0.1:{context.ServicePort}", .. client]),
             listening,
         ]);
     }
+
+    private static BackgroundProcess Start(string name, NetworkSpace? space, Tool tool, string[] arguments) =>
+        BackgroundProcess.StartDaemon(name, [.. space?.Launcher ?? [], .. PlainUser.Launcher, tool.Require(), .. arguments]);
 }

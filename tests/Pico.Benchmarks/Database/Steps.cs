@@ -17,7 +17,7 @@ internal static class Steps
         {
             throw Explain($"did not end within {limit.TotalSeconds} s.");
         }
-        catch (BenchmarkException failure)
+        catch (Exception failure) when (failure is BenchmarkException or ProgramException)
         {
             throw Explain($"failed: {failure.Message}");
         }

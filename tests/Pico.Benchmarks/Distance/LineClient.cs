@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Benchmarks.Lines;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Distance;
 

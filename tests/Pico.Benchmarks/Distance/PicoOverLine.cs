@@ -1,15 +1,14 @@
 using System.Security.Cryptography;
-using Pico.Benchmarks.Lines;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Distance;
 
 /// <summary>How Pico is set up on its line.</summary>
 /// <param name="Programs">The executables.</param>
-/// <param name="Folder">Where its files go.</param>
 /// <param name="Credentials">The certificate of its nodes.</param>
-internal sealed record PicoSetup(PicoExecutables Programs, string Folder, Credentials Credentials)
+internal sealed record PicoSetup(PicoExecutables Programs, Credentials Credentials)
 {
     /// <summary>The kernel refuses BBR.</summary>
     public bool WithoutBbr { get; init; }
@@ -37,8 +36,8 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    private readonly Stack<ManagedProcess> _processes = [];
-    private readonly string _folder = Directory.CreateDirectory(Path.Combine(setup.Folder, line.Cloud.Name)).FullName;
+    private readonly Stack<BackgroundProcess> _processes = [];
+    private HAProxy? _balancer;
 
     /// <summary>The most resident memory that the agent has had, in bytes.</summary>
     public long AgentPeakBytes => ProcessUsage.Read(_processes.Peek().Id).PeakResidentBytes;
@@ -51,7 +50,7 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
         StartNode(2, gossipKey);
         int[] nodes = setup.Relayed ? [2] : [1, 2];
         if (setup.BehindHAProxy)
-            StartHAProxy(nodes);
+            _balancer = await HAProxy.StartAsync(string.Concat(nodes.Select(ListenFor)), line.Cloud.Launcher);
         foreach (var node in nodes)
             await WaitForAsync(line.Cloud, AdminPort(node), "/ready", _ => true, cancellationToken);
 
@@ -81,6 +80,8 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
             await process.KillAsync();
             await process.DisposeAsync();
         }
+
+        await (_balancer?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
     private static int UpstreamPort(int node) => 8001 + (100 * node);
@@ -91,6 +92,10 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
 
     private static int BalancerPort(int node) => 8004 + (100 * node);
 
+    private static string ListenFor(int node) => HAProxy.Listen(
+        $"node-{node}", $"{Line.CloudHost}:{BalancerPort(node)}", [$"{Line.CloudHost}:{UpstreamPort(node)}"],
+        "timeout connect 5s", "timeout client 5m", "timeout server 5m");
+
     private void StartNode(int node, string gossipKey, params string[] more) => Start($"node {node}", line.Cloud, [
         setup.Programs.Server, "server", "--node-id", $"node-{node}", "--proxy.bind-addr", "127.0.0.1:0",
         "--upstream.bind-addr", $"{Line.CloudHost}:{UpstreamPort(node)}", "--admin.bind-addr", $"127.0.0.1:{AdminPort(node)}",
@@ -98,22 +103,8 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
         "--cluster.bind-addr", $"127.0.0.1:{GossipPort(node)}", "--cluster.join", $"127.0.0.1:{GossipPort(1)},127.0.0.1:{GossipPort(2)}",
         "--cluster.key", gossipKey, .. more]);
 
-    private void StartHAProxy(int[] nodes)
-    {
-        var path = Path.Combine(_folder, "haproxy.cfg");
-        File.WriteAllLines(path, nodes.Select(node => $"""
-            listen node-{node}
-              mode tcp
-              timeout connect 5s
-              timeout client 5m
-              timeout server 5m
-              bind {Line.CloudHost}:{BalancerPort(node)}
-              server pico {Line.CloudHost}:{UpstreamPort(node)}
-            """));
-        Start("HAProxy", line.Cloud, [Tool.Find("haproxy"), "-db", "-f", path]);
-    }
-
-    private void Start(string name, NetworkSpace space, string[] command) => _processes.Push(ManagedProcess.Start(name, space, command, time));
+    private void Start(string name, NetworkSpace space, string[] command) =>
+        _processes.Push(BackgroundProcess.StartDaemon(name, [.. space.Launcher, .. command]));
 
     private async Task WaitForAsync(NetworkSpace space, int port, string path, Func<string, bool> isRight, CancellationToken cancellationToken)
     {

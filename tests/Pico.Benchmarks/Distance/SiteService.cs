@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Pico.Benchmarks.Lines;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Distance;
 

@@ -82,7 +82,7 @@ internal static class DrillCases
     {
         await fleet.Servers.KillAgentBalancerAsync();
         await fleet.Context.DelayAsync(Outage);
-        fleet.Servers.StartAgentBalancer();
+        await fleet.Servers.StartAgentBalancerAsync();
     }
 
     private static async Task LoseMoreAsync(DrillFleet fleet)

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Drill;
@@ -23,10 +22,12 @@ internal sealed record DrillBuild(PicoExecutables Pico, string Rules, string? In
 /// <param name="cancellationToken">Ends the run.</param>
 internal sealed class DrillContext(DrillBuild build, string folder, string network, TimeProvider time, CancellationToken cancellationToken) : IAsyncDisposable
 {
+    private const int Sigkill = 9;
+
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     private readonly CancellationTokenSource _stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-    private readonly ConcurrentStack<ManagedProcess> _processes = [];
+    private readonly ConcurrentStack<IAsyncDisposable> _programs = [];
     private readonly List<WebApplication> _webs = [];
     private readonly Lock _logging = new();
 
@@ -53,15 +54,19 @@ internal sealed class DrillContext(DrillBuild build, string folder, string netwo
     }
 
     /// <summary>Starts a program whose output goes to <c>NAME.log</c>. It is killed with the fleet.</summary>
-    public ManagedProcess Start(string name, params string[] command)
+    public BackgroundProcess Start(string name, params string[] command)
     {
-        var process = ManagedProcess.Start(name, space: null, command, time, onLine: line =>
-        {
-            lock (_logging)
-                File.AppendAllLines(PathOf($"{name}.log"), [line]);
-        });
-        _processes.Push(process);
+        var process = BackgroundProcess.StartDaemon(name, command, onLine: line => Log(name, line), stopSignal: Sigkill);
+        _programs.Push(process);
         return process;
+    }
+
+    /// <summary>The same for HAProxy.</summary>
+    public async Task<HAProxy> StartHAProxyAsync(string name, string sections)
+    {
+        var haproxy = await HAProxy.StartAsync(sections, onLine: line => Log($"haproxy-{name}", line));
+        _programs.Push(haproxy);
+        return haproxy;
     }
 
     /// <summary>Starts a web server in this process, and returns its host and port.</summary>
@@ -78,18 +83,9 @@ internal sealed class DrillContext(DrillBuild build, string folder, string netwo
 
     public Task DelayAsync(TimeSpan delay) => Task.Delay(delay, time, Stopping);
 
-    /// <summary>Waits until the page at <paramref name="url"/> exists, and is as <paramref name="wanted"/>.</summary>
-    public async Task WaitForPageAsync(ManagedProcess process, string url, Predicate<string>? wanted = null)
-    {
-        var start = time.GetTimestamp();
-        while (await TryGetAsync(url) is not { } page || wanted?.Invoke(page) == false)
-        {
-            process.ThrowIfExited();
-            if (time.GetElapsedTime(start) > Patience)
-                throw new BenchmarkException($"{url} is not as expected after {Patience.TotalMinutes} minutes. See {PathOf(process.Name)}.log.");
-            await DelayAsync(TimeSpan.FromMilliseconds(500));
-        }
-    }
+    /// <summary>Waits until the page at <paramref name="url"/> exists.</summary>
+    public Task WaitForPageAsync(BackgroundProcess process, string url) =>
+        process.WaitUntilAsync($"{url} answers", async _ => await TryGetAsync(url) is not null, Patience);
 
     /// <summary>The page at <paramref name="url"/>; null if the request fails.</summary>
     public async Task<string?> TryGetAsync(string url)
@@ -107,15 +103,17 @@ internal sealed class DrillContext(DrillBuild build, string folder, string netwo
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        foreach (var process in _processes)
-        {
-            await process.KillAsync(entireProcessTree: false);
-            await process.DisposeAsync();
-        }
-
+        foreach (var program in _programs)
+            await program.DisposeAsync();
         foreach (var web in _webs)
             await web.DisposeAsync();
         Http.Dispose();
         _stopping.Dispose();
+    }
+
+    private void Log(string name, string line)
+    {
+        lock (_logging)
+            File.AppendAllLines(PathOf($"{name}.log"), [line]);
     }
 }

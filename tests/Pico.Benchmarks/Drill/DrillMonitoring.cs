@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Drill;
 
@@ -45,7 +44,7 @@ internal sealed class DrillMonitoring(DrillContext context)
             {{(context.Build.Inhibition is { } inhibition ? await File.ReadAllTextAsync(inhibition, context.Stopping) : "")}}
             """);
         var router = context.Start(
-            "alertmanager", Tool.Find("prometheus-alertmanager"), "--config.file", routes, "--storage.path", context.PathOf("alertmanager"),
+            "alertmanager", Tool.Alertmanager.Require(), "--config.file", routes, "--storage.path", context.PathOf("alertmanager"),
             "--web.listen-address", alertmanager, "--cluster.listen-address=");
         var scrapes = context.Write("prometheus.yaml", $$"""
             global: {scrape_interval: 30s, evaluation_interval: 30s}
@@ -57,7 +56,7 @@ internal sealed class DrillMonitoring(DrillContext context)
                 relabel_configs: [{target_label: namespace, replacement: pico}]
             """);
         var scraper = context.Start(
-            "prometheus", Tool.Find("prometheus"), "--config.file", scrapes, "--storage.tsdb.path", context.PathOf("prometheus"),
+            "prometheus", Tool.Prometheus.Require(), "--config.file", scrapes, "--storage.tsdb.path", context.PathOf("prometheus"),
             "--web.listen-address", prometheus);
         await context.WaitForPageAsync(router, $"http://{alertmanager}/-/ready");
         await context.WaitForPageAsync(scraper, $"http://{prometheus}/-/ready");

@@ -1,8 +1,6 @@
 using System.Net;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
-using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Drill;
 
@@ -18,10 +16,10 @@ internal sealed class DrillServers(DrillContext context)
     private const int GossipPort = 18002;
     private const int AdminPort = 18003;
 
-    private readonly ManagedProcess[] _processes = new ManagedProcess[Count];
+    private readonly BackgroundProcess[] _processes = new BackgroundProcess[Count];
     private readonly string[] _pods = [.. Slots.Select(slot => $"pico-{slot}")];
     private string[] _options = [];
-    private ManagedProcess? _agentBalancer;
+    private HAProxy? _agentBalancer;
 
     /// <summary>Where agents connect.</summary>
     public string AgentUrl => $"wss://{BalancerHost}:{UpstreamPort}";
@@ -39,22 +37,24 @@ internal sealed class DrillServers(DrillContext context)
     /// <summary>Starts the servers and both balancers.</summary>
     public async Task StartAsync(string[] options, TimeSpan certificateLifetime)
     {
+        var certificate = new TestCertificate("drill") { Hosts = [BalancerHost], NotAfter = context.Time.GetUtcNow() + certificateLifetime };
+        certificate.Sign().WriteTo(context.PathOf(""), "certificate");
         _options =
         [
             .. options, "--cluster.key", Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)),
             "--cluster.join", string.Join(',', Slots.Select(slot => $"{HostOf(slot)}:{GossipPort}")),
-            "--upstream.tls.certificate-file", Certificate, "--upstream.tls.key-file", WriteCertificate(certificateLifetime),
+            "--upstream.tls.certificate-file", Certificate, "--upstream.tls.key-file", context.PathOf("certificate.key"),
         ];
         await Task.WhenAll(Slots.Select(StartAsync));
-        StartBalancer("clients", ProxyPort);
-        StartAgentBalancer();
+        await StartBalancerAsync("clients", ProxyPort);
+        await StartAgentBalancerAsync();
     }
 
-    public void StartAgentBalancer() => _agentBalancer = StartBalancer("agents", UpstreamPort);
+    public async Task StartAgentBalancerAsync() => _agentBalancer = await StartBalancerAsync("agents", UpstreamPort);
 
-    public ValueTask KillAgentBalancerAsync() => _agentBalancer!.KillAsync(entireProcessTree: false);
+    public ValueTask KillAgentBalancerAsync() => _agentBalancer!.DisposeAsync();
 
-    public ValueTask KillAsync(int slot) => _processes[slot].KillAsync(entireProcessTree: false);
+    public ValueTask KillAsync(int slot) => _processes[slot].KillAsync();
 
     /// <summary>Starts a server's container, and waits until it is ready.</summary>
     public Task StartAsync(int slot)
@@ -105,38 +105,6 @@ internal sealed class DrillServers(DrillContext context)
         context.Write(TargetsFile, JsonSerializer.Serialize(targets));
     }
 
-    // Returns the path of the key.
-    private string WriteCertificate(TimeSpan lifetime)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=drill", key, HashAlgorithmName.SHA256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddIpAddress(IPAddress.Parse(BalancerHost));
-        request.CertificateExtensions.Add(names.Build());
-        var now = context.Time.GetUtcNow();
-        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now + lifetime);
-        File.WriteAllText(Certificate, certificate.ExportCertificatePem());
-        return context.Write("key.pem", key.ExportPkcs8PrivateKeyPem());
-    }
-
-    private ManagedProcess StartBalancer(string name, int port)
-    {
-        var configuration = context.Write($"{name}.cfg", $"""
-            global
-              nbthread 1
-              maxconn 1000
-            listen {name}
-              mode tcp
-              balance roundrobin
-              retries 3
-              option redispatch 1
-              timeout connect 10s
-              timeout client 1h
-              timeout server 1h
-              bind {BalancerHost}:{port}
-              {string.Join("\n  ", Slots.Select(slot => $"server pico-{slot} {HostOf(slot)}:{port}"))}
-
-            """);
-        return context.Start($"haproxy-{name}", Tool.Find("haproxy"), "-db", "-f", configuration);
-    }
+    private Task<HAProxy> StartBalancerAsync(string name, int port) => context.StartHAProxyAsync(
+        name, HAProxy.Listen(name, $"{BalancerHost}:{port}", Slots.Select(slot => $"{HostOf(slot)}:{port}"), "retries 3", "option redispatch 1"));
 }

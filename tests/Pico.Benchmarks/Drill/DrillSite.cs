@@ -1,9 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Benchmarks.Lines;
-using Pico.Benchmarks.Processes;
 using Pico.Options.Customers;
-using Pico.TestSupport;
 
 namespace Pico.Benchmarks.Drill;
 
@@ -20,7 +17,7 @@ internal sealed class DrillSite
     private readonly DrillContext _context;
     private readonly string _host;
     private readonly TaskCompletionSource _databaseStops = new();
-    private ManagedProcess? _agent;
+    private BackgroundProcess? _agent;
 
     public DrillSite(DrillContext context, int number, bool isCluster)
     {
@@ -57,9 +54,9 @@ internal sealed class DrillSite
     }
 
     /// <summary>Silences the agent without closing its connections, as a power cut does.</summary>
-    public void Freeze() => _ = Libc.Signal(_agent!.Id, Sigstop);
+    public void Freeze() => _agent!.Signal(Sigstop);
 
-    public ValueTask KillAsync() => _agent!.KillAsync(entireProcessTree: false);
+    public ValueTask KillAsync() => _agent!.KillAsync();
 
     /// <summary>Stops the database, and from then on asks the agent as the cluster's controller does after a change of the database's pods.</summary>
     public void StopDatabase()

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Pico.Options.Customers;
-using Pico.TestSupport;
 
 namespace Pico.Benchmarks.Drill;
 

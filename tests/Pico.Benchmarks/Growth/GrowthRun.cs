@@ -1,5 +1,4 @@
 using Pico.Benchmarks.Load;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Targets;
@@ -33,11 +32,11 @@ internal sealed class GrowthRun(ScaleContext context, int servicePort)
     public async Task<GrowthCost> MeasureAsync(int endpoints, int agents, int asked, CancellationToken cancellation)
     {
         string[] ids = [.. Enumerable.Range(0, asked).Select(i => AgentsVerb.EndpointId((int)((long)i * endpoints / asked)))];
-        var ports = FreePort.Take(3);
+        var ports = Ports.Free(3);
         var (front, back) = (ports[0], new HopPorts(ports[1], ports[1], ports[2]));
         var services = new HopPorts(servicePort, servicePort, servicePort);
         await using var hop = NginxProcess.StartHop("services", new(context.Workspace, servicePort, null, context.Time), back, services, isLast: true);
-        await using var nginx = new RunningTarget("nginx", front, [NginxProcess.StartRouter(context.Workspace, front, ids, back.Http, context.Time)]);
+        await using var nginx = new RunningTarget("nginx", front, [NginxProcess.StartRouter(context.Workspace, front, ids, back.Http)]);
         await nginx.WaitUntilReadyAsync([Scenario.Small], context.Time, cancellation);
 
         await using var node = await PicoNode.StartAsync("server", context, NodePorts.Take(1)[0], [], cancellation);

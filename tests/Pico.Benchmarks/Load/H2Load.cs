@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Load;
@@ -22,18 +21,17 @@ internal static partial class H2Load
         string[] call = scenario.Protocol == LoadProtocol.Grpc
             ? ["--data", GrpcMessage.Write(workspace), "--header", $"content-type: {GrpcMessage.ContentType}", "--header", "te: trailers"]
             : [];
-        var (output, exitCode) = await Tool.RunAsync(
-            Tool.Find("timeout"),
+        var run = await Tool.Timeout.RunAsync(
             [
-                $"{seconds + SecondsToEnd}", Tool.Find("h2load"), "--clients", "1", "--max-concurrent-streams", $"{streams}", "--duration", $"{seconds}",
+                $"{seconds + SecondsToEnd}", Tool.H2Load.Require(), "--clients", "1", "--max-concurrent-streams", $"{streams}", "--duration", $"{seconds}",
                 "--tls13-ciphers", Cipher, "--log-file", log, "--header", $"{RunningTarget.EndpointHeader}: {scenario.Endpoint}",
                 .. call, target.Url(scenario),
             ],
             cancellationToken);
         target.ThrowIfExited();
-        var summary = Summary().Match(output);
-        if (exitCode != 0 || !summary.Success)
-            throw new BenchmarkException($"h2load failed on {target.Name}, {scenario.Name} with {streams} streams:\n{output}");
+        var summary = Summary().Match(run.Text);
+        if (run.ExitCode != 0 || !summary.Success)
+            throw new BenchmarkException($"h2load failed on {target.Name}, {scenario.Name} with {streams} streams:\n{run.AllText}");
 
         // The third column has the microseconds until the response's end.
         long[] latencies = [.. File.ReadLines(log).Select(line => long.Parse(line.Split('\t')[2], CultureInfo.InvariantCulture)).Order()];

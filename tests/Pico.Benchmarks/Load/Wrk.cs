@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Load;
@@ -25,11 +24,11 @@ internal static class Wrk
         if (scenario.IsUpload || endpoints is not null)
             arguments.AddRange(["--", Text(scenario.IsUpload ? scenario.Bytes : 0), .. endpoints ?? []]);
 
-        var (output, exitCode) = await Tool.RunAsync(Tool.Find("wrk"), arguments, cancellation);
+        var run = await Tool.Wrk.RunAsync(arguments, cancellation);
         target.ThrowIfExited();
-        var json = output.Split('\n').FirstOrDefault(line => line.StartsWith('{'));
-        if (exitCode != 0 || json is null)
-            throw new BenchmarkException($"wrk failed on {target.Name}, {scenario.Name} with {connections} connections:\n{output}");
+        var json = run.Text.Split('\n').FirstOrDefault(line => line.StartsWith('{'));
+        if (run.ExitCode != 0 || json is null)
+            throw new BenchmarkException($"wrk failed on {target.Name}, {scenario.Name} with {connections} connections:\n{run.AllText}");
 
         var result = JsonSerializer.Deserialize<LoadResult>(json)!;
         result.ThrowIfWorthless(target, scenario, connections);

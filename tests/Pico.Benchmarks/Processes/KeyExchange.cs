@@ -33,7 +33,7 @@ internal static partial class KeyExchange
     /// <summary>The key exchange that a port on loopback agrees with a program that this process starts.</summary>
     public static async Task<string> ReadAsync(int port, CancellationToken cancellation)
     {
-        var (output, _) = await Tool.RunAsync("sh", ["-c", $"openssl s_client -brief -connect 127.0.0.1:{port} </dev/null"], cancellation);
+        var output = (await Tool.OpenSsl.RunAsync(["s_client", "-brief", "-connect", $"127.0.0.1:{port}"], cancellation)).AllText;
         return Agreed().Match(output) is { Success: true } found ? found.Groups[1].Value : "unknown";
     }
 

@@ -13,7 +13,7 @@ internal sealed record Goal(string Text, string Required, string Aimed, string M
     /// <summary>The smallest object there is takes 24 bytes: less per request are objects of something else than requests, the readings of the counter among them.</summary>
     private const double NoObject = 16;
 
-    /// <summary>It says nothing of how fast the machine is: a run in which it is missed fails.</summary>
+    /// <summary>It says nothing of how fast the machine is: missing it in repeated runs fails the benchmark.</summary>
     public bool IsGuard { get; private init; }
 
     /// <summary>The goals that these measurements can answer.</summary>

@@ -17,9 +17,9 @@ internal sealed class CustomerRecords(SoakContext context, SoakCluster cluster)
         string[] arguments =
         [
             "invite", name, .. endpoints, "--no-services", "--server", $"wss://{cluster.Balancer.ForAgents}",
-            "--ca-file", cluster.Authority.CertificateFile, "--out", context.PathOf($"{name}.yaml"),
+            "--ca-file", cluster.AuthorityFile, "--out", context.PathOf($"{name}.yaml"),
         ];
-        _records[name] = await Tool.ReadOutputAsync(context.Pico.Server, arguments, cancellationToken);
+        _records[name] = (await new Tool(context.Pico.Server, "pico").RunAsync(arguments, cancellationToken)).Succeeded().Text;
     });
 
     /// <summary>Deletes a customer. The nodes learn of it by <see cref="Publish"/>.</summary>

@@ -11,6 +11,7 @@ internal sealed class SoakCluster : IDisposable
 
     private const string CertificateName = "node.pem";
 
+    private readonly TestAuthority _authority = new("Soak authority", days: 3650);
     private readonly SoakContext _context;
     private readonly string[] _options;
 
@@ -18,11 +19,12 @@ internal sealed class SoakCluster : IDisposable
     public SoakCluster(SoakContext context)
     {
         _context = context;
-        (Authority, Balancer, Losses) = (new(context), new(context), new(context));
+        (Balancer, Losses) = (new(context), new(context));
+        AuthorityFile = context.Write("ca.pem", _authority.Certificate.ExportCertificatePem());
         (ClientTokens, AgentTokens) = (new(context.Time), new(context.Time));
-        Http = new(new SocketsHttpHandler { UseProxy = false, SslOptions = Authority.CreateClientOptions() });
+        Http = new(new SocketsHttpHandler { UseProxy = false, SslOptions = Credentials.TrustOnly(AuthorityFile) });
         Nodes = [.. NodePorts.Take(3).Select((ports, index) => new SoakNode(context, index + 1, ports, Http))];
-        var certificate = context.Write(CertificateName, Authority.Issue(FirstDays));
+        var certificate = context.Write(CertificateName, Issue(FirstDays));
         _options =
         [
             "--cluster.key", Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)), "--cluster.join", string.Join(',', Nodes.Select(node => node.Gossip)),
@@ -40,8 +42,8 @@ internal sealed class SoakCluster : IDisposable
     /// <summary>The node that never restarts, since a restart would hide its growth.</summary>
     public SoakNode Oldest => Nodes[0];
 
-    /// <summary>Signs the certificates.</summary>
-    public SoakAuthority Authority { get; }
+    /// <summary>The vendor's certificate authority. Everybody trusts it, so certificates can be renewed.</summary>
+    public string AuthorityFile { get; }
 
     /// <summary>Spreads clients and agents over the nodes.</summary>
     public SoakBalancer Balancer { get; }
@@ -61,7 +63,7 @@ internal sealed class SoakCluster : IDisposable
     /// <summary>Starts the balancer and the nodes.</summary>
     public async Task StartAsync()
     {
-        await Balancer.StartAsync(Nodes, Authority.Issue(FirstDays + 1), Authority.CertificateFile);
+        await Balancer.StartAsync(Nodes, Issue(FirstDays + 1), AuthorityFile);
         await _context.RunTogetherAsync(Nodes.Select(node => node.StartAsync(_options, isNewPod: true)));
     }
 
@@ -91,9 +93,9 @@ internal sealed class SoakCluster : IDisposable
     public Task RenewCertificatesAsync(int number)
     {
         var days = 90 + (60 * number);
-        _context.Write(CertificateName, Authority.Issue(days));
+        _context.Write(CertificateName, Issue(days));
         Reload();
-        return Balancer.RenewAsync(Authority.Issue(days + 1));
+        return Balancer.RenewAsync(Issue(days + 1));
     }
 
     /// <summary>Makes the nodes read their files now.</summary>
@@ -109,6 +111,13 @@ internal sealed class SoakCluster : IDisposable
         Http.Dispose();
         ClientTokens.Dispose();
         AgentTokens.Dispose();
-        Authority.Dispose();
+        _authority.Dispose();
+    }
+
+    /// <summary>A certificate, followed by its key, as PEM.</summary>
+    private string Issue(int days)
+    {
+        using var certificate = _authority.Issue(Credentials.ServerName, TestCertificate.InDays(days));
+        return $"{certificate.ExportCertificatePem()}\n{certificate.ExportKeyPem()}";
     }
 }

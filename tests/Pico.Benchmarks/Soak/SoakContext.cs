@@ -97,8 +97,7 @@ internal sealed class SoakContext(TargetContext target, CancellationToken cancel
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        // Pico's programs go first, because PostgreSQL does not stop while an agent is connected to it.
-        foreach (var part in _owned.OrderByDescending(part => part is SoakProgram))
+        foreach (var part in _owned)
             await part.DisposeAsync();
         _stop.Dispose();
     }

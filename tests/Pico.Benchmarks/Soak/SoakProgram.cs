@@ -7,7 +7,7 @@ internal sealed class SoakProgram(SoakContext context, string name, bool isServe
 {
     private readonly TextWriter _log = TextWriter.Synchronized(new StreamWriter(Path.Combine(context.Logs, $"{name}.log")) { AutoFlush = true });
     private readonly Lock _lock = new();
-    private ManagedProcess? _process; // guarded by _lock; null from the moment at which its end is intended
+    private BackgroundProcess? _process; // guarded by _lock; null from the moment at which its end is intended
     private volatile bool _handlesSignals;
     private volatile ExpectedLine? _expected;
 
@@ -29,7 +29,7 @@ internal sealed class SoakProgram(SoakContext context, string name, bool isServe
         lock (_lock)
         {
             _handlesSignals = false;
-            _process = new(name, isServer ? context.Pico.Server : context.Pico.Agent, arguments, context.Time, environment, Record);
+            _process = BackgroundProcess.StartDaemon(name, [isServer ? context.Pico.Server : context.Pico.Agent, .. arguments], environment, Record);
             ProcessId = _process.Id;
         }
 
@@ -74,7 +74,7 @@ internal sealed class SoakProgram(SoakContext context, string name, bool isServe
     {
         await using var process = Take();
         if (process is not null)
-            await process.KillAsync(entireProcessTree: false);
+            await process.KillAsync();
     }
 
     /// <inheritdoc/>
@@ -84,7 +84,7 @@ internal sealed class SoakProgram(SoakContext context, string name, bool isServe
         await _log.DisposeAsync();
     }
 
-    private ManagedProcess? Take()
+    private BackgroundProcess? Take()
     {
         lock (_lock)
         {

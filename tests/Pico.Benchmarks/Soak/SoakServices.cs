@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Pico.Benchmarks.Database;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Targets;
 
@@ -28,10 +27,9 @@ internal sealed class SoakServices(SoakContext context) : IDisposable
     /// <summary>Starts them.</summary>
     public async Task StartAsync()
     {
-        context.Own(NginxProcess.StartService(context.Target.Workspace, context.Target.ServicePort, context.Time));
-        var postgres = context.Own(await Postgres.StartAsync("PostgreSQL", context.Target, context.Stopping));
-        await Postgres.WaitUntilReadyAsync(postgres, context.Time, context.Stopping);
-        var port = FreePort.Take(1)[0];
+        context.Own(NginxProcess.StartService(context.Target.Workspace, context.Target.ServicePort));
+        var postgres = context.Own(await Postgres.StartAsync());
+        var port = Ports.Free();
         _echo = new(new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }, port);
         _hung.Start();
         (Database, Echo) = ($"tcp://127.0.0.1:{postgres.Port}", $"tcp://127.0.0.1:{port}");

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Soak;
 
@@ -24,12 +23,12 @@ internal sealed class SoakSidecar(SoakContext context, SoakCluster cluster)
     public Task StartAsync()
     {
         Renew(TokenSigner.Brief);
-        var ports = FreePort.Take(2);
+        var ports = Ports.Free(2);
         (_port, _probePort) = (ports[0], ports[1]);
         string[] arguments =
         [
             "forward", $"{_port}=*", "--probe-addr", $"127.0.0.1:{_probePort}", "--ports-key", _key, "--ports-file", context.PathOf("ports"),
-            "--server", $"wss://{cluster.Balancer.ForClients}", "--server-tls.ca-file", cluster.Authority.CertificateFile, "--http-proxy", "none",
+            "--server", $"wss://{cluster.Balancer.ForClients}", "--server-tls.ca-file", cluster.AuthorityFile, "--http-proxy", "none",
             "--token-file", context.PathOf(TokenName),
         ];
         return Program.StartAsync(arguments, "Forwarding ");

@@ -54,7 +54,7 @@ internal sealed class StandingAgents(SoakContext context, SoakCluster cluster, C
         string[] arguments =
         [
             "agent", $"{RenewingWeb}/{services.Web}", $"{RenewingEcho}/{services.Echo}", "--name", "shop", "--token-file", WriteToken(TokenSigner.Lasting),
-            "--server", $"wss://{cluster.Balancer.ForAgents}", "--server-tls.ca-file", cluster.Authority.CertificateFile, "--http-proxy", "none",
+            "--server", $"wss://{cluster.Balancer.ForAgents}", "--server-tls.ca-file", cluster.AuthorityFile, "--http-proxy", "none",
             .. TakeOptions(_shop),
         ];
         await _shop.StartAsync(arguments, "Registered ");
@@ -93,7 +93,7 @@ internal sealed class StandingAgents(SoakContext context, SoakCluster cluster, C
         await context.RunStepAsync($"The close of a connection to {RestartingEcho}", connection.CloseAsync);
     }
 
-    private string[] TakeOptions(SoakProgram agent) => [.. NoBackoff, "--bind-addr", _addresses[agent] = $"127.0.0.1:{FreePort.Take(1)[0]}"];
+    private string[] TakeOptions(SoakProgram agent) => [.. NoBackoff, "--bind-addr", _addresses[agent] = $"127.0.0.1:{Ports.Free()}"];
 
     private string WriteToken(TimeSpan lifetime) => context.Write(TokenName, cluster.AgentTokens.Mint("shop", [RenewingWeb, RenewingEcho], lifetime));
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Pico.Benchmarks.Load;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Verbs;
 
@@ -57,30 +56,30 @@ internal static class ApplicationWays
 
     private static RunningTarget BehindNginx(TargetContext context)
     {
-        var ports = FreePort.Take(2);
+        var ports = Ports.Free(2);
         var (proxy, service) = (ports[0], ports[1]);
-        var nginx = NginxProcess.StartProxy("nginx", context.Workspace, proxy, service, context.Time);
-        return new("behind nginx", proxy, [nginx, Application($"http://127.0.0.1:{service}", context)]);
+        var nginx = NginxProcess.StartProxy("nginx", context.Workspace, proxy, service);
+        return new("behind nginx", proxy, [nginx, Application($"http://127.0.0.1:{service}")]);
     }
 
     private static RunningTarget BehindAgent(TargetContext context)
     {
-        var ports = FreePort.Take(5);
+        var ports = Ports.Free(5);
         var (proxy, upstream, service) = (ports[0], ports[1], ports[2]);
         var agent = Target.Agent("agent", context with { ServicePort = service }, upstream, ports[3]);
         var server = Target.Server("server", context, proxy, upstream, ports[4]);
-        return new("behind the agent", proxy, [agent, server, Application($"http://127.0.0.1:{service}", context)]);
+        return new("behind the agent", proxy, [agent, server, Application($"http://127.0.0.1:{service}")]);
     }
 
     private static RunningTarget OnTunnel(TargetContext context)
     {
-        var ports = FreePort.Take(3);
+        var ports = Ports.Free(3);
         var (proxy, upstream) = (ports[0], ports[1]);
-        return new("on the tunnel", proxy, [Application($"ws://127.0.0.1:{upstream}", context), Target.Server("server", context, proxy, upstream, ports[2])]);
+        return new("on the tunnel", proxy, [Application($"ws://127.0.0.1:{upstream}"), Target.Server("server", context, proxy, upstream, ports[2])]);
     }
 
-    private static ManagedProcess Application(string url, TargetContext context) =>
-        new("application", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"), [ApplicationVerb.Name, url], context.Time);
+    private static BackgroundProcess Application(string url) =>
+        BackgroundProcess.StartDaemon("application", [Workspace.ThisProgram, ApplicationVerb.Name, url]);
 
     private static ScaleFigure Describe(RunningTarget way, Sample[] samples)
     {

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Targets;
 
@@ -23,7 +22,7 @@ internal static class Deployed
     {
         context = context with { SecuresTunnels = true };
         var tls = context.Workspace.Credentials;
-        var ports = FreePort.Take(11);
+        var ports = Ports.Free(11);
         var (proxy, tcp, upstream, admin, agent, grpc, relayAdmin) = (ports[0], ports[1], ports[2], ports[3], ports[4], ports[5], ports[6]);
         string[] clients =
         [
@@ -34,7 +33,7 @@ internal static class Deployed
         [
             "--cluster.key", Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)), "--cluster.join", $"127.0.0.1:{ports[7]},127.0.0.1:{ports[8]}",
         ];
-        ManagedProcess[] nodes = hasRelay
+        BackgroundProcess[] nodes = hasRelay
             ?
             [
                 Target.Server("server", context, proxy, ports[9], admin, [.. clients, .. cluster, "--cluster.bind-addr", $"127.0.0.1:{ports[7]}"]),
@@ -47,7 +46,7 @@ internal static class Deployed
         {
             Tls = tls,
             TcpPort = tcp,
-            Helpers = [NginxProcess.StartGrpcService(context.Workspace, grpc, context.Time)],
+            Helpers = [NginxProcess.StartGrpcService(context.Workspace, grpc)],
             Metrics = hasRelay
                 ? Target.Metrics(("server", admin), ("relay", relayAdmin), ("agent", agent))
                 : Target.Metrics(("server", admin), ("agent", agent)),
@@ -57,10 +56,10 @@ internal static class Deployed
     /// <summary>Every hop but the one to the service has TLS.</summary>
     public static RunningTarget StartNginx(string name, TargetContext context, int count)
     {
-        var ports = FreePort.Take((2 * count) + 1);
+        var ports = Ports.Free((2 * count) + 1);
         var services = new HopPorts(context.ServicePort, ports[^1], context.ServicePort);
         HopPorts[] hops = [.. ports[..^1].Chunk(2).Select(two => new HopPorts(two[0], two[0], two[1]))];
-        ManagedProcess[] processes =
+        BackgroundProcess[] processes =
         [
             .. hops.Select((own, i) => NginxProcess.StartHop($"hop {i + 1}", context, own, hops.ElementAtOrDefault(i + 1) ?? services, i == count - 1)),
         ];
@@ -68,7 +67,7 @@ internal static class Deployed
         {
             Tls = context.Workspace.Credentials,
             TcpPort = hops[0].Tcp,
-            Helpers = [NginxProcess.StartGrpcService(context.Workspace, services.Grpc, context.Time)],
+            Helpers = [NginxProcess.StartGrpcService(context.Workspace, services.Grpc)],
         };
     }
 }

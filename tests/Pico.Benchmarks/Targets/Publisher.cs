@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Targets;
 
@@ -25,9 +24,8 @@ internal static class Publisher
 
         progress($"publishing {project} to {Path.GetRelativePath(workspace.Root, output)}");
         var runtime = "linux-" + (RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "x64");
-        var (log, exitCode) = await Tool.RunAsync(Path.Combine(workspace.Root, "release", "program"), [$"src/{project}", runtime, output], cancellation);
-        if (exitCode != 0)
-            throw new BenchmarkException($"Publishing {project} failed:\n{log}");
+        var script = Path.Combine(workspace.Root, "release", "program");
+        (await Tool.Bash.RunAsync([script, $"src/{project}", runtime, output], cancellation)).Succeeded();
         // A build that found nothing to do keeps the old time.
         File.SetLastWriteTimeUtc(published, TimeProvider.System.GetUtcNow().UtcDateTime);
         return published;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using Pico.Benchmarks.Load;
-using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Targets;
 
@@ -14,12 +13,12 @@ internal sealed class RunningTarget : IAsyncDisposable
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(4); // short, since the scenario `cold` measures the wait
 
-    private readonly List<ManagedProcess> _processes;
+    private readonly List<BackgroundProcess> _processes;
 
     /// <param name="name">As given to <c>--targets</c>.</param>
     /// <param name="port">Where it takes requests, on loopback.</param>
     /// <param name="processes">What it consists of, without the service; stopped in this order.</param>
-    public RunningTarget(string name, int port, IReadOnlyList<ManagedProcess> processes)
+    public RunningTarget(string name, int port, IReadOnlyList<BackgroundProcess> processes)
     {
         Name = name;
         Port = port;
@@ -29,10 +28,10 @@ internal sealed class RunningTarget : IAsyncDisposable
     public string Name { get; }
 
     /// <summary>What it consists of, without the service.</summary>
-    public IReadOnlyList<ManagedProcess> Processes => _processes;
+    public IReadOnlyList<BackgroundProcess> Processes => _processes;
 
     /// <summary>What it needs beside it, and what does not count.</summary>
-    public IReadOnlyList<ManagedProcess> Helpers { get; init; } = [];
+    public IReadOnlyList<BackgroundProcess> Helpers { get; init; } = [];
 
     /// <summary>Where its .NET processes tell the bytes that they have allocated, as <c>dotnet.gc.heap.total_allocated</c> in Prometheus text; by process.</summary>
     public IReadOnlyDictionary<string, Uri> Metrics { get; init; } = new Dictionary<string, Uri>();
@@ -48,7 +47,7 @@ internal sealed class RunningTarget : IAsyncDisposable
 
     /// <summary>An agent that <see cref="WaitUntilReadyAsync"/> starts once its server is ready; null if all processes run already.</summary>
     /// <remarks>After a refused connection, an agent can keep 0.6 MB more, probably the runtime's table of method names for a stack trace.</remarks>
-    public (int AdminPort, Func<ManagedProcess> Start)? PendingAgent { private get; set; }
+    public (int AdminPort, Func<BackgroundProcess> Start)? PendingAgent { private get; set; }
 
     /// <summary>Waits until a loopback port answers a request for <paramref name="path"/> with 200.</summary>
     public static Task UntilOkAsync(int port, string path, TimeProvider time, CancellationToken cancellation) =>

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Verbs;
 
 namespace Pico.Benchmarks.Targets;
@@ -46,33 +45,33 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
 
     private static RunningTarget StartNginx(TargetContext context)
     {
-        var port = FreePort.Take(1)[0];
-        return new RunningTarget("nginx", port, [NginxProcess.StartProxy("nginx", context.Workspace, port, context.ServicePort, context.Time)]);
+        var port = Ports.Free();
+        return new RunningTarget("nginx", port, [NginxProcess.StartProxy("nginx", context.Workspace, port, context.ServicePort)]);
     }
 
     private static RunningTarget StartNginxTwice(TargetContext context)
     {
-        var ports = FreePort.Take(2);
+        var ports = Ports.Free(2);
         var (front, back) = (ports[0], ports[1]);
         return new RunningTarget(
             "nginx-twice", front,
             [
-                NginxProcess.StartProxy("front", context.Workspace, front, back, context.Time),
-                NginxProcess.StartProxy("back", context.Workspace, back, context.ServicePort, context.Time),
+                NginxProcess.StartProxy("front", context.Workspace, front, back),
+                NginxProcess.StartProxy("back", context.Workspace, back, context.ServicePort),
             ]);
     }
 
     private static RunningTarget StartYarp(TargetContext context)
     {
-        var port = FreePort.Take(1)[0];
-        var process = new ManagedProcess(
-            "yarp", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"), [ForwarderVerb.Name, Text(port), Text(context.ServicePort)], context.Time);
+        var port = Ports.Free();
+        var process = BackgroundProcess.StartDaemon(
+            "yarp", [Workspace.ThisProgram, ForwarderVerb.Name, Text(port), Text(context.ServicePort)]);
         return new RunningTarget("yarp", port, [process]) { Metrics = new Dictionary<string, Uri> { ["yarp"] = Address(port, ForwarderVerb.MetricsPath) } };
     }
 
     private static RunningTarget StartPico(string name, TargetContext context)
     {
-        var ports = FreePort.Take(4);
+        var ports = Ports.Free(4);
         var (proxy, upstream, admin, agentPort) = (ports[0], ports[1], ports[2], ports[3]);
         return new RunningTarget(name, proxy, [Server("server", context, proxy, upstream, admin)])
         {
@@ -83,13 +82,13 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
 
     private static RunningTarget StartObserved(TargetContext context)
     {
-        var ports = FreePort.Take(5);
+        var ports = Ports.Free(5);
         var (proxy, upstream, admin, agentPort, receiver) = (ports[0], ports[1], ports[2], ports[3], ports[4]);
         var server = Server(
             "server", context, new Dictionary<string, string> { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = $"http://127.0.0.1:{receiver}", ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf" },
             proxy, upstream, admin, "--proxy.access-log.enabled", "--proxy.access-log.output", Path.Combine(context.Workspace.Temporary, "access.log"));
-        var watcher = new ManagedProcess(
-            "watcher", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"), [WatcherVerb.Name, Text(receiver), Text(admin)], context.Time);
+        var watcher = BackgroundProcess.StartDaemon(
+            "watcher", [Workspace.ThisProgram, WatcherVerb.Name, Text(receiver), Text(admin)]);
         return new RunningTarget("pico-observed", proxy, [server, Agent("agent", context, upstream, agentPort)])
         {
             Helpers = [watcher],
@@ -99,7 +98,7 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
 
     private static RunningTarget StartTwoNodes(TargetContext context)
     {
-        var ports = FreePort.Take(9);
+        var ports = Ports.Free(9);
         var (proxy, admin, upstream) = (ports[0], ports[1], ports[4]);
         string[] cluster =
         [
@@ -115,37 +114,37 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
     }
 
     /// <summary>Starts a server with its defaults, on these ports.</summary>
-    public static ManagedProcess Server(string name, TargetContext context, int proxy, int upstream, int admin, params string[] more) =>
+    public static BackgroundProcess Server(string name, TargetContext context, int proxy, int upstream, int admin, params string[] more) =>
         Server(name, context, environment: null, proxy, upstream, admin, more);
 
     /// <summary>Starts a server with more variables in its environment.</summary>
-    public static ManagedProcess Server(
+    public static BackgroundProcess Server(
         string name, TargetContext context, IReadOnlyDictionary<string, string>? environment, int proxy, int upstream, int admin, params string[] more) =>
-        ManagedProcess.Start(name, context.Line?.Cloud,
+        BackgroundProcess.StartDaemon(name,
         [
-            context.Pico!.Server, "server",
+            .. context.Line?.Cloud.Launcher ?? [], context.Pico!.Server, "server",
             "--proxy.bind-addr", $"127.0.0.1:{proxy}",
             "--upstream.bind-addr", $"{context.CloudHost}:{upstream}",
             "--admin.bind-addr", $"127.0.0.1:{admin}",
             .. context.SecuresTunnels ? context.Workspace.Credentials.ServerArguments : [],
             .. more,
-        ], context.Time, environment);
+        ], environment);
 
     /// <summary>Starts an agent that serves the service as <paramref name="endpoint"/> through a server's upstream port, and has <paramref name="port"/> of its own.</summary>
-    public static ManagedProcess Agent(
+    public static BackgroundProcess Agent(
         string name, TargetContext context, int upstream, int port, string endpoint = RunningTarget.EndpointId, string scheme = "") =>
         AgentOf($"{endpoint}/{scheme}127.0.0.1:{context.ServicePort}", name, context, upstream, port);
 
     /// <summary>Starts an agent with <paramref name="endpoints"/>, written as for <c>--endpoints</c>.</summary>
-    public static ManagedProcess AgentOf(string endpoints, string name, TargetContext context, int upstream, int port) => new(
-        name, context.Pico!.Agent,
+    public static BackgroundProcess AgentOf(string endpoints, string name, TargetContext context, int upstream, int port) => BackgroundProcess.StartDaemon(
+        name,
         [
-            "agent",
+            context.Pico!.Agent, "agent",
             "--endpoints", endpoints,
             "--server", $"{(context.SecuresTunnels ? "wss" : "ws")}://127.0.0.1:{upstream}",
             "--bind-addr", $"127.0.0.1:{port}",
             .. context.SecuresTunnels ? context.Workspace.Credentials.AgentArguments : [],
-        ], context.Time);
+        ]);
 
     /// <summary>The metrics pages of processes with these ports.</summary>
     public static Dictionary<string, Uri> Metrics(params IEnumerable<(string Process, int Port)> ports) =>

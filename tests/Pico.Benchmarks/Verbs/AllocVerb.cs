@@ -36,9 +36,9 @@ internal static class AllocVerb
         using var allocated = new AllocatedBytes();
         var names = parsed.GetValue(Targets) is { Length: > 0 } given ? given : Countable;
         var targets = Target.All.Where(target => names.Contains(target.Name)).ToArray();
-        var servicePort = FreePort.Take(1)[0];
+        var servicePort = Ports.Free();
         var context = await CommonOptions.PrepareAsync(parsed, workspace, servicePort, targets, time, cancellation);
-        await using var service = NginxProcess.StartService(workspace, servicePort, time);
+        await using var service = NginxProcess.StartService(workspace, servicePort);
 
         var table = new Table().Border(TableBorder.Simple).AddColumns("target", "process", "scenario", "requests", "bytes allocated / request");
         var small = 0.0;

@@ -54,7 +54,7 @@ internal static class DistanceVerb
         using var workspace = new Workspace();
         var (server, agent) = (parsed.GetValue(CommonOptions.PicoServer), parsed.GetValue(CommonOptions.PicoAgent));
         var programs = await Publisher.PublishAsync(workspace, server, agent, Console.WriteLine, cancellationToken);
-        var setup = new PicoSetup(programs, workspace.Temporary, workspace.Credentials)
+        var setup = new PicoSetup(programs, workspace.Credentials)
         {
             WithoutBbr = parsed.GetValue(WithoutBbr),
             BehindHAProxy = parsed.GetValue(HAProxy),

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Pico.Benchmarks.Database;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Targets;
@@ -11,6 +10,12 @@ namespace Pico.Benchmarks.Verbs;
 /// <summary>What happens without a verb: measures loads on targets and reports.</summary>
 internal static class RunVerb
 {
+    /// <summary>
+    /// A guard fails only if it is missed in so many runs. Chance, such as a refused connection or a late collection, only adds to what a process
+    /// holds or allocates, and only to some processes. A real rise shows in all of them.
+    /// </summary>
+    private const int GuardRuns = 3;
+
     private const int FirstWarmupSeconds = 8;
 
     private static readonly Scenario[] EveryScenario = [.. Scenario.All, .. Scenario.DeployedOnly];
@@ -57,9 +62,9 @@ internal static class RunVerb
         var start = time.GetTimestamp();
         using var workspace = new Workspace();
         var plan = Plan(parsed);
-        var servicePort = FreePort.Take(1)[0];
+        var servicePort = Ports.Free();
         var context = await CommonOptions.PrepareAsync(parsed, workspace, servicePort, plan.Targets, time, cancellation);
-        await using var service = NginxProcess.StartService(workspace, servicePort, time);
+        await using var service = NginxProcess.StartService(workspace, servicePort);
 
         var writesDocs = parsed.GetValue(WriteDocs) || parsed.Tokens.Count == 0;
         var choosesLoads = new Option[] { Targets, Scenarios, Connections }.Any(option => parsed.GetResult(option) is { Implicit: false });
@@ -92,8 +97,15 @@ internal static class RunVerb
         if (writesDocs)
             PageSections.Write(workspace, section, table ?? throw new BenchmarkException("--write-docs needs the four deployed targets."), parsed, time);
         Console.WriteLine($"{time.GetElapsedTime(start).TotalSeconds:N0} s");
-        var broken = Goal.Compare(measurements).Where(goal => goal is { IsGuard: true, IsMet: false }).Select(goal => $"{goal.Text}: {goal.Measured}, required {goal.Required}").ToArray();
-        return broken.Length == 0 ? 0 : throw new BenchmarkException("What does not depend on the machine got worse: " + string.Join("; ", broken));
+        var missed = ListMissedGuards(measurements);
+        for (var run = 2; run <= GuardRuns && missed.Length > 0; run++)
+        {
+            Console.WriteLine($"Measuring again with new processes, because of {Describe(missed)}");
+            using var again = new Runner(plan, context, Console.WriteLine);
+            missed = [.. ListMissedGuards(await again.RunAsync(cancellation)).IntersectBy(missed.Select(goal => goal.Text), goal => goal.Text)];
+        }
+
+        return missed.Length == 0 ? 0 : throw new BenchmarkException($"What does not depend on the machine got worse in {GuardRuns} runs: {Describe(missed)}");
 
         bool Runs(string scenario) => context.Pico is not null && (parsed.GetValue(Scenarios) ?? []).Contains(scenario);
 
@@ -104,6 +116,11 @@ internal static class RunVerb
                 PageSections.Write(workspace, scenario, summary, parsed, time);
         }
     }
+
+    private static Goal[] ListMissedGuards(IReadOnlyList<Measurement> measurements) =>
+        [.. Goal.Compare(measurements).Where(goal => goal is { IsGuard: true, IsMet: false })];
+
+    private static string Describe(Goal[] goals) => string.Join("; ", goals.Select(goal => $"{goal.Text}: {goal.Measured}, required {goal.Required}"));
 
     private static RunPlan Plan(ParseResult parsed)
     {

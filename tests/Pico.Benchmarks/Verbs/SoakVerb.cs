@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Soak;
 using Pico.Benchmarks.Targets;
@@ -26,7 +25,7 @@ internal static class SoakVerb
     {
         var time = TimeProvider.System;
         using var workspace = new Workspace();
-        var target = await CommonOptions.PrepareAsync(parsed, workspace, FreePort.Take(1)[0], Target.All, time, cancellation);
+        var target = await CommonOptions.PrepareAsync(parsed, workspace, Ports.Free(), Target.All, time, cancellation);
         await using var context = new SoakContext(target, cancellation);
         using var run = new SoakRun(context, parsed.GetValue(Quick) ? YearPlan.Quick : YearPlan.Whole);
 

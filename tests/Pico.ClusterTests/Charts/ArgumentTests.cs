@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.AgentCommands;
@@ -106,9 +104,8 @@ public sealed partial class ArgumentTests : IDisposable
 
     private static (string Certificate, string Key) MakeCertificate()
     {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var certificate = new CertificateRequest("CN=pico", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(200));
-        return (certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
+        using var certificate = new TestCertificate("pico") { NotAfter = TestCertificate.InDays(365) }.Sign();
+        return (certificate.ExportCertificatePem(), certificate.ExportKeyPem());
     }
 
     private void Put(string path, string text)

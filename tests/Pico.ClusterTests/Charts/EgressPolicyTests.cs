@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Charts;
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Charts;
 

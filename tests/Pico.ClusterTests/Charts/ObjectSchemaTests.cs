@@ -1,5 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
-
 namespace Pico.ClusterTests.Charts;
 
 /// <summary>Rendered objects against the published schemas of Kubernetes and of the operators (<c>kubernetes-models</c>).</summary>

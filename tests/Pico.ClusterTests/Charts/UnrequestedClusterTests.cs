@@ -1,5 +1,4 @@
 using Pico.ClusterTests.Scenarios;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Charts;
 

@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Docs;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Docs;
 

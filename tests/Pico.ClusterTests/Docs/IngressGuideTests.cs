@@ -5,7 +5,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Pico.ClusterTests.Fixtures;
 using Pico.IntegrationTests.Docs;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Docs;
 

@@ -1,4 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
 using Testcontainers.K3s;
 
 namespace Pico.ClusterTests.Fixtures;

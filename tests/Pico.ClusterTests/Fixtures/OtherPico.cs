@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Load;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Fixtures;
 
@@ -87,11 +86,11 @@ internal sealed class OtherPico : IAsyncDisposable
     private async Task InstallAsync()
     {
         using var folder = new TempFolder();
-        var authority = await CertificateAuthority.MakeAsync(folder, "other-ca");
-        var certificate = await authority.IssueAsync(Host);
+        var authority = new TestAuthority("other-ca");
+        var certificate = authority.Issue(Host).WriteTo(folder);
         var keys = folder.Write("jwks.json", await Scene.Kubectl.RunAsync("get", "--raw", "/openid/v1/jwks"));
         await Scene.Kubectl.RunAsync("create", "configmap", "other-keys", $"--from-file=jwks.json={keys}", "--namespace", Scene.Name);
-        await Scene.Kubectl.RunAsync("create", "configmap", "other-ca", $"--from-file=ca.crt={authority.File}", "--namespace", Scene.Name);
+        await Scene.Kubectl.RunAsync("create", "configmap", "other-ca", $"--from-file=ca.crt={authority.WriteTo(folder)}", "--namespace", Scene.Name);
         await Scene.Kubectl.RunAsync("create", "secret", "tls", "other-tls", $"--cert={certificate.Certificate}", $"--key={certificate.Key}", "--namespace", Scene.Name);
         var values = folder.Write("values.json", JsonSerializer.Serialize(new
         {

@@ -1,5 +1,4 @@
 using Pico.ClusterTests.Charts;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Fixtures;
 

@@ -1,6 +1,5 @@
 using Pico.ClusterTests.Fixtures;
 using Pico.ClusterTests.Workload;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Load;
 
@@ -29,8 +28,8 @@ internal sealed class OidcIssuer(Kubectl kubectl) : IAsyncDisposable
     public async Task StartAsync()
     {
         using var folder = new TempFolder();
-        var authority = await CertificateAuthority.MakeAsync(folder, "authority");
-        var files = await authority.IssueAsync(Host);
+        var authority = new TestAuthority("authority");
+        var files = authority.Issue(Host).WriteTo(folder);
         var kubeConfig = $$"""
             current-context: here
             contexts: [{name: here, context: {cluster: here, user: here, namespace: {{Home}} } }]
@@ -39,7 +38,7 @@ internal sealed class OidcIssuer(Kubectl kubectl) : IAsyncDisposable
             """;
         await kubectl.TryAsync("create", "namespace", Home);
         await kubectl.RunAsync(
-            "create", "secret", "generic", "issuer", "--namespace", Home, $"--from-file=ca.crt={authority.File}",
+            "create", "secret", "generic", "issuer", "--namespace", Home, $"--from-file=ca.crt={authority.WriteTo(folder)}",
             $"--from-file=tls.crt={files.Certificate}", $"--from-file=tls.key={files.Key}",
             $"--from-file={folder.Write("keys.json", _key.Jwks)}", $"--from-file={folder.Write("kubeconfig", kubeConfig)}");
         await kubectl.ApplyAsync(Home, $$"""

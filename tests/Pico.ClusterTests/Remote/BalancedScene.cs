@@ -25,7 +25,8 @@ internal sealed partial class BalancedScene(PicoRelease pico) : IAsyncDisposable
     private readonly List<BackgroundProcess> _agents = [];
     private readonly int _port = Ports.Free();
     private Dictionary<string, string> _environment = [];
-    private BackgroundProcess? _balancer;
+    private HAProxy? _balancer;
+    private string _balancerFile = "";
     private TestNamespace? _tenant;
     private string _valueFiles = "";
 
@@ -43,8 +44,9 @@ internal sealed partial class BalancedScene(PicoRelease pico) : IAsyncDisposable
         await kubectl.ApplyAsync(Home, $"apiVersion: v1\nkind: Namespace\nmetadata: {{name: {Home}}}");
         await DeleteSecretsAsync();
 
-        var authority = await CertificateAuthority.MakeAsync(_folder, "ca");
-        var certificate = await authority.IssueAsync(PublicName);
+        var authority = new TestAuthority("ca");
+        authority.WriteTo(_folder);
+        var certificate = authority.Issue(PublicName).WriteTo(_folder);
         await ShellAsync($"cp {certificate.Certificate} tls.crt; cp {certificate.Key} tls.key; pico token key --out keys");
         await ShellAsync($"kubectl create secret generic agent-keys --namespace {Home} --from-file keys/pico.pub");
         await ShellAsync(PageCommand("kubectl create secret"));
@@ -57,7 +59,7 @@ internal sealed partial class BalancedScene(PicoRelease pico) : IAsyncDisposable
         _valueFiles = $"{production},{_folder.Write("balancer.yaml", balancer)}";
         var file = BalancerFile().Match(await File.ReadAllTextAsync(Path.Combine(Repository.Root, BalancerPage))).Groups[1].Value;
         file = NodeAddress().Replace(file, node => nodes[int.Parse(node.Groups[1].Value) % nodes.Length]);
-        _folder.Write("haproxy.cfg", file.Replace(":443", $"127.0.0.1:{_port}"));
+        _balancerFile = file.Replace(":443", $"127.0.0.1:{_port}");
         await Task.WhenAll(UpgradeAsync(), Client.StartAsync(), _customer.StartAsync());
         await RestartBalancerAsync();
     }
@@ -76,8 +78,7 @@ internal sealed partial class BalancedScene(PicoRelease pico) : IAsyncDisposable
     {
         if (_balancer is not null)
             await _balancer.DisposeAsync();
-        _balancer = BackgroundProcess.Start(Tool.HAProxy.Require(), ["-db", "-f", _folder.File("haproxy.cfg")]);
-        await _balancer.WaitUntilAsync("HAProxy listens", () => TcpProbe.Listens(_port));
+        _balancer = await HAProxy.StartAsync(_balancerFile);
     }
 
     /// <summary>Runs the page's <c>helm test</c>.</summary>
@@ -111,7 +112,7 @@ internal sealed partial class BalancedScene(PicoRelease pico) : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var process in _agents.Append(_balancer).OfType<BackgroundProcess>())
+        foreach (var process in _agents.Append<IAsyncDisposable?>(_balancer).OfType<IAsyncDisposable>())
             await process.DisposeAsync();
         await _customer.DisposeAsync();
         _folder.Dispose();

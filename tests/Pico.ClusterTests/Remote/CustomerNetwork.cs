@@ -1,5 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
-
 namespace Pico.ClusterTests.Remote;
 
 /// <summary>A customer's services. They listen on the loopback address of the tests' machine, which no pod can reach.</summary>

@@ -1,4 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
 using static Pico.ClusterTests.Remote.RemoteScene;
 
 namespace Pico.ClusterTests.Remote;
@@ -16,14 +15,14 @@ internal sealed class ForeignWebhook(AccountScene scene) : IAsyncDisposable
     {
         var place = scene.Jobs.Name;
         using var folder = new TempFolder();
-        var authority = await CertificateAuthority.MakeAsync(folder, "authority");
-        var files = await authority.IssueAsync($"webhook.{place}.svc");
+        var authority = new TestAuthority("authority");
+        var files = authority.Issue($"webhook.{place}.svc").WriteTo(folder);
         var (certificate, key) = (await File.ReadAllTextAsync(files.Certificate), await File.ReadAllTextAsync(files.Key));
         var script = $"CERTIFICATE='{certificate}' KEY='{key}' exec node /peers/webhook.js";
         await scene.StartPodAsync("webhook", annotations: "", account: "webhook", script);
         await scene.Kubectl.RunAsync("label", "pod/webhook", "app=webhook", "--namespace", place);
         await scene.Kubectl.RunAsync("expose", "pod/webhook", "--port=443", "--target-port=8443", "--namespace", place);
-        var bundle = Convert.ToBase64String(await File.ReadAllBytesAsync(authority.File));
+        var bundle = Convert.ToBase64String(await File.ReadAllBytesAsync(authority.WriteTo(folder)));
         await scene.Jobs.ApplyAsync(Configuration(Before, "/before", "IfNeeded", bundle));
         await scene.Jobs.ApplyAsync(Configuration(After, "/after", "Never", bundle));
 

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Scenarios;
 

@@ -54,8 +54,8 @@ public sealed class HelmUpgradeTests(PicoRelease pico)
         await using var scene = await pico.CreateNamespaceAsync();
         await using var release = new SmallRelease(scene);
         using var folder = new TempFolder();
-        var authority = await CertificateAuthority.MakeAsync(folder, "authority");
-        var files = await authority.IssueAsync($"pico-webhook.{scene.Name}.svc");
+        var authority = new TestAuthority("authority");
+        var files = authority.Issue($"pico-webhook.{scene.Name}.svc").WriteTo(folder);
         await scene.Kubectl.RunAsync("label", "namespace", scene.Name, $"pico.dev/release={release.ClusterName}");
         await scene.Kubectl.RunAsync("create", "secret", "tls", "mine", "--cert", files.Certificate, "--key", files.Key, "--namespace", scene.Name);
         (await UpgradeAsync("given")).Succeeded();
@@ -75,7 +75,7 @@ public sealed class HelmUpgradeTests(PicoRelease pico)
 
         Task<CommandResult> UpgradeAsync(string source, string option = "--wait") => release.UpgradeAsync(
             [$"injector.certificate.source={source}", "injector.certificate.existingSecret=mine", "injector.timeoutSeconds=20"],
-            option, "--set-file", $"injector.certificate.caBundle={authority.File}");
+            option, "--set-file", $"injector.certificate.caBundle={authority.WriteTo(folder)}");
 
         async Task<bool> GetsAgentAsync() => (await scene.Kubectl.TryAdmitAsync(scene.Name, "labels: {pico.dev/inject: 'true'}"))
             .Succeeded().Text.Contains($"pico-upstream.{scene.Name}.svc", StringComparison.Ordinal);

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 using Pico.ClusterTests.Load;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Scenarios;
 

@@ -61,7 +61,7 @@ public sealed class ResourceRulesTests(PicoRelease pico)
         ])).Succeeded();
     }
 
-    private Task<IntegrationTests.Fixtures.CommandResult> ApplyAsync(IEnumerable<string> specs) => pico.Kubectl.TryApplyAsync(
+    private Task<CommandResult> ApplyAsync(IEnumerable<string> specs) => pico.Kubectl.TryApplyAsync(
         Kubectl.DryRunNamespace,
         string.Join("\n---\n",
             specs.Select((spec, i) => $"apiVersion: pico.dev/v1alpha1\nkind: PicoEndpoint\nmetadata: {{name: a{i}}}\nspec: {{endpointId: a, {spec} }}")),

@@ -1,5 +1,4 @@
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Scenarios;
 
@@ -67,7 +66,7 @@ public sealed class SilentSidecarTests(PicoRelease pico)
     private static async Task SwitchOnTlsAsync(TestNamespace scene, SmallRelease release)
     {
         using var folder = new TempFolder();
-        var files = await (await CertificateAuthority.MakeAsync(folder, "authority")).IssueAsync("pico.example.com");
+        var files = new TestAuthority("authority").Issue("pico.example.com").WriteTo(folder);
         await scene.Kubectl.RunAsync("create", "secret", "tls", "tls", $"--cert={files.Certificate}", $"--key={files.Key}", "--namespace", scene.Name);
         string[] values = ["server.tls.upstreamSecret=tls", "server.tls.proxySecret=tls", "injector.agent.serverCa=configmap/pico-ca"];
         (await release.UpgradeAsync(values, "--wait")).Succeeded();

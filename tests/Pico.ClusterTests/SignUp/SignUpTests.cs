@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Microsoft.Playwright;
 using Pico.ClusterTests.Fixtures;
 using Pico.ClusterTests.Remote;
-using Pico.IntegrationTests.Fixtures;
 using static Pico.ClusterTests.SignUp.SignUpScene;
 
 namespace Pico.ClusterTests.SignUp;

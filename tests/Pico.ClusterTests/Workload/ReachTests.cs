@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
-using Pico.IntegrationTests.Fixtures;
 using static Pico.ClusterTests.Workload.ReachScene;
 using static Pico.ClusterTests.Workload.WorkloadScene;
 

@@ -18,7 +18,7 @@ public sealed class HttpsServer : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        var files = await Certificates.MakeAsync(_folder, $"*.{Browser.Domain}");
+        var files = TestCertificate.WriteSelfSigned(_folder, $"*.{Browser.Domain}");
         Certificate = files.Certificate;
         Server = await ServerProcess.StartAsync(
             ["--proxy.base-domain", Browser.Domain, "--proxy.tls.certificate-file", Certificate, "--proxy.tls.key-file", files.Key, .. Options]);

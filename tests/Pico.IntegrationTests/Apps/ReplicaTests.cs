@@ -11,7 +11,7 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
 {
     private const int Sessions = 100;
 
-    private readonly Stack<IAsyncDisposable> _started = new();
+    private readonly DisposableStack _started = new();
     private readonly List<AgentProcess> _agents = [];
 
     // One story, since starting the cluster and the replicas costs more than any of its parts.
@@ -19,9 +19,9 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
     public async Task Sessions_WithTwoAndThreeReplicas_StayAtTheirsUntilItIsKilled()
     {
         // Open circuits hold a node for all of its grace period.
-        var cluster = Keep(await ClusterProcesses.StartAsync(gracePeriod: "4s"));
+        var cluster = _started.Add(await ClusterProcesses.StartAsync(gracePeriod: "4s"));
         var idle = TimeSpan.FromMinutes(5);
-        var front = Keep(await HAProxyService.StartAsync(cluster.Nodes, idle, idle, lines: "option redispatch 1"));
+        var front = _started.Add(await HAProxyService.StartAsync(cluster.Nodes, idle, idle, lines: "option redispatch 1"));
 
         await AddReplicaAsync(cluster);
         await AddReplicaAsync(cluster);
@@ -49,8 +49,7 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        while (_started.TryPop(out var started))
-            await started.DisposeAsync();
+        await _started.DisposeAsync();
     }
 
     private static Uri Url(HAProxyService front, string endpoint) => new($"http://{endpoint}.{Browser.Domain}:{front.Proxy.Port}/");
@@ -61,10 +60,10 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
 
     private async Task AddReplicaAsync(ClusterProcesses cluster)
     {
-        var chat = Keep(await NodeService.StartAsync("socketio_service.js", "socket.io"));
-        var mcp = Keep(await NodeService.StartAsync("mcp_service.js", "@modelcontextprotocol/sdk"));
-        var blazor = Keep(await BlazorApp.StartAsync($"{_agents.Count}"));
-        _agents.Add(Keep(await cluster.StartAgentAsync(
+        var chat = _started.Add(await NodeService.StartAsync("socketio_service.js", "socket.io"));
+        var mcp = _started.Add(await NodeService.StartAsync("mcp_service.js", "@modelcontextprotocol/sdk"));
+        var blazor = _started.Add(await BlazorApp.StartAsync($"{_agents.Count}"));
+        _agents.Add(_started.Add(await cluster.StartAgentAsync(
             $"replica-{_agents.Count}",
             $"chat/{chat.Port}?session=cookie,mcp/{mcp.Port}?host=localhost&session=header:mcp-session-id,blazor/{blazor.Port}?session=cookie,bare/{blazor.Port}")));
         await WaitUntilKnownAsync(cluster);
@@ -108,7 +107,7 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
         for (var replica = 0; replica < _agents.Count; replica++)
         {
             // Without a circuit yet. One counts as load, and with one on each of its tunnels a replica would get no new client.
-            var tab = Keep(await Tab.OpenAsync(browser, new(Url(front, "blazor"), "blank")));
+            var tab = _started.Add(await Tab.OpenAsync(browser, new(Url(front, "blazor"), "blank")));
             await Eventually.TrueAsync($"a new client gets replica {replica}", TimeSpan.FromSeconds(60), async _ =>
             {
                 await tab.Page.Context.ClearCookiesAsync();
@@ -135,12 +134,5 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
 
         foreach (var (tab, _) in tabs)
             Assert.NotEqual(0, await tab.Page.EvaluateAsync<int>("reconnects"));
-    }
-
-    private T Keep<T>(T started)
-        where T : IAsyncDisposable
-    {
-        _started.Push(started);
-        return started;
     }
 }

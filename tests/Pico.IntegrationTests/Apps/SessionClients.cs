@@ -3,7 +3,6 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json;
 using Pico.IntegrationTests.Cluster;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Apps;
 

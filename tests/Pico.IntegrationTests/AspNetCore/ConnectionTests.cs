@@ -158,7 +158,7 @@ public sealed class ConnectionTests(SharedServer shared)
     public async Task Response_WhileTheTunnelsConnectionBreaks_GoesOnAfterTheResume()
     {
         var server = await shared.StartedAsync();
-        await using var relay = new CuttingRelay(server.Upstream.Port);
+        await using var relay = new TcpRelay(server.Upstream.Port);
         Signal broken = new();
         await using var app = new TunneledApp(new($"ws://127.0.0.1:{relay.Port}"));
         await app.StartAsync(web => web.Run(async context =>

@@ -96,7 +96,7 @@ public sealed class OptionsTests(SharedServer shared)
     {
         using var folder = new TempFolder();
         using var issuer = new TokenIssuer("key");
-        var tls = await Certificates.MakeAsync(folder, "localhost");
+        var tls = TestCertificate.WriteSelfSigned(folder, "localhost");
         await using var proxy = await TinyProxyService.StartAsync();
         await using var server = await StartServerAsync(folder, issuer, "--upstream.tls.certificate-file", tls.Certificate, "--upstream.tls.key-file", tls.Key);
         await using var app = new TunneledApp(server.Upstream);
@@ -120,7 +120,7 @@ public sealed class OptionsTests(SharedServer shared)
     {
         using var folder = new TempFolder();
         using var issuer = new TokenIssuer("key");
-        var tls = await Certificates.MakeAsync(folder, "localhost");
+        var tls = TestCertificate.WriteSelfSigned(folder, "localhost");
         await using var server = await StartServerAsync(folder, issuer, "--upstream.tls.certificate-file", tls.Certificate, "--upstream.tls.key-file", tls.Key);
 
         await AssertAdviceAsync("set Pico:CaFile", _ => { });

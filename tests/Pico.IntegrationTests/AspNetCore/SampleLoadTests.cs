@@ -20,8 +20,6 @@ public sealed class SampleLoadTests(ITestOutputHelper output)
         var replicas = await Task.WhenAll(SampleProcess.StartAsync(cluster.Nodes), SampleProcess.StartAsync(cluster.Nodes));
         try
         {
-            foreach (var node in cluster.Nodes)
-                await node.Process.WaitUntilAsync("it knows the endpoint", token => Readiness.IsOkAsync(new(node.Admin, "/status/endpoints/orders"), token));
             using var balancer = new Balancer(cluster.Nodes);
             await using var load = SteadyLoad.Start(RequestsPerSecond, balancer.PostAsync, maxOpen: RequestsPerSecond);
 

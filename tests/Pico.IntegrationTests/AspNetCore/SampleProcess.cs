@@ -19,7 +19,7 @@ internal sealed class SampleProcess : IAsyncDisposable
     /// <summary>The sample's own port.</summary>
     public Uri Port { get; }
 
-    /// <summary>Starts the sample as it was built, or as the <paramref name="native"/> program, and waits until it is registered.</summary>
+    /// <summary>Starts the sample as it was built, or as the <paramref name="native"/> program, and waits until the servers know it.</summary>
     public static async Task<SampleProcess> StartAsync(IEnumerable<ServerProcess> servers, string? native = null)
     {
         var configuration = typeof(SampleProcess).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
@@ -34,6 +34,7 @@ internal sealed class SampleProcess : IAsyncDisposable
         };
         var sample = new SampleProcess(BackgroundProcess.Start(program[0], [.. program[1..], .. options], environment), port);
         await sample.WaitUntilHealthyAsync();
+        await ServerProcess.WaitUntilKnownAsync(servers, "orders");
         return sample;
     }
 

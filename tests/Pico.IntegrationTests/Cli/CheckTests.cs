@@ -31,9 +31,9 @@ public sealed class CheckTests(SharedServer shared)
     public async Task Check_OfPortsWithTls_ObeysEachOfItsTlsOptions_AtBothPorts()
     {
         using var folder = new TempFolder();
-        var agents = await Certificates.MakeAsync(folder, "agents.example.com");
-        var clients = await Certificates.MakeAsync(folder, "pico.example.com");
-        var own = await Certificates.MakeAsync(folder, "checker");
+        var agents = TestCertificate.WriteSelfSigned(folder, "agents.example.com");
+        var clients = TestCertificate.WriteSelfSigned(folder, "pico.example.com");
+        var own = TestCertificate.WriteSelfSigned(folder, "checker");
         var authorities = folder.Write("ca.pem", await File.ReadAllTextAsync(agents.Certificate) + await File.ReadAllTextAsync(clients.Certificate));
         await using var server = await ServerProcess.StartAsync([.. Tls("upstream", agents), .. Tls("proxy", clients)]);
         // Neither certificate bears the name localhost.

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
 
@@ -13,9 +14,8 @@ public sealed class OutdatedTlsTests(SharedServer shared) : IDisposable
     [Fact(Timeout = 180_000)]
     public async Task Device_WithOnlyTls10_IsReachedWithTheAdvisedSettings()
     {
-        var (port, key, certificate) = (Ports.Free(), _folder.File("key"), _folder.File("certificate"));
-        string[] request = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=device", "-keyout", key, "-out", certificate];
-        (await Command.RunAsync(Tool.OpenSsl, request)).Succeeded();
+        using var rsa = RSA.Create(2048);
+        var (port, (certificate, key)) = (Ports.Free(), new TestCertificate("device") { IsAuthority = true, Key = rsa }.Sign().WriteTo(_folder));
         await using var device = BackgroundProcess.Start(
             Tool.OpenSsl.Require(),
             ["s_server", "-accept", $"127.0.0.1:{port}", "-www", "-cert", certificate, "-key", key, "-tls1", "-cipher", "DEFAULT:@SECLEVEL=0"]);

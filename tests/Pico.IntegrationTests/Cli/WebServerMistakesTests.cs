@@ -1,6 +1,5 @@
 using System.Net;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests.Server.Upstreams;
 
 namespace Pico.IntegrationTests.Cli;
 
@@ -56,7 +55,7 @@ public sealed class WebServerMistakesTests(SharedServer shared) : IDisposable
     [Fact(Timeout = 180_000)]
     public async Task Nginx_ThatRejectsOtherNames_IsReachedWithTheSettingThatTheLogNames()
     {
-        var files = await Certificates.MakeAsync(_folder, "app.example");
+        var files = TestCertificate.WriteSelfSigned(_folder, "app.example");
         var port = Ports.Free();
         // The first site at a port is its default.
         await using var nginx = await NginxService.StartAsync(
@@ -112,18 +111,11 @@ public sealed class WebServerMistakesTests(SharedServer shared) : IDisposable
     [InlineData("tcp")]
     public async Task Agent_WithoutASchemeAtTheTlsPortOfHAProxy_AdvisesWss(string mode)
     {
-        var files = await Certificates.MakeAsync(_folder, "pico.example");
+        var files = TestCertificate.WriteSelfSigned(_folder, "pico.example");
         var both = _folder.Write("both.pem", File.ReadAllText(files.Certificate) + File.ReadAllText(files.Key));
         var (server, port) = (await shared.StartedAsync(), Ports.Free());
-        var configuration = _folder.Write("haproxy.cfg", $"""
-            listen upstream
-              mode {mode}
-              bind 127.0.0.1:{port} ssl crt {both}
-              server pico {server.Upstream.Authority}
-
-            """);
-        await using var haproxy = BackgroundProcess.Start(Tool.HAProxy.Require(), ["-db", "-f", configuration]);
-        await haproxy.WaitUntilAsync("HAProxy listens", () => TcpProbe.Listens(port));
+        await using var haproxy = await HAProxy.StartAsync(
+            HAProxy.Listen("upstream", $"127.0.0.1:{port} ssl crt {both}", [server.Upstream.Authority], $"mode {mode}"));
 
         await using var agent = PicoProgram.Start("agent", "no-scheme/80", "--server", $"127.0.0.1:{port}");
 
@@ -133,7 +125,7 @@ public sealed class WebServerMistakesTests(SharedServer shared) : IDisposable
     [Fact]
     public async Task Agent_WhoseBalancerHasLostItsServer_DoesNotAdviseWss()
     {
-        using var balancer = new TestBalancer(IPEndPoint.Parse((await shared.StartedAsync()).Upstream.Authority));
+        using var balancer = new TcpRelay(IPEndPoint.Parse((await shared.StartedAsync()).Upstream.Authority));
         await using var agent = await AgentProcess.StartAsync(balancer.Url, "lost-server/80");
 
         balancer.Target = new(IPAddress.Loopback, Ports.Free());
@@ -154,7 +146,7 @@ public sealed class WebServerMistakesTests(SharedServer shared) : IDisposable
         var sites = new List<string>();
         foreach (var name in names)
         {
-            var files = await Certificates.MakeAsync(_folder, name);
+            var files = TestCertificate.WriteSelfSigned(_folder, name);
             sites.Add($"""
                 <VirtualHost *>
                   ServerName {name}

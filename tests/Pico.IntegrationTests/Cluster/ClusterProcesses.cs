@@ -61,14 +61,7 @@ internal sealed partial class ClusterProcesses : IAsyncDisposable
     }
 
     /// <summary>Waits until every node is ready and knows that all are.</summary>
-    public async Task WaitUntilWholeAsync()
-    {
-        foreach (var node in Nodes)
-        {
-            await node.WaitUntilReadyAsync();
-            await node.Process.WaitUntilAsync("it sees all nodes", async _ => (await StatesAsync(node)).Count(s => s == "ready") == Count);
-        }
-    }
+    public Task WaitUntilWholeAsync() => ServerProcess.WaitUntilJoinedAsync(Nodes);
 
     /// <summary>Stops a node in order, and starts it again when it has ended; until the cluster is whole.</summary>
     public async Task RestartAsync(ServerProcess node)
@@ -87,13 +80,14 @@ internal sealed partial class ClusterProcesses : IAsyncDisposable
         await WaitUntilWholeAsync();
     }
 
-    /// <summary>Starts an agent that serves <paramref name="endpoints"/> on two tunnels, and waits until all is registered on both.</summary>
+    /// <summary>Starts an agent that serves <paramref name="endpoints"/> on two tunnels, and waits until both have all and every node knows them.</summary>
     public async Task<AgentProcess> StartAgentAsync(string name, string endpoints, Surroundings? place = null)
     {
         var surroundings = (place ?? Surroundings.Here) with { Environment = _names.Environment };
         var agent = AgentProcess.Launch(Any.Upstream, endpoints, surroundings, "--name", name, "--grace-period", "20s");
         await agent.Process.WaitUntilAsync("it is ready", token => Readiness.IsOkAsync(new(agent.Admin, "/ready"), token));
         await WaitForTunnelsAsync(agent);
+        await ServerProcess.WaitUntilKnownAsync(Nodes, endpoints.Split(',').Select(endpoint => endpoint.Split('/')[0]));
         return agent;
     }
 
@@ -137,12 +131,5 @@ internal sealed partial class ClusterProcesses : IAsyncDisposable
                 .Where(t => !t.GetProperty("leaving").GetBoolean() && t.GetProperty("registered").GetInt32() == endpoints)
                 .Select(t => t.GetProperty("node").GetString()!),
         ];
-    }
-
-    /// <summary>What a node says of the state of each node that it knows.</summary>
-    public static async Task<string[]> StatesAsync(ServerProcess node)
-    {
-        using var status = JsonDocument.Parse(await Readiness.GetAsync(new(node.Admin, "/status")));
-        return [.. status.RootElement.GetProperty("nodes").EnumerateArray().Select(n => n.GetProperty("state").GetString()!)];
     }
 }

@@ -36,7 +36,7 @@ public sealed class FirstNodeTests
 
             foreach (var node in nodes)
             {
-                await node.Process.WaitUntilAsync("it sees both nodes", async _ => await ClusterProcesses.StatesAsync(node) is ["ready", "ready"]);
+                await node.Process.WaitUntilAsync("it sees both nodes", async _ => await node.ReadNodeStatesAsync() is ["ready", "ready"]);
                 foreach (var endpoint in new[] { "left", "right" })
                 {
                     await node.Process.WaitUntilAsync(
@@ -62,7 +62,7 @@ public sealed class FirstNodeTests
         await using var second = await ServerProcess.StartAsync("--cluster.bind-addr", gossip);
 
         await second.Process.WaitForLogAsync("the address is already in use");
-        Assert.Equal(["ready"], await ClusterProcesses.StatesAsync(second));
+        Assert.Equal(["ready"], await second.ReadNodeStatesAsync());
     }
 
     private static Task<WebService> ServeAsync(string name) =>

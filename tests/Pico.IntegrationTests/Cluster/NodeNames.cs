@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Cluster;
 

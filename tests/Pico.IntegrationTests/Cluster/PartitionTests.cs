@@ -67,7 +67,7 @@ public sealed partial class PartitionTests(ITestOutputHelper output)
     private static bool IsOwn(Probe probe) => (probe.Node == 2) == (probe.Endpoint == "solo");
 
     private static async Task<bool> IsWholeAsync(ClusterProcesses cluster) =>
-        (await Task.WhenAll(cluster.Nodes.Select(ClusterProcesses.StatesAsync))).All(states => states is ["ready", "ready", "ready"]);
+        (await Task.WhenAll(cluster.Nodes.Select(node => node.ReadNodeStatesAsync()))).All(states => states is ["ready", "ready", "ready"]);
 
     private static string Summary(IEnumerable<Probe> probes) => string.Join("; ", probes.GroupBy(p => p.Answer).OrderByDescending(g => g.Count())
         .Select(g => $"{g.Count()} × {g.Key}, at most {g.Max(p => p.Took).TotalSeconds:F1} s, the last begun {g.Max(p => p.Began).TotalSeconds:F0} s"));

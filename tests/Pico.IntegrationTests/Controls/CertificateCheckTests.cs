@@ -7,21 +7,17 @@ using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.Controls;
 
-/// <summary>What <c>check</c> says of certificates and CA files that are wrong, each made by openssl.</summary>
-public sealed class CertificateCheckTests : IAsyncLifetime
+/// <summary>What <c>check</c> says of certificates and CA files that are wrong.</summary>
+public sealed class CertificateCheckTests : IAsyncDisposable
 {
     private static readonly TimeSpan StartPatience = BackgroundProcess.StartPatience;
 
     private readonly TempFolder _folder = new();
     private readonly RawService _service = RawService.Answering("HTTP/1.1 204 No Content\r\n\r\n");
-    private CertificateAuthority _root = null!;
-    private CertificateFiles _own = null!;
+    private readonly TestAuthority _root = new("root");
+    private readonly CertificateFiles _own;
 
-    public async ValueTask InitializeAsync()
-    {
-        _root = await CertificateAuthority.MakeAsync(_folder, "root");
-        _own = await _root.IssueAsync("localhost");
-    }
+    public CertificateCheckTests() => _own = _root.Issue("localhost").WriteTo(_folder);
 
     public async ValueTask DisposeAsync()
     {
@@ -32,9 +28,9 @@ public sealed class CertificateCheckTests : IAsyncLifetime
     [Fact]
     public async Task ClientCertificate_ThatIsRefused_IsNamedAtBothEnds()
     {
-        await using var server = await StartServerAsync(_own, "--upstream.tls.client-ca-file", _root.File);
-        var forServers = await _root.IssueAsync("acme", "extendedKeyUsage=serverAuth");
-        var stranger = await (await CertificateAuthority.MakeAsync(_folder, "other")).IssueAsync("globex");
+        await using var server = await StartServerAsync(_own, "--upstream.tls.client-ca-file", _root.WriteTo(_folder));
+        var forServers = _root.Issue("acme", forClients: false).WriteTo(_folder);
+        var stranger = new TestAuthority("other").Issue("globex").WriteTo(_folder);
 
         foreach (var (shown, reason) in new (CertificateFiles?, string)[]
         {
@@ -44,7 +40,7 @@ public sealed class CertificateCheckTests : IAsyncLifetime
         })
         {
             string[] flags = shown is null ? [] : ["--server-tls.certificate-file", shown.Certificate, "--server-tls.key-file", shown.Key];
-            AssertFails(await CheckAsync(server.Upstream.Port, _root.File, flags), reason, "Get a valid client certificate");
+            AssertFails(await CheckAsync(server.Upstream.Port, _root.WriteTo(_folder), flags), reason, "Get a valid client certificate");
             await server.Process.WaitForLogAsync(reason);
         }
     }
@@ -53,10 +49,10 @@ public sealed class CertificateCheckTests : IAsyncLifetime
     public async Task ClientCertificate_ThatAPortRefusesWithoutAWord_IsNamedByItsFlaw()
     {
         await using var server = await StartServerAsync(
-            _own, "--proxy.tls.certificate-file", _own.Certificate, "--proxy.tls.key-file", _own.Key, "--proxy.tls.client-ca-file", _root.File);
-        var shown = await _root.IssueAsync("acme", "extendedKeyUsage=serverAuth");
+            _own, "--proxy.tls.certificate-file", _own.Certificate, "--proxy.tls.key-file", _own.Key, "--proxy.tls.client-ca-file", _root.WriteTo(_folder));
+        var shown = _root.Issue("acme", forClients: false).WriteTo(_folder);
 
-        var text = await CheckAsync(server.Proxy.Port, _root.File, "--server-tls.certificate-file", shown.Certificate, "--server-tls.key-file", shown.Key);
+        var text = await CheckAsync(server.Proxy.Port, _root.WriteTo(_folder), "--server-tls.certificate-file", shown.Certificate, "--server-tls.key-file", shown.Key);
 
         AssertFails(text, "acme.pem lacks the clientAuth extended key usage", "Get a valid client certificate");
     }
@@ -65,9 +61,9 @@ public sealed class CertificateCheckTests : IAsyncLifetime
     public async Task CaFileOrName_ThatIsWrong_IsNotBlamedOnTheFirewall()
     {
         await using var server = await StartServerAsync(_own);
-        var other = await File.ReadAllTextAsync((await CertificateAuthority.MakeAsync(_folder, "other")).File, TestContext.Current.CancellationToken);
-        var trusted = (await Command.RunAsync(Tool.OpenSsl, "x509", "-in", _root.File, "-addtrust", "serverAuth")).Succeeded().Text;
-        var pkcs7 = (await Command.RunAsync(Tool.OpenSsl, "crl2pkcs7", "-nocrl", "-certfile", _root.File)).Succeeded().Text;
+        var other = await File.ReadAllTextAsync(new TestAuthority("other").WriteTo(_folder), TestContext.Current.CancellationToken);
+        var trusted = (await Command.RunAsync(Tool.OpenSsl, "x509", "-in", _root.WriteTo(_folder), "-addtrust", "serverAuth")).Succeeded().Text;
+        var pkcs7 = (await Command.RunAsync(Tool.OpenSsl, "crl2pkcs7", "-nocrl", "-certfile", _root.WriteTo(_folder))).Succeeded().Text;
 
         foreach (var (content, finding) in new[]
         {
@@ -82,7 +78,7 @@ public sealed class CertificateCheckTests : IAsyncLifetime
         }
 
         AssertFails(
-            await CheckAsync(server.Upstream.Port, _root.File, "--server-tls.server-name", "wrong.test"),
+            await CheckAsync(server.Upstream.Port, _root.WriteTo(_folder), "--server-tls.server-name", "wrong.test"),
             "does not match wrong.test", "The certificate is for localhost.");
     }
 
@@ -91,11 +87,11 @@ public sealed class CertificateCheckTests : IAsyncLifetime
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        var issuing = await CertificateAuthority.MakeAsync(_folder, "issuing", _root);
+        var issuing = new TestAuthority("issuing", _root);
         await using var server = await StartServerAsync(
-            await issuing.IssueAsync("lone.test", $"authorityInfoAccess=caIssuers;URI:http://{silent.LocalEndpoint}/issuing.cer"));
+            issuing.Issue("lone.test", issuerAddress: $"http://{silent.LocalEndpoint}/issuing.cer").WriteTo(_folder));
 
-        var text = await CheckAsync(server.Upstream.Port, _root.File, "--server-connect-timeout", "12s");
+        var text = await CheckAsync(server.Upstream.Port, _root.WriteTo(_folder), "--server-connect-timeout", "12s");
 
         AssertFails(text, "chain is incomplete: it did not send the certificate of \"CN=issuing\"", "configure the full chain");
         await server.Process.WaitForLogAsync("the chain is incomplete");
@@ -112,14 +108,14 @@ public sealed class CertificateCheckTests : IAsyncLifetime
             Tool.OpenSsl.Require(),
             [
                 "s_server", "-accept", $"127.0.0.1:{port}", "-www", version, "-cert", _own.Certificate, "-key", _own.Key,
-                "-CAfile", _root.File, "-Verify", "2", "-verify_return_error",
+                "-CAfile", _root.WriteTo(_folder), "-Verify", "2", "-verify_return_error",
             ]);
         await service.WaitUntilAsync("openssl listens", () => TcpProbe.Listens(port));
-        var stranger = await (await CertificateAuthority.MakeAsync(_folder, "other")).IssueAsync("stranger");
-        var address = $"https://127.0.0.1:{port}?ca={_root.File}{health}{(health.Length > 0 ? "&health-timeout=1m" : "")}";
+        var stranger = new TestAuthority("other").Issue("stranger").WriteTo(_folder);
+        var address = $"https://127.0.0.1:{port}?ca={_root.WriteTo(_folder)}{health}{(health.Length > 0 ? "&health-timeout=1m" : "")}";
 
         var text = await CheckAsync(
-            Ports.Free(), _root.File, "--endpoints", $"good/{address}{Shown(_own)},stranger/{address}{Shown(stranger)},none/{address}");
+            Ports.Free(), _root.WriteTo(_folder), "--endpoints", $"good/{address}{Shown(_own)},stranger/{address}{Shown(stranger)},none/{address}");
 
         Assert.Matches("ok +service +good: ", text);
         Assert.Matches(@"FAILED +service +stranger: .*rejected the client certificate \S+stranger.pem \(unknown CA\)\n +→ Set the endpoint's client-", text);
@@ -132,8 +128,8 @@ public sealed class CertificateCheckTests : IAsyncLifetime
     [SupportedOSPlatform("linux")]
     public async Task ClientKey_ThatTheAgentMayNotRead_ComesFromTheCopyOfItsUnit()
     {
-        await using var service = await NginxService.StartAsync($"ssl_verify_client on; ssl_client_certificate {_root.File}; return 204;", tls: _own);
-        var shown = await _root.IssueAsync("agent");
+        await using var service = await NginxService.StartAsync($"ssl_verify_client on; ssl_client_certificate {_root.WriteTo(_folder)}; return 204;", tls: _own);
+        var shown = _root.Issue("agent").WriteTo(_folder);
         foreach (var file in (string[])[shown.Certificate, shown.Key])
             File.Copy(file, _folder.File($"tls-{CustomerSecret.Hash(file)[..16]}"));
         File.SetUnixFileMode(shown.Key, UnixFileMode.None);
@@ -141,7 +137,7 @@ public sealed class CertificateCheckTests : IAsyncLifetime
         [
             .. Environment.IsPrivilegedProcess ? ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] : Array.Empty<string>(),
             .. PicoProgram.Pico, "agent", "--server", $"ws://127.0.0.1:{Ports.Free()}",
-            $"erp/https://127.0.0.1:{service.Port}?ca={_root.File}&health=/&health-timeout=1m&client-certificate={shown.Certificate}&client-key={shown.Key}",
+            $"erp/https://127.0.0.1:{service.Port}?ca={_root.WriteTo(_folder)}&health=/&health-timeout=1m&client-certificate={shown.Certificate}&client-key={shown.Key}",
         ];
 
         await using var without = BackgroundProcess.Start("env", command);

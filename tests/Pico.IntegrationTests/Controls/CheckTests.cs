@@ -75,8 +75,8 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
     public async Task Check_BehindTlsInspection_NamesTheIssuer()
     {
         using var folder = new TempFolder();
-        var authority = await CertificateAuthority.MakeAsync(folder, "corp-firewall");
-        await using var firewall = await NginxService.StartAsync(vendor.PassOn, tls: await authority.IssueAsync("localhost"));
+        var authority = new TestAuthority("corp-firewall");
+        await using var firewall = await NginxService.StartAsync(vendor.PassOn, tls: authority.Issue("localhost").WriteTo(folder));
 
         AssertFails(
             await CheckAsync("--server", $"wss://127.0.0.1:{firewall.Port}"), "TLS", "",
@@ -183,15 +183,15 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
 
         public async ValueTask InitializeAsync()
         {
-            var authority = await CertificateAuthority.MakeAsync(_folder, "vendor-authority");
-            Certificate = await authority.IssueAsync("localhost");
+            var authority = new TestAuthority("vendor-authority");
+            Certificate = authority.Issue("localhost").WriteTo(_folder);
             var customers = Customers.Record("acme", Secret, ["web"]) + Customers.Record("globex", SuspendedSecret, ["web"], isSuspended: true);
             Server = await ServerProcess.StartAsync(
                 "--upstream.auth.customers-file", _folder.Write("customers.yaml", customers),
                 "--upstream.tls.certificate-file", Certificate.Certificate, "--upstream.tls.key-file", Certificate.Key);
             _folder.Write("acme.yaml", $"""
                 server: {Server.Upstream}
-                server-tls.ca-file: {authority.File}
+                server-tls.ca-file: {authority.WriteTo(_folder)}
                 server-connect-timeout: 1m
                 service-connect-timeout: 1m
                 token: {Secret}

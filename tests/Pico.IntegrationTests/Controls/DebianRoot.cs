@@ -1,5 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
-
 namespace Pico.IntegrationTests.Controls;
 
 /// <summary>

@@ -61,7 +61,7 @@ public sealed class LargePacketTests
         string[] program = ["env", "OPENSSL_CONF=/dev/null", HeldOpenSsl.Agent];
         await using var vendor = await Site.CreateAsync();
         await using var customer = await Site.CreateAsync();
-        var tls = await Certificates.MakeAsync(vendor.Folder, "pico.test");
+        var tls = TestCertificate.WriteSelfSigned(vendor.Folder, "pico.test");
         string[] secure = ["--upstream.tls.certificate-file", tls.Certificate, "--upstream.tls.key-file", tls.Key];
         var address = await ConnectAsync(vendor, customer, dropsCustomers, secure);
         await StartWebAsync(customer);

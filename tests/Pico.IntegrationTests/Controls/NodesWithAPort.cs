@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Controls;
@@ -7,8 +6,7 @@ namespace Pico.IntegrationTests.Controls;
 /// <summary>Three nodes at 127.0.0.1, 127.0.0.2 and 127.0.0.3, each of which gives the endpoint <c>net</c> a port at its own address.</summary>
 internal sealed class NodesWithAPort : IAsyncDisposable
 {
-    /// <summary>Starts the nodes, the first one with the programs of <paramref name="first"/>.</summary>
-    public NodesWithAPort(Surroundings first)
+    private NodesWithAPort(Surroundings first)
     {
         var (proxy, upstream, admin, gossip) = (Ports.Free(), Ports.Free(), Ports.Free(), Ports.Free());
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
@@ -24,16 +22,12 @@ internal sealed class NodesWithAPort : IAsyncDisposable
     /// <summary>The nodes, by address.</summary>
     public ServerProcess[] Nodes { get; }
 
-    /// <summary>Waits until every node is ready and knows that all are.</summary>
-    public async Task WaitUntilWholeAsync()
+    /// <summary>Starts the nodes, the first one with the programs of <paramref name="first"/>, and waits until they have joined.</summary>
+    public static async Task<NodesWithAPort> StartAsync(Surroundings first)
     {
-        foreach (var node in Nodes)
-        {
-            await node.WaitUntilReadyAsync();
-            await node.Process.WaitUntilAsync(
-                "it sees all nodes", async _ => (await ClusterProcesses.StatesAsync(node)).Count(state => state == "ready") == Nodes.Length,
-                BackgroundProcess.StartPatience);
-        }
+        var cluster = new NodesWithAPort(first);
+        await ServerProcess.WaitUntilJoinedAsync(cluster.Nodes);
+        return cluster;
     }
 
     public async ValueTask DisposeAsync()

@@ -12,7 +12,7 @@ public sealed class ProxyClientTests
     public async Task CurlSshAndHttpClient_ReachTheirServices_ThroughOneEndpoint()
     {
         using var folder = new TempFolder();
-        var certificate = await Certificates.MakeAsync(folder, "localhost");
+        var certificate = TestCertificate.WriteSelfSigned(folder, "localhost");
         await using var wiki = await NginxService.StartAsync("return 200 wiki;", tls: certificate);
         await using var ssh = await SshService.StartAsync();
         var (port, url) = (Ports.Free(), $"https://localhost:{wiki.Port}/");

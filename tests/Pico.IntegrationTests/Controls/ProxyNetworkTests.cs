@@ -83,12 +83,12 @@ public sealed class ProxyNetworkTests
 
     private static async Task<BackgroundProcess> StartCustomerAsync(Site vendor, Site site, string name, string secret)
     {
-        var configuration = site.Folder.Write("nginx.conf", $$"""
+        var nginx = NginxService.Prepare(site.Folder.Path, $$"""
             daemon off; master_process off; pid nginx.pid; error_log stderr notice;
             events {}
             http { access_log off; server { listen 80; listen 8080; return 200 "{{name}} "; } }
             """);
-        await site.StartAsync("event method", Tool.Nginx.Require(), "-p", site.Folder.Path, "-c", configuration, "-e", "stderr");
+        await site.StartAsync("event method", nginx);
         return await site.StartAgentAsync($"""
             server: ws://{await vendor.ConnectAsync(site)}:8001
             token: {secret}

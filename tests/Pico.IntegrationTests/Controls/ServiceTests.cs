@@ -32,7 +32,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     public async ValueTask InitializeAsync()
     {
         var archive = Path.Combine(ReleaseFolder.Source, $"pico-agent-{ReleaseFolder.Version}-linux-{ReleaseFolder.Architecture}.tar.gz");
-        var certificate = await Certificates.MakeAsync(_folder, "localhost");
+        var certificate = TestCertificate.WriteSelfSigned(_folder, "localhost");
         _web = await NginxService.StartAsync("return 200 web;");
         _server = await ServerProcess.StartAsync(
             "--upstream.auth.customers-file", _folder.Write("customers.yaml", Customers.Record("acme", _secret, ["web"])),

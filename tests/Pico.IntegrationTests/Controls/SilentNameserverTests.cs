@@ -1,4 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.Controls;

@@ -22,6 +22,9 @@ internal sealed class Site : IAsyncDisposable
     /// <summary>Where its programs run.</summary>
     public TempFolder Folder { get; } = new();
 
+    /// <summary>Put this before a command to run it at this site.</summary>
+    public string[] Launcher => [Nsenter.Require(), .. Enter([])];
+
     /// <summary>Makes a site whose machine has <paramref name="addresses"/>, and the lines <paramref name="hosts"/> in its hosts file.</summary>
     public static async Task<Site> CreateAsync(string hosts = "", params string[] addresses)
     {

@@ -1,11 +1,8 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
-using Pico.Tests.Server.Upstreams;
 
 namespace Pico.IntegrationTests.Customers;
 
@@ -52,7 +49,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
 
     private readonly TempFolder _folder = new();
     private readonly TokenIssuer _issuer = new("vendor");
-    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly DisposableStack _parts = new();
     private readonly Dictionary<(int Node, string Id), int> _ports = [];
     private readonly Dictionary<Row, string> _secrets = Table.ToDictionary(row => row, _ => CustomerSecret.Create());
     private readonly Dictionary<Row, BackgroundProcess> _agents = [];
@@ -68,7 +65,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
     public async Task EachChange_EndsWhatItConcernsWithinTwoSeconds_AndNothingElse(bool isResumed)
     {
         await StartServicesAndNodesAsync();
-        using var balancer = new TestBalancer(new(IPAddress.Loopback, _nodes[0].Upstream.Port));
+        using var balancer = new TcpRelay(_nodes[0].Upstream.Port);
         foreach (var row in Table)
             _agents[row] = StartAgent(row, balancer.Url, EndpointsOf(row), row.Name);
         await OpenSessionsAsync();
@@ -94,8 +91,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
     {
         foreach (var (_, _, session) in _sessions)
             session.Dispose();
-        foreach (var part in _parts)
-            await part.DisposeAsync();
+        await _parts.DisposeAsync();
         _issuer.Dispose();
         _folder.Dispose();
     }
@@ -127,12 +123,12 @@ public sealed class EndOfAccessTests : IAsyncDisposable
 
     private async Task StartServicesAndNodesAsync()
     {
-        var echo = Keep(RawService.Echoing());
-        _services = (echo.Port, Keep(await WebService.StartAsync(OpenSession.MapService)).Port);
+        var echo = _parts.Add(RawService.Echoing());
+        _services = (echo.Port, _parts.Add(await WebService.StartAsync(OpenSession.MapService)).Port);
         string[] gossip = [$"127.0.0.1:{Ports.Free()}", $"127.0.0.1:{Ports.Free()}"];
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         var ids = Table.SelectMany(row => new[] { $"{row.Name}-db", $"{row.Name}-web" }).ToArray();
-        _nodes = [.. gossip.Select((address, node) => Keep(ServerProcess.Launch(ServerAddresses.Free([]), Surroundings.Here,
+        _nodes = [.. gossip.Select((address, node) => _parts.Add(ServerProcess.Launch(ServerAddresses.Free([]), Surroundings.Here,
         [
             "--node-id", $"node-{node}", "--cluster.bind-addr", address, "--cluster.join", string.Join(',', gossip), "--cluster.key", key,
             "--proxy.keep-alive-timeout", "1h", // a kept connection rests for as long as the other rows take to set up
@@ -141,11 +137,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
             "--upstream.auth.public-key-files", _folder.Write($"agents-{node}.pem", TokenIssuer.Pem(_issuer)),
             .. ids.SelectMany(id => new[] { "--proxy.ports", $"{id}=127.0.0.1:{_ports[(node, id)] = Ports.Free()}" }),
         ])))];
-        foreach (var node in _nodes)
-        {
-            await node.WaitUntilReadyAsync();
-            await node.Process.WaitUntilAsync("it sees both nodes", async _ => await ClusterProcesses.StatesAsync(node) is ["ready", "ready"]);
-        }
+        await ServerProcess.WaitUntilJoinedAsync(_nodes);
     }
 
     private async Task OpenSessionsAsync()
@@ -155,7 +147,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
             var (db, web) = ($"{row.Name}-db", $"{row.Name}-web");
             await UntilUpstreamsAsync(_nodes[node], db, "");
             await UntilUpstreamsAsync(_nodes[node], web, "");
-            var tcp = row.UsesProxyPort ? Keep(await ForwardProcess.StartAsync(_nodes[node].Proxy, db)).Port : _ports[(node, db)];
+            var tcp = row.UsesProxyPort ? _parts.Add(await ForwardProcess.StartAsync(_nodes[node].Proxy, db)).Port : _ports[(node, db)];
             _sessions.Add((row, node, await OpenSession.TcpAsync(tcp, row.IsProxy ? $"127.0.0.1:{_services.Echo}" : null)));
             foreach (var session in row.IsProxy ? [] : await OpenSession.HttpAsync(row.UsesProxyPort ? _nodes[node].Proxy.Port : _ports[(node, web)], web))
                 _sessions.Add((row, node, session));
@@ -214,7 +206,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
     private BackgroundProcess StartAgent(Row row, Uri server, string endpoints, string file)
     {
         var token = row.HasJwt ? _issuer.Mint(TimeSpan.FromHours(1), $"{row.Name}-db\",\"{row.Name}-web") : _secrets[row];
-        return Keep(PicoProgram.Start(
+        return _parts.Add(PicoProgram.Start(
             "agent", "--server", server.GetLeftPart(UriPartial.Authority), "--connections", "1", "--grace-period", $"{Grace.TotalSeconds}s",
             "--token-file", _folder.Write($"{file}.token", token), "--endpoints-file", _folder.Write(file, endpoints)));
     }
@@ -238,13 +230,6 @@ public sealed class EndOfAccessTests : IAsyncDisposable
         """;
 
     private void Replace(string name, string text) => File.Move(_folder.Write("new", text), _folder.File(name), overwrite: true);
-
-    private T Keep<T>(T part)
-        where T : IAsyncDisposable
-    {
-        _parts.Push(part);
-        return part;
-    }
 
     /// <summary>A customer, what changes in whose file, and which of its sessions that ends.</summary>
     private sealed record Row(string Name, Ends Ends)

@@ -15,7 +15,7 @@ public sealed class PrivacyTests
         await using var web = await WebService.StartAsync(app => app.MapGet("/", () => "ok"));
         await using var vendor = new Vendor();
         await vendor.StartAsync(2, ["acme-web", "acme-vault"], release);
-        var (tls, vaultPort) = (await Certificates.MakeAsync(vendor.Folder, "vault"), Ports.Free());
+        var (tls, vaultPort) = (TestCertificate.WriteSelfSigned(vendor.Folder, "vault"), Ports.Free());
         await using var vault = BackgroundProcess.Start(
             Tool.OpenSsl.Require(), ["s_server", "-www", "-accept", $"127.0.0.1:{vaultPort}", "-cert", tls.Certificate, "-key", tls.Key]);
         await vendor.InviteAsync("acme", $"web/127.0.0.1:{web.Port}", $"vault/tcp://127.0.0.1:{vaultPort}", "--public", "web,vault");

@@ -1,5 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
-
 namespace Pico.IntegrationTests.Customers;
 
 /// <summary>psql at a port of loopback.</summary>

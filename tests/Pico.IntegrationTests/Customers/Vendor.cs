@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
-using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Customers;
@@ -33,7 +32,7 @@ internal sealed class Vendor : IAsyncDisposable
     /// <summary>Starts <paramref name="count"/> nodes. With <paramref name="release"/>, one more is of that release, and knows no customers.</summary>
     public async Task StartAsync(int count, string[] endpoints, Surroundings? release = null, params string[] options)
     {
-        _tls = await Certificates.MakeAsync(Folder, "localhost");
+        _tls = TestCertificate.WriteSelfSigned(Folder, "localhost");
         var gossip = Enumerable.Range(0, count + (release is null ? 0 : 1)).Select(_ => $"127.0.0.1:{Ports.Free()}").ToArray();
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         string[] auth =
@@ -55,7 +54,7 @@ internal sealed class Vendor : IAsyncDisposable
             _nodes.Add(ServerProcess.Launch(ServerAddresses.Free(all), node < count ? Surroundings.Here : release!, all));
         }
 
-        await WaitUntilWholeAsync();
+        await ServerProcess.WaitUntilJoinedAsync(_nodes);
     }
 
     /// <summary>Kills all nodes, and then starts them again.</summary>
@@ -64,7 +63,7 @@ internal sealed class Vendor : IAsyncDisposable
         foreach (var node in _nodes)
             await node.Process.DisposeAsync();
         await Task.WhenAll(_nodes.Select(node => node.RestartAsync()));
-        await WaitUntilWholeAsync();
+        await ServerProcess.WaitUntilJoinedAsync(_nodes);
     }
 
     public int PortOf(int node, string endpoint) => _ports[(node, endpoint)];
@@ -145,12 +144,5 @@ internal sealed class Vendor : IAsyncDisposable
             if (_ports.Keys.Any(port => port.Node == node && port.Endpoint.Length > 0))
                 server.Process.Signal(HangUp);
         }
-    }
-
-    private async Task WaitUntilWholeAsync()
-    {
-        await Task.WhenAll(_nodes.Select(node => node.WaitUntilReadyAsync()));
-        await UntilAsync(
-            "it sees all nodes", async node => (await ClusterProcesses.StatesAsync(_nodes[node])).Count(state => state == "ready") == _nodes.Count);
     }
 }

@@ -1,8 +1,8 @@
-using Pico.Benchmarks.Lines;
 using Pico.IntegrationTests.Apps;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Trouble;
+using Pico.TestSupport.Lines;
 
 namespace Pico.IntegrationTests.Distance;
 
@@ -11,7 +11,7 @@ namespace Pico.IntegrationTests.Distance;
 /// <code>
 ///   clients ── three nodes ── HAProxy ═══ line ═══ NAT ── agent ── web, WebSocket, PostgreSQL, sshd
 /// </code>
-/// Only the agent runs in one of the line's namespaces. A second HAProxy joins the site's loopback to that of the tests, where the services listen.
+/// Only the agent runs in one of the line's namespaces. Further HAProxies join the site's loopback to that of the tests, where the services listen.
 /// </summary>
 internal sealed class LongLine : IAsyncDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class LongLine : IAsyncDisposable
     private const int NodeCount = 3;
 
     private readonly TempFolder _folder = new();
-    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly DisposableStack _parts = new();
     private readonly List<BackgroundProcess> _programs = [];
     private CertificateFiles _tls = null!;
     private (string Id, string Scheme, int Port)[] _endpoints = [];
@@ -45,89 +45,52 @@ internal sealed class LongLine : IAsyncDisposable
     /// <summary>What nodes and agents have said.</summary>
     public string Log => string.Join("\n\n", _programs.Select(program => program.Log));
 
-    /// <summary>Starts HAProxy as a TCP proxy that closes no idle connection.</summary>
-    public static BackgroundProcess StartHAProxy(TempFolder folder, string sections) => BackgroundProcess.Start("nice", Urgent(
-        Tool.HAProxy.Require(), "-db", "-f", folder.Write($"{Guid.NewGuid():N}.cfg", $"""
-            global
-              nbthread 1
-              maxconn 8000
-            defaults
-              mode tcp
-              timeout connect 1m
-              timeout client 1h
-              timeout server 1h
-            {sections}
-
-            """)));
+    /// <summary>Starts HAProxy with one <c>listen</c> section.</summary>
+    public static Task<HAProxy> StartHAProxyAsync(string section) => HAProxy.StartAsync($"{section}  timeout connect 1m", ["nice", .. Urgent()]);
 
     /// <summary>Starts everything, and waits until every node knows the agent's endpoints.</summary>
     public async Task StartAsync()
     {
         RequireLine();
-        _tls = await Certificates.MakeAsync(_folder, ServerName);
-        Line = Own(await Line.CreateAsync(new(RoundTripMilliseconds: 50, Megabits: 20), TimeProvider.System));
+        _tls = TestCertificate.WriteSelfSigned(_folder, ServerName);
+        Line = _parts.Add(await Line.CreateAsync(new(RoundTripMilliseconds: 50, Megabits: 20), TimeProvider.System));
         await StartNodesAsync();
-        Balancer = Own(new Balancer(Line, Nodes));
+        Balancer = _parts.Add(new Balancer(Line, Nodes));
         await Balancer.StartAsync();
 
-        Ssh = Own(await SshService.StartAsync());
+        Ssh = _parts.Add(await SshService.StartAsync());
         _endpoints =
         [
-            ("web", "http", Own(await WebService.StartAsync(Web.Map)).Port),
-            ("socket", "http", new Uri(Own(await TrafficServices.StartAsync()).Web).Port),
-            ("db", "tcp", Own(await PostgresService.StartAsync()).Port),
+            ("web", "http", _parts.Add(await WebService.StartAsync(Web.Map)).Port),
+            ("socket", "http", new Uri(_parts.Add(await TrafficServices.StartAsync()).Web).Port),
+            ("db", "tcp", _parts.Add(await PostgresService.StartAsync()).Port),
             ("ssh", "tcp", Ssh.Port),
         ];
-        Own(StartHAProxy(_folder, string.Join('\n', _endpoints.Select(endpoint => $"""
-            listen {endpoint.Id}
-              bind 127.0.0.1:{endpoint.Port} namespace {Line.Site.Name}
-              server service 127.0.0.1:{endpoint.Port}
-            """))));
-        foreach (var endpoint in _endpoints)
-            await Eventually.TrueAsync($"the site has {endpoint.Id}", BackgroundProcess.StartPatience, _ => SiteListensAsync(endpoint.Port));
+        foreach (var (id, _, port) in _endpoints)
+            _parts.Add(await StartHAProxyAsync(HAProxy.Listen(id, $"127.0.0.1:{port} namespace {Line.Site.Name}", [$"127.0.0.1:{port}"])));
         Agent = await StartAgentAsync();
     }
 
     /// <summary>Starts an agent at the site, and waits until both of its tunnels serve.</summary>
     public async Task<AgentProcess> StartAgentAsync()
     {
-        var agent = Own(AgentProcess.Launch(
+        var agent = _parts.Add(AgentProcess.Launch(
             Balancer.Address,
             string.Join(',', _endpoints.Select(endpoint => $"{endpoint.Id}/{endpoint.Scheme}://127.0.0.1:{endpoint.Port}")),
             Urgently(PicoProgram.NativeAgent is { } native ? [native] : PicoProgram.Pico) with { Namespace = Line.Site.Name },
             "--server-tls.ca-file", _tls.Certificate, "--server-tls.server-name", ServerName, "--token-file", _folder.File("token"), "--http-proxy", "none"));
         _programs.Add(agent.Process);
-        Own(StartHAProxy(_folder, $"""
-            listen agent
-              bind {agent.Admin.Authority}
-              server agent {agent.Admin.Authority} namespace {Line.Site.Name}
-            """));
+        _parts.Add(await StartHAProxyAsync(HAProxy.Listen("agent", agent.Admin.Authority, [$"{agent.Admin.Authority} namespace {Line.Site.Name}"])));
         await agent.Process.WaitUntilAsync("it is ready", token => Readiness.IsOkAsync(new(agent.Admin, "/ready"), token), BackgroundProcess.StartPatience);
         await ClusterProcesses.WaitForTunnelsAsync(agent);
-        foreach (var (node, endpoint) in Nodes.SelectMany(node => _endpoints.Select(endpoint => (node, endpoint.Id))))
-            await node.Process.WaitUntilAsync($"it knows {endpoint}", token => Readiness.IsOkAsync(new(node.Admin, $"/status/endpoints/{endpoint}"), token));
+        await ServerProcess.WaitUntilKnownAsync(Nodes, _endpoints.Select(endpoint => endpoint.Id));
         return agent;
     }
 
     public async ValueTask DisposeAsync()
     {
-        // A part that fails to end must not leave the others running.
-        List<Exception> failures = [];
-        foreach (var part in _parts)
-        {
-            try
-            {
-                await part.DisposeAsync();
-            }
-            catch (Exception e)
-            {
-                failures.Add(e);
-            }
-        }
-
+        await _parts.DisposeAsync();
         _folder.Dispose();
-        if (failures.Count > 0)
-            throw new AggregateException(failures);
     }
 
     private static void RequireLine()
@@ -143,9 +106,6 @@ internal sealed class LongLine : IAsyncDisposable
 
     private static Surroundings Urgently(IEnumerable<string> command) => new() { Programs = new(["nice", .. Urgent(command)], Agent: null) };
 
-    private async Task<bool> SiteListensAsync(int port) =>
-        (await Command.RunAsync(Tool.Ip, Line.Site.Exec("ss", "-Hltn", $"sport = {port}"))).Succeeded().Text != "";
-
     private async Task StartNodesAsync()
     {
         using var issuer = new TokenIssuer("vendor");
@@ -156,7 +116,7 @@ internal sealed class LongLine : IAsyncDisposable
 
         // The full size shows that the default is enough. A busy machine may need longer.
         string[] patience = IsFullSize ? [] : ["--proxy.connect-timeout", "2m"];
-        Nodes = [.. hosts.Select((host, i) => Own(ServerProcess.Launch(
+        Nodes = [.. hosts.Select((host, i) => _parts.Add(ServerProcess.Launch(
             ServerAddresses.Of(host, ports.Proxy.Port, ports.Upstream.Port, ports.Admin.Port),
             Urgently(PicoProgram.Pico),
             [
@@ -165,14 +125,6 @@ internal sealed class LongLine : IAsyncDisposable
                 "--proxy.ports", $"db={host}:{DatabasePort}", .. patience,
             ])))];
         _programs.AddRange(Nodes.Select(node => node.Process));
-        foreach (var node in Nodes)
-            await node.WaitUntilReadyAsync();
-    }
-
-    private T Own<T>(T part)
-        where T : IAsyncDisposable
-    {
-        _parts.Push(part);
-        return part;
+        await ServerProcess.WaitUntilJoinedAsync(Nodes);
     }
 }

@@ -79,7 +79,7 @@ internal sealed class DoorNetwork : IAsyncDisposable
         var hosts = "10.2.0.5 wiki.corp db.corp build.corp\n" + string.Join('\n', MongoAddresses.Select((address, i) => $"{address} m{i}.mongo.corp"));
         var site = await Site.CreateAsync(hosts, ["10.2.0.5", .. MongoAddresses]);
         _customers.Add(site);
-        var nginx = site.Folder.Write("nginx.conf", $$"""
+        var nginx = NginxService.Prepare(site.Folder.Path, $$"""
             daemon off; master_process off; pid nginx.pid; error_log stderr notice;
             events {}
             http {
@@ -91,7 +91,7 @@ internal sealed class DoorNetwork : IAsyncDisposable
               }
             }
             """);
-        await site.StartAsync("event method", Tool.Nginx.Require(), "-p", site.Folder.Path, "-c", nginx, "-e", "stderr");
+        await site.StartAsync("event method", nginx);
 
         var file = $"""
             server: ws://{await Vendor.ConnectAsync(site)}:{upstreamPort}
@@ -142,7 +142,7 @@ internal sealed class DoorNetwork : IAsyncDisposable
     {
         await AddProgramAsync("pico", $"exec {string.Join(' ', PicoProgram.Pico)} \"$@\"");
         (await RunAsync(Guide.Blocks("Create the client signing key", page: "security.md")[0])).Succeeded();
-        WikiTls = await Certificates.MakeAsync(Vendor.Folder, "wiki.corp");
+        WikiTls = TestCertificate.WriteSelfSigned(Vendor.Folder, "wiki.corp");
         foreach (var name in customers)
             _secrets[name] = CustomerSecret.Create();
         Vendor.Folder.Write("customers.yaml", string.Concat(_secrets.Select(secret => Controls.Customers.Record(secret.Key, secret.Value, ["net"]))));

@@ -23,7 +23,7 @@ public sealed class OpeningTheDoorTests
     public async Task Guide_AsPrinted_GivesTheProxyNoService_AndKeepsTheCustomersSecretAndAuthority()
     {
         await using var site = await Site.CreateAsync("127.0.0.1 agents.example.com pico-proxy.pico\n10.2.0.5 wiki.corp", "10.2.0.5");
-        var tls = await Certificates.MakeAsync(site.Folder, "agents.example.com");
+        var tls = TestCertificate.WriteSelfSigned(site.Folder, "agents.example.com");
         var invite = DocumentedCommand.Of("docs/remote-services.md").Last(command => command.Text.StartsWith("pico invite", StringComparison.Ordinal));
         await RunAsync(site, invite.Text.Replace(" --out", $" --ca-file {tls.Certificate} --out", StringComparison.Ordinal));
         var (invited, file) = (ReadRecord(site), await File.ReadAllTextAsync(site.Folder.File("acme.yaml"), TestContext.Current.CancellationToken));

@@ -1,5 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
-
 namespace Pico.IntegrationTests.Door;
 
 /// <summary>Real clients that have nothing but a proxy's URL or their one setting for it, through a node that relays.</summary>

@@ -25,7 +25,7 @@ public sealed class GivingUpTests(SharedServer shared, ITestOutputHelper output)
     {
         var programs = isAgentReleased ? await ReleasedPrograms.GetAsync(ReleasedPrograms.Fourth) : Surroundings.Here;
         using var folder = new TempFolder();
-        var certificate = await Certificates.MakeAsync(folder, "pico.example");
+        var certificate = TestCertificate.WriteSelfSigned(folder, "pico.example");
         var (noticed, posts) = (new ConcurrentDictionary<string, TaskCompletionSource<long>>(), new ConcurrentQueue<string>());
         await using var http1 = await WebService.StartAsync(Map);
         await using var http2 = await WebService.StartAsync(Map, HttpProtocols.Http2);

@@ -9,7 +9,6 @@ using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Peers;
 using Pico.IntegrationTests.Released;
-using Pico.Tests.Server.Upstreams;
 
 namespace Pico.IntegrationTests.Failures;
 
@@ -32,7 +31,7 @@ public sealed class GrpcLineTests
         await using var service = await StartServiceAsync();
         await using var cluster = isRelayed ? await ClusterProcesses.StartAsync() : null;
         await using var alone = isRelayed ? null : await ServerProcess.StartAsync();
-        using var line = new TestBalancer(IPEndPoint.Parse((alone ?? cluster!.Nodes[0]).Upstream.Authority));
+        using var line = new TcpRelay(IPEndPoint.Parse((alone ?? cluster!.Nodes[0]).Upstream.Authority));
         await using var agent = await AgentProcess.StartAsync(line.Url, $"rpc/h2c://127.0.0.1:{service.Port}", "--connections", "1");
         var server = alone ?? cluster!.Nodes[1];
         using var channel = Connect(server);
@@ -63,7 +62,7 @@ public sealed class GrpcLineTests
         await using var cluster = isRelayed ? await ClusterProcesses.StartAsync() : null;
         await using var alone = isRelayed ? null : await ServerProcess.StartAsync();
         var server = alone ?? cluster!.Nodes[1];
-        using var line = new TestBalancer(IPEndPoint.Parse((alone ?? cluster!.Nodes[0]).Upstream.Authority));
+        using var line = new TcpRelay(IPEndPoint.Parse((alone ?? cluster!.Nodes[0]).Upstream.Authority));
         await using var agent = await AgentProcess.StartAsync(line.Url, $"rpc/h2c://127.0.0.1:{service.Port}");
         using var channel = Connect(server);
         var client = new Interop.InteropClient(channel);
@@ -112,7 +111,7 @@ public sealed class GrpcLineTests
     {
         await using var service = await StartServiceAsync();
         await using var server = await ServerProcess.StartAsync("--proxy.connect-timeout", connectTimeout);
-        using var line = new TestBalancer(IPEndPoint.Parse(server.Upstream.Authority));
+        using var line = new TcpRelay(IPEndPoint.Parse(server.Upstream.Authority));
         await using var agent = await AgentProcess.StartAsync(line.Url, $"rpc/h2c://127.0.0.1:{service.Port}");
         using var channel = Connect(server);
         var client = new Interop.InteropClient(channel);
@@ -125,7 +124,7 @@ public sealed class GrpcLineTests
     public async Task Refusal_BesideASilentAgent_IsReportedWithoutWaitingForThatAgent()
     {
         await using var server = await ServerProcess.StartAsync("--proxy.connect-timeout", "0s");
-        using var line = new TestBalancer(IPEndPoint.Parse(server.Upstream.Authority));
+        using var line = new TcpRelay(IPEndPoint.Parse(server.Upstream.Authority));
         var endpoint = $"rpc/h2c://127.0.0.1:{Ports.Free()}";
         await using var silent = await AgentProcess.StartAsync(line.Url, endpoint);
         await using var refusing = await AgentProcess.StartAsync(server.Upstream, endpoint);
@@ -143,7 +142,7 @@ public sealed class GrpcLineTests
     {
         await using var service = await StartServiceAsync();
         await using var server = await ServerProcess.StartAsync();
-        await using var line = DelayRelay.Start(server.Upstream.Port, TimeSpan.FromMilliseconds(80), bitsPerSecond: 1_000_000);
+        await using var line = new TcpRelay(server.Upstream.Port) { Path = new(TimeSpan.FromMilliseconds(80), BitsPerSecond: 1_000_000) };
         await using var agent = await AgentProcess.StartAsync(new($"ws://127.0.0.1:{line.Port}"), $"rpc/h2c://127.0.0.1:{service.Port}", "--connections", "1");
         using var channel = Connect(server);
         var client = new Interop.InteropClient(channel);
@@ -172,7 +171,7 @@ public sealed class GrpcLineTests
         Assert.Equal([StatusCode.OK], (await Task.WhenAll(calls)).Distinct());
     }
 
-    private static async Task InterruptAsync(TestBalancer line, TimeSpan duration)
+    private static async Task InterruptAsync(TcpRelay line, TimeSpan duration)
     {
         var target = line.Target;
         line.Target = null;

@@ -1,27 +1,12 @@
 namespace Pico.IntegrationTests.Fixtures;
 
 /// <summary>HAProxy in front of a server's three HTTP ports, with time-outs that close what is idle.</summary>
-internal sealed class HAProxyService : IAsyncDisposable
+/// <param name="Balancer">HAProxy itself.</param>
+/// <param name="Proxy">The way to the server's proxy port.</param>
+/// <param name="Upstream">The way to the server's upstream port.</param>
+/// <param name="Admin">The way to the server's admin port.</param>
+internal sealed record HAProxyService(HAProxy Balancer, Uri Proxy, Uri Upstream, Uri Admin) : IAsyncDisposable
 {
-    private readonly TempFolder _folder;
-    private readonly BackgroundProcess _process;
-
-    private HAProxyService(TempFolder folder, BackgroundProcess process, Uri proxy, Uri upstream, Uri admin)
-    {
-        _folder = folder;
-        _process = process;
-        (Proxy, Upstream, Admin) = (proxy, upstream, admin);
-    }
-
-    /// <summary>The way to the server's proxy port.</summary>
-    public Uri Proxy { get; }
-
-    /// <summary>The way to the server's upstream port.</summary>
-    public Uri Upstream { get; }
-
-    /// <summary>The way to the server's admin port.</summary>
-    public Uri Admin { get; }
-
     /// <summary>
     /// Starts HAProxy. Connections of clients may be idle for <paramref name="idle"/>, upgraded ones for
     /// <paramref name="tunnelIdle"/>. <paramref name="proxyOptions"/> are of the server line of the proxy port, such as <c>send-proxy-v2</c>, <paramref name="bindOptions"/> of
@@ -35,40 +20,24 @@ internal sealed class HAProxyService : IAsyncDisposable
     public static async Task<HAProxyService> StartAsync(
         IReadOnlyList<ServerProcess> servers, TimeSpan idle, TimeSpan tunnelIdle, string proxyOptions = "", string bindOptions = "", params string[] lines)
     {
-        var program = Tool.HAProxy.Require();
-        var folder = new TempFolder();
         var (proxy, upstream, admin) = (NewUri(), NewUri(), NewUri());
-        var configuration = folder.Write("haproxy.cfg", $"""
+        var balancer = await HAProxy.StartAsync($"""
             defaults
               mode http
+              balance roundrobin
               timeout connect 5s
               timeout client {idle.TotalMilliseconds}ms
               timeout server 5m
               timeout http-keep-alive {idle.TotalMilliseconds}ms
               timeout tunnel {tunnelIdle.TotalMilliseconds}ms
-            {Way("proxy", proxy, servers.Select(s => s.Proxy), proxyOptions, bindOptions, lines)}
-            {Way("upstream", upstream, servers.Select(s => s.Upstream))}
-            {Way("admin", admin, servers.Select(s => s.Admin))}
-
+            {HAProxy.Listen("proxy", $"{proxy.Authority} {bindOptions}", servers.Select(s => $"{s.Proxy.Authority} {proxyOptions}"), lines)}
+            {HAProxy.Listen("upstream", upstream.Authority, servers.Select(s => s.Upstream.Authority))}
+            {HAProxy.Listen("admin", admin.Authority, servers.Select(s => s.Admin.Authority))}
             """);
-        var process = BackgroundProcess.Start(program, ["-db", "-f", configuration]);
-        await process.WaitUntilAsync("HAProxy listens", () => TcpProbe.Listens(admin.Port));
-        return new(folder, process, proxy, upstream, admin);
+        return new(balancer, proxy, upstream, admin);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _process.DisposeAsync();
-        _folder.Dispose();
-    }
+    public ValueTask DisposeAsync() => Balancer.DisposeAsync();
 
     private static Uri NewUri() => new($"http://127.0.0.1:{Ports.Free()}/");
-
-    private static string Way(string name, Uri from, IEnumerable<Uri> to, string options = "", string bindOptions = "", params string[] lines) => $"""
-        listen {name}
-          balance roundrobin
-          bind {from.Authority} {bindOptions}
-          {string.Join("\n  ", lines)}
-          {string.Join("\n  ", to.Select((uri, i) => $"server pico{i} {uri.Authority} {options}"))}
-        """;
 }

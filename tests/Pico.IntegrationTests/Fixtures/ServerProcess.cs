@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace Pico.IntegrationTests.Fixtures;
 
 /// <summary>A running <c>pico server</c>, all of its ports at one address.</summary>
@@ -39,6 +41,28 @@ internal sealed class ServerProcess : IAsyncDisposable
         server.Launch();
         return server;
     }
+
+    /// <summary>Waits until each of <paramref name="nodes"/> is ready, and knows that all are.</summary>
+    public static async Task WaitUntilJoinedAsync(IReadOnlyCollection<ServerProcess> nodes)
+    {
+        foreach (var node in nodes)
+        {
+            await node.WaitUntilReadyAsync();
+            await node.Process.WaitUntilAsync(
+                "it sees all nodes", async _ => (await node.ReadNodeStatesAsync()).Count(state => state == "ready") == nodes.Count, BackgroundProcess.StartPatience);
+        }
+    }
+
+    /// <summary>Waits until each of <paramref name="nodes"/> that still runs knows the endpoints.</summary>
+    public static async Task WaitUntilKnownAsync(IEnumerable<ServerProcess> nodes, params IEnumerable<string> endpointIds)
+    {
+        foreach (var (node, id) in nodes.Where(node => !node.Process.HasExited).SelectMany(node => endpointIds.Select(id => (node, id))))
+            await node.Process.WaitUntilAsync($"it knows {id}", token => Readiness.IsOkAsync(new(node.Admin, $"/status/endpoints/{id}"), token));
+    }
+
+    /// <summary>What it says of the state of each node that it knows.</summary>
+    public async Task<string[]> ReadNodeStatesAsync() =>
+        [.. JsonNode.Parse(await Readiness.GetAsync(new(Admin, "/status")))!["nodes"]!.AsArray().Select(node => (string)node!["state"]!)];
 
     /// <summary>From its next start on the server is of the version under test.</summary>
     public void Upgrade() => Surroundings = Surroundings with { Programs = null };

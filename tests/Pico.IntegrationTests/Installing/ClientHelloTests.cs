@@ -52,7 +52,7 @@ public sealed class ClientHelloTests : IDisposable
     [Fact(Timeout = 120_000)]
     public async Task AgentAndServer_AgreeOnAPostQuantumKey()
     {
-        var tls = await Certificates.MakeAsync(_folder, "pico.test");
+        var tls = TestCertificate.WriteSelfSigned(_folder, "pico.test");
         await using var server = HeldOpenSsl.LaunchServer(HeldOpenSsl.With(), tls);
         await server.WaitUntilReadyAsync();
         await using var agent = LaunchAgent(HeldOpenSsl.With(), "--server-tls.ca-file", tls.Certificate);
@@ -104,7 +104,7 @@ public sealed class ClientHelloTests : IDisposable
     [Fact(Timeout = 120_000)]
     public async Task Agent_WhoseLargeHelloHasWorked_DoesNotBlameItForTheNextFailure()
     {
-        var tls = await Certificates.MakeAsync(_folder, "pico.test");
+        var tls = TestCertificate.WriteSelfSigned(_folder, "pico.test");
         await using var server = HeldOpenSsl.LaunchServer(HeldOpenSsl.With(), tls);
         await server.WaitUntilReadyAsync();
         var machine = HeldOpenSsl.With(_folder.Write("openssl.cnf", HeldOpenSsl.Configure(LargeHello)));

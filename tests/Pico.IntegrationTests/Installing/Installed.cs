@@ -1,5 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
-
 namespace Pico.IntegrationTests.Installing;
 
 /// <summary>What a user does with an installation.</summary>

@@ -71,7 +71,7 @@ public sealed partial class LinuxProgramTests
         await RunAsync(folder, "for archive in *.tar.gz; do tar -xzf $archive; done");
         var surroundings = new Surroundings { Programs = new([.. launcher, folder.File("pico")], Agent: null) };
         var agentProgram = new Surroundings { Programs = new([.. launcher, folder.File("pico-agent")], Agent: null) };
-        var tls = await Certificates.MakeAsync(folder, "localhost");
+        var tls = TestCertificate.WriteSelfSigned(folder, "localhost");
         await using var service = await WebService.StartAsync(app => app.Run(context => context.Request.Body.CopyToAsync(context.Response.Body)));
         var port = Ports.Free();
         string[] options =

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Pico.IntegrationTests.Fixtures;
 using static Pico.IntegrationTests.Installing.Installed;
 
 namespace Pico.IntegrationTests.Installing;

@@ -57,7 +57,7 @@ public sealed class OpenSslFileTests : IDisposable
     public async Task Mistake_ThatOpenSsl30PassedOver_IsAWarningOfEachProgram_AndTlsWorks(string configuration, string named)
     {
         var file = _folder.Write("openssl.cnf", configuration);
-        var (machine, tls) = (HeldOpenSsl.With(file), await Certificates.MakeAsync(_folder, "pico.test"));
+        var (machine, tls) = (HeldOpenSsl.With(file), TestCertificate.WriteSelfSigned(_folder, "pico.test"));
         await using var server = HeldOpenSsl.LaunchServer(machine, tls);
         await server.WaitUntilReadyAsync();
 
@@ -78,7 +78,7 @@ public sealed class OpenSslFileTests : IDisposable
     {
         var file = _folder.Write("openssl.cnf", configuration);
         var (machine, url) = (HeldOpenSsl.With(file), $"wss://{_service.LocalEndpoint}");
-        await using var server = HeldOpenSsl.LaunchServer(machine, await Certificates.MakeAsync(_folder, "pico.test"));
+        await using var server = HeldOpenSsl.LaunchServer(machine, TestCertificate.WriteSelfSigned(_folder, "pico.test"));
         await using var agent = PicoProgram.Start("agent", machine, [Endpoint, "--server", url]);
         await using var forward = PicoProgram.Start("forward", machine, [$"{Ports.Free()}=db", "--server", url]);
 

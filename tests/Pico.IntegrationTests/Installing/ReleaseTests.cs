@@ -102,7 +102,7 @@ public sealed class ReleaseTests
         using var root = ReleaseFolder.Copy($"pico-agent-*-linux-{ReleaseFolder.Architecture}.tar.gz");
         await RunAsync(root, @"tar -xzf *.tar.gz; mkdir proc dev etc; echo root:x:0:0::/root: >etc/passwd; cp --parents $(ldd pico-agent | grep -oE '/\S*/(libc|libm|libdl|libpthread|librt|ld-linux[^/]*)\.so\S*') .");
         using var secrets = new TempFolder();
-        var tls = await Certificates.MakeAsync(secrets, "localhost");
+        var tls = TestCertificate.WriteSelfSigned(secrets, "localhost");
         await using var service = await WebService.StartAsync(app => app.Run(context => context.Response.WriteAsync("served")));
         await using var server = await ServerProcess.StartAsync("--upstream.tls.certificate-file", tls.Certificate, "--upstream.tls.key-file", tls.Key);
 

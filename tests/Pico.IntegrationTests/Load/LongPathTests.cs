@@ -24,7 +24,7 @@ public sealed class LongPathTests(ITestOutputHelper output)
             app.MapPut("/", async (HttpContext context) => await context.Response.WriteAsync($"{await Pattern.ReadAsync(context.Request.Body)}", context.RequestAborted));
         });
         await using var server = await ServerProcess.StartAsync();
-        await using var path = DelayRelay.Start(server.Upstream.Port, RoundTrip, Gigabit);
+        await using var path = new TcpRelay(server.Upstream.Port) { Path = new(RoundTrip, Gigabit) };
         await using var agent = await AgentProcess.StartAsync(
             new($"ws://127.0.0.1:{path.Port}"), $"big/http://127.0.0.1:{service.Port}", "--connections", "1");
 

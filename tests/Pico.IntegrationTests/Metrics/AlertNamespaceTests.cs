@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Metrics;
 

@@ -1,5 +1,3 @@
-using Pico.IntegrationTests.Fixtures;
-
 namespace Pico.IntegrationTests.Metrics;
 
 /// <summary>When the alerts fire with their real delays, by promtool.</summary>

@@ -26,7 +26,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
     private const int Sigterm = 15;
 
     private readonly TempFolder _folder = new();
-    private readonly List<IAsyncDisposable> _started = [];
+    private readonly DisposableStack _started = new();
     private readonly FakeApiServer _api = new();
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private TroubledTraffic? _traffic;
@@ -56,7 +56,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
                 ("pico-controller-alone", [$"127.0.0.1:{controllers[1]}"]),
             ],
             Alerts.Impatient());
-        Keep(Prometheus);
+        _started.Add(Prometheus);
         Assert.Equal(Alerts.Names.Count, Alerts.Names.Distinct().Count());
 
         using var issuer = new TokenIssuer("agents");
@@ -80,7 +80,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
             "--upstream.auth.revoked-file", _folder.Write("revoked", "only-here\n"),
         ];
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
-        var nodes = hosts.Select((host, i) => Keep(ServerProcess.Launch(
+        var nodes = hosts.Select((host, i) => _started.Add(ServerProcess.Launch(
             ServerAddresses.Of(host, proxy, upstream, admin),
             new Surroundings { Host = host },
             ["--node-id", $"node-{i + 1}", "--cluster.bind-addr", $"{host}:{gossip}", "--cluster.key", key, "--upstream.auth.jwks-file", keys, "--proxy.max-request-head-size", "8KiB",
@@ -93,24 +93,24 @@ public sealed class MonitoredDeployment : IAsyncLifetime
 
         var token = issuer.Mint(TimeSpan.FromHours(1), "obs-*");
         var (dead, flappy) = (Ports.Free(), Ports.Free());
-        var web = Keep(await WebService.StartAsync(Map));
-        var tcp = Keep(RawService.Start(static connection => connection.ReadHeadAsync()));
-        var silent = Keep(RawService.Start(ListenAsync));
+        var web = _started.Add(await WebService.StartAsync(Map));
+        var tcp = _started.Add(RawService.Start(static connection => connection.ReadHeadAsync()));
+        var silent = _started.Add(RawService.Start(ListenAsync));
         var endpoints = string.Join(',',
             $"obs-web/http://127.0.0.1:{web.Port}", $"obs-down/http://127.0.0.1:{web.Port}", $"obs-sick/http://127.0.0.1:{web.Port}?health=/broken&health-interval=1s",
             $"obs-dead/http://127.0.0.1:{dead}", $"obs-flappy/http://127.0.0.1:{flappy}", $"obs-tcp/tcp://127.0.0.1:{tcp.Port}", $"forbidden/http://127.0.0.1:{web.Port}");
-        Keep(Agent(agents[0], nodes[0].Upstream, endpoints, "--connections", "1", "--token", token));
-        var lost = Keep(Agent(
+        _started.Add(Agent(agents[0], nodes[0].Upstream, endpoints, "--connections", "1", "--token", token));
+        var lost = _started.Add(Agent(
             agents[1], nodes[1].Upstream, $"obs-dead/http://127.0.0.1:{dead},obs-held/tcp://127.0.0.1:{silent.Port}",
             "--connections", "4", "--token", token, "--reconnect.min-delay", "100ms", "--reconnect.max-delay", "200ms"));
-        Keep(Agent(agents[2], nodes[2].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", token));
+        _started.Add(Agent(agents[2], nodes[2].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", token));
         await WaitForAsync("everything is registered", $"min(pico_agent_registrations{{instance=\"127.0.0.1:{agents[0]}\"}} == 5) and on () sum(pico_tunnels{{instance=\"{hosts[1]}:{admin}\"}}) == 4 and on () sum(pico_tunnels{{instance=\"{hosts[2]}:{admin}\"}}) >= 1");
 
         _traffic = new TroubledTraffic(new(nodes, new IPEndPoint(IPAddress.Loopback, gossip), new IPEndPoint(IPAddress.Loopback, tls), $"127.0.0.1:{webhook}"));
         _traffic.Start();
         Pages = [new(nodes[0].Admin, "/metrics"), new($"http://127.0.0.1:{agents[0]}/metrics"), new($"http://127.0.0.1:{controllers[0]}/metrics")];
         await WaitForAsync("an upstream is left out", "sum(pico_upstream_ejections_total{endpoint=\"obs-flappy\"}) > 0");
-        Keep(RawService.Start(Answer, flappy));
+        _started.Add(RawService.Start(Answer, flappy));
         await WaitForAsync("streams are refused to other nodes", "sum(pico_relays_refused_total) > 0 and sum(pico_request_retries_total) > 0");
         await WaitForAsync("a connection can be cut", "pico_endpoint_in_flight{endpoint=\"obs-held\"} > 0");
 
@@ -123,18 +123,18 @@ public sealed class MonitoredDeployment : IAsyncLifetime
 
         // These come last: while they start, the cluster would even out the tunnels that are counted above.
         // Their second tunnels are refused at first, by the one node that stays.
-        foreach (var server in new[] { nodes[0].Upstream, Keep(new OtherAddress(nodes[0].Upstream)).Url })
-            Keep(Agent(Ports.Free(), server, $"twin-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", secret));
+        foreach (var server in new[] { nodes[0].Upstream, _started.Add(new OtherAddress(nodes[0].Upstream)).Url })
+            _started.Add(Agent(Ports.Free(), server, $"twin-web/http://127.0.0.1:{web.Port}", "--connections", "2", "--token", secret));
 
         // The second node takes its series with it when its drain is over, which may be before a dashboard is tested.
         var port = Ports.Free();
-        var guest = Keep(Agent(port, nodes[0].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", token));
+        var guest = _started.Add(Agent(port, nodes[0].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", token));
         await guest.WaitUntilAsync("it is ready", cancel => Readiness.IsOkAsync(new($"http://127.0.0.1:{port}/ready"), cancel), Patience);
         guest.Signal(Sigterm);
 
         // Nobody renews the token of this workload cluster's only agent.
         var ending = store.MintForAccount("shop", "web", lifetime: TimeSpan.FromSeconds(10));
-        Keep(Agent(agents[3], nodes[0].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", ending));
+        _started.Add(Agent(agents[3], nodes[0].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", ending));
 
         await WaitForAsync("the fourth node has read its list", $"pico_node_info{{instance=\"{hosts[3]}:{admin}\"}}");
         File.Delete(_folder.File("revoked"));
@@ -147,8 +147,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
             await _traffic.DisposeAsync();
         _http.Dispose();
         _api.Dispose();
-        foreach (var started in Enumerable.Reverse(_started))
-            await started.DisposeAsync();
+        await _started.DisposeAsync();
         _folder.Dispose();
     }
 
@@ -191,9 +190,9 @@ public sealed class MonitoredDeployment : IAsyncLifetime
 
             """);
         var file = _folder.Write("fleet.yaml", string.Join("---\n", records));
-        var server = Keep(ServerProcess.Launch(addresses, new Surroundings(), "--upstream.auth.customers-file", file));
-        var first = Keep(Agent(Ports.Free(), server.Upstream, $"site-1-a/http://127.0.0.1:{service}", "--connections", "1", "--token", secret));
-        var second = Keep(Agent(Ports.Free(), server.Upstream, $"site-1-b/http://127.0.0.1:{service}", "--connections", "1", "--token", secret));
+        var server = _started.Add(ServerProcess.Launch(addresses, new Surroundings(), "--upstream.auth.customers-file", file));
+        var first = _started.Add(Agent(Ports.Free(), server.Upstream, $"site-1-a/http://127.0.0.1:{service}", "--connections", "1", "--token", secret));
+        var second = _started.Add(Agent(Ports.Free(), server.Upstream, $"site-1-b/http://127.0.0.1:{service}", "--connections", "1", "--token", secret));
         await WaitForAsync("the customer is connected", "pico_endpoints{job=\"pico-fleet\"} == 2");
         first.Signal(Sigterm);
         await WaitForAsync("one of its endpoints is missed", "pico_endpoint_problem{job=\"pico-fleet\"}");
@@ -208,11 +207,11 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         _api.Intercept = static request => request.Method != HttpMethod.Get && request.RequestUri!.AbsolutePath.Contains("/namespaces/broken/configmaps", StringComparison.Ordinal)
             ? FakeApiServer.Fail(HttpStatusCode.InternalServerError, "broken")
             : null;
-        var api = Keep(await FakeApiPort.StartAsync(_api));
+        var api = _started.Add(await FakeApiPort.StartAsync(_api));
         string[] files = [_folder.Write("kubeconfig", api.KubeConfig), _folder.Write("kubeconfig-nowhere", NowhereConfig())];
         for (var i = 0; i < ports.Length; i++)
         {
-            Keep(PicoProgram.Start(
+            _started.Add(PicoProgram.Start(
                 "controller", "--kube-config", files[i], "--namespace", "pico", "--bind-addr", $"127.0.0.1:{ports[i]}",
                 "--webhook.bind-addr", $"127.0.0.1:{(i == 0 ? webhook : Ports.Free())}", "--webhook.certificate-lifetime", "1d"));
         }
@@ -231,7 +230,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         }
         catch (TimeoutException e)
         {
-            throw new TimeoutException($"{e.Message}\n{string.Join("\n== a process\n", _started.Select(s => s as BackgroundProcess ?? (s as ServerProcess)?.Process).OfType<BackgroundProcess>().Select(p => p.Log))}", e);
+            throw new TimeoutException($"{e.Message}\n{string.Join("\n== a process\n", _started.Parts.Select(s => s as BackgroundProcess ?? (s as ServerProcess)?.Process).OfType<BackgroundProcess>().Select(p => p.Log))}", e);
         }
     }
 
@@ -246,12 +245,5 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         {
             // The node ends with the tests.
         }
-    }
-
-    private T Keep<T>(T started)
-        where T : IAsyncDisposable
-    {
-        _started.Add(started);
-        return started;
     }
 }

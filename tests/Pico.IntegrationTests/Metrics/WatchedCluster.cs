@@ -24,7 +24,7 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
     private readonly TokenIssuer _cluster = new("cluster");
     private readonly FakeApiServer _api = new();
     private readonly RawService _service = RawService.Echoing();
-    private readonly List<IAsyncDisposable> _started = [];
+    private readonly DisposableStack _started = new();
     private readonly Dictionary<string, (string Secret, int[] Ports)> _customers =
         ((string[])["acme", "bolt"]).ToDictionary(name => name, _ => (CustomerSecret.Create(), new[] { Ports.Free(), Ports.Free(), Ports.Free() }));
 
@@ -51,28 +51,28 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
     {
         var keys = JsonNode.Parse(TokenIssuer.Jwks(_cluster))!.AsObject();
         _api.Intercept = request => request.RequestUri!.AbsolutePath == "/openid/v1/jwks" ? FakeApiServer.Json(keys) : null;
-        var kubeConfig = _folder.Write("kubeconfig", Keep(await FakeApiPort.StartAsync(_api)).KubeConfig);
+        var kubeConfig = _folder.Write("kubeconfig", _started.Add(await FakeApiPort.StartAsync(_api)).KubeConfig);
         WriteRecords(client: "jobs/sync", hasBolt: false);
         string[] hosts = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
         var (proxy, upstream, admin, gossip) = (Ports.Free(), Ports.Free(), Ports.Free(), Ports.Free());
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
-        Nodes = [.. hosts.Select((host, i) => Keep(ServerProcess.Launch(
+        Nodes = [.. hosts.Select((host, i) => _started.Add(ServerProcess.Launch(
             ServerAddresses.Of(host, proxy, upstream, admin),
             new Surroundings { Host = host },
             "--node-id", $"pico-{i}", "--cluster.bind-addr", $"{host}:{gossip}", "--cluster.key", key,
             "--cluster.join", string.Join(',', hosts.Select(other => $"{other}:{gossip}")),
             "--upstream.auth.customers-file", _folder.File("customers.yaml"), "--proxy.client-audience", Audience, "--kube-config", kubeConfig,
             "--proxy.ports-file", _folder.File($"ports-{i}.yaml"))))];
-        Single = Keep(await ServerProcess.StartAsync());
-        await Task.WhenAll(Nodes.Select(node => node.WaitUntilReadyAsync()));
+        Single = _started.Add(await ServerProcess.StartAsync());
+        await ServerProcess.WaitUntilJoinedAsync(Nodes);
 
         var rules = await File.ReadAllTextAsync(Alerts.File, TestContext.Current.CancellationToken);
-        Prometheus = Keep(await PrometheusProcess.StartAsync(
+        Prometheus = _started.Add(await PrometheusProcess.StartAsync(
             [("cluster", [.. Nodes.Select(node => node.Admin.Authority)]), ("single", [Single.Admin.Authority])],
             WaitOfFailures().Replace(rules, string.Create(CultureInfo.InvariantCulture, $"{LongestWait.TotalSeconds}s"))));
-        var balancer = Keep(await HAProxyService.StartAsync(Nodes, idle: TimeSpan.FromMinutes(10), tunnelIdle: TimeSpan.FromMinutes(10)));
+        var balancer = _started.Add(await HAProxyService.StartAsync(Nodes, idle: TimeSpan.FromMinutes(10), tunnelIdle: TimeSpan.FromMinutes(10)));
         await StartAgentAsync("acme", balancer.Upstream);
-        var forward = Keep(await ForwardProcess.StartAsync(balancer.Proxy, "acme-db", "--token-file", _folder.Write("token", Token)));
+        var forward = _started.Add(await ForwardProcess.StartAsync(balancer.Proxy, "acme-db", "--token-file", _folder.Write("token", Token)));
         Forwarded = new($"tcp://127.0.0.1:{forward.Port}");
     }
 
@@ -97,7 +97,7 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
     /// <summary>Starts the customer's agent, and waits until every node leads to it.</summary>
     public async Task StartAgentAsync(string customer, Uri server, params string[] options)
     {
-        Keep(AgentProcess.Launch(server, $"{customer}-db/tcp://127.0.0.1:{_service.Port}", ["--token", _customers[customer].Secret, .. options]));
+        _started.Add(AgentProcess.Launch(server, $"{customer}-db/tcp://127.0.0.1:{_service.Port}", ["--token", _customers[customer].Secret, .. options]));
         await WhenServedAsync(customer);
     }
 
@@ -122,8 +122,7 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var started in Enumerable.Reverse(_started))
-            await started.DisposeAsync();
+        await _started.DisposeAsync();
         await _service.DisposeAsync();
         _api.Dispose();
         _cluster.Dispose();
@@ -132,11 +131,4 @@ internal sealed partial class WatchedCluster : IAsyncDisposable
 
     [GeneratedRegex(@"(?<=alert: PicoConnections(?:Fail|Cut)\n(?:(?!.*\bfor:).*\n)* +for: )\w+")]
     private static partial Regex WaitOfFailures();
-
-    private T Keep<T>(T started)
-        where T : IAsyncDisposable
-    {
-        _started.Add(started);
-        return started;
-    }
 }

@@ -35,8 +35,8 @@ public sealed class ForwardHangTests : IAsyncDisposable
     [Fact(Timeout = 300_000)]
     public async Task OpenConnection_WhileTheLogAndATokenACaFileOrTheResolverHang_GoesOn()
     {
-        var authority = await CertificateAuthority.MakeAsync(_folder, "authority");
-        var files = await authority.IssueAsync("pico.example.com");
+        var authority = new TestAuthority("authority");
+        var files = authority.Issue("pico.example.com").WriteTo(_folder);
         var resolver = _folder.File("resolver.so");
         (await Command.RunAsync(Tool.Compiler, "-shared", "-fPIC", "-o", resolver, _folder.Write("resolver.c", Resolver))).Succeeded();
         await using var server = await ServerProcess.StartAsync("--proxy.tls.certificate-file", files.Certificate, "--proxy.tls.key-file", files.Key);
@@ -44,7 +44,7 @@ public sealed class ForwardHangTests : IAsyncDisposable
 
         foreach (var hanging in new[] { "token", "ca", "resolver" })
         {
-            var (token, ca) = (_folder.Write($"{hanging}/token", "first"), _folder.Write($"{hanging}/ca", await File.ReadAllTextAsync(authority.File)));
+            var (token, ca) = (_folder.Write($"{hanging}/token", "first"), _folder.Write($"{hanging}/ca", await File.ReadAllTextAsync(authority.WriteTo(_folder))));
             var surroundings = new Surroundings
             {
                 Programs = WithFullLog(_folder.File($"{hanging}/log")),

@@ -34,15 +34,15 @@ public sealed class ForwardSidecarTests : IAsyncDisposable
     [Fact(Timeout = 180_000)]
     public async Task Sidecar_WithoutItsCaFile_SaysSoInItsProbe_AndWorksOnceTheFileIsThere()
     {
-        var authority = await CertificateAuthority.MakeAsync(_folder, "authority");
-        var files = await authority.IssueAsync("pico.example.com");
+        var authority = new TestAuthority("authority");
+        var files = authority.Issue("pico.example.com").WriteTo(_folder);
         await using var server = await ServerProcess.StartAsync("--proxy.tls.certificate-file", files.Certificate, "--proxy.tls.key-file", files.Key);
         await using var agent = await AgentProcess.StartAsync(server.Upstream, $"db/tcp://127.0.0.1:{_service.Port}");
         var caFile = _folder.File("ca.crt");
         await using var sidecar = await StartAsync(server.Proxy, "--server-tls.ca-file", caFile, "--server-tls.server-name", "pico.example.com");
 
         Assert.Contains($"the CA file {caFile} cannot be read", (await ProbeAsync()).Error, StringComparison.Ordinal);
-        File.Copy(authority.File, caFile);
+        File.Copy(authority.WriteTo(_folder), caFile);
 
         Assert.Equal("hello", await ReadAsync());
     }

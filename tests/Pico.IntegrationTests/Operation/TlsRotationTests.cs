@@ -21,12 +21,12 @@ public sealed class TlsRotationTests
     public async Task CertificatesAndAuthorities_ReplacedUnderLoad_FailNoRequest()
     {
         using var folder = new TempFolder();
-        var (before, after) = (await CertificateAuthority.MakeAsync(folder, "before"), await CertificateAuthority.MakeAsync(folder, "after"));
-        var (server1, server2) = (await before.IssueAsync("server-1"), await after.IssueAsync("server-2"));
-        var (client1, client2) = (await before.IssueAsync("client-1"), await after.IssueAsync("client-2"));
-        var both = await File.ReadAllTextAsync(before.File, TestContext.Current.CancellationToken) + await File.ReadAllTextAsync(after.File, TestContext.Current.CancellationToken);
+        var (before, after) = (new TestAuthority("before"), new TestAuthority("after"));
+        var (server1, server2) = (before.Issue("server-1").WriteTo(folder), after.Issue("server-2").WriteTo(folder));
+        var (client1, client2) = (before.Issue("client-1").WriteTo(folder), after.Issue("client-2").WriteTo(folder));
+        var both = await File.ReadAllTextAsync(before.WriteTo(folder), TestContext.Current.CancellationToken) + await File.ReadAllTextAsync(after.WriteTo(folder), TestContext.Current.CancellationToken);
         var (server, agent) = (new CertificateFiles(folder.File("server.pem"), folder.File("server.key")), new CertificateFiles(folder.File("agent.pem"), folder.File("agent.key")));
-        var (clientCa, trust) = (folder.Write("clients.pem", await File.ReadAllTextAsync(before.File, TestContext.Current.CancellationToken)), folder.Write("trust.pem", both));
+        var (clientCa, trust) = (folder.Write("clients.pem", await File.ReadAllTextAsync(before.WriteTo(folder), TestContext.Current.CancellationToken)), folder.Write("trust.pem", both));
         Replace(server, server1);
         Replace(agent, client1);
         string[] serverOptions = [.. new[] { "proxy", "upstream", "admin" }.SelectMany(p => new[]
@@ -53,7 +53,7 @@ public sealed class TlsRotationTests
         pico.Server.Process.Signal(Sighup); // the first step has shown that it reads the files by itself
         foreach (var port in ports)
             await Eventually.TrueAsync($"{port} shows the new certificate", Look, async _ => await SeenAsync(port, client2) == "CN=server-2");
-        File.Copy(after.File, clientCa, overwrite: true);
+        File.Copy(after.WriteTo(folder), clientCa, overwrite: true);
         pico.Server.Process.Signal(Sighup);
         foreach (var port in ports)
             await Eventually.TrueAsync($"{port} lets the old clients in no more", Look, async _ => await SeenAsync(port, client1) is null);

@@ -1,5 +1,4 @@
 using Microsoft.Playwright;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Page;
 

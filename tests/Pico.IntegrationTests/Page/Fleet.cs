@@ -19,7 +19,7 @@ internal sealed class Fleet : IAsyncDisposable
     private readonly TempFolder _folder = new();
     private readonly Dictionary<string, string> _secrets;
     private readonly Dictionary<string, (PicoAgent Agent, CancellationTokenSource Stop, Task Running)> _agents = [];
-    private readonly List<CuttingRelay> _relays = [];
+    private readonly List<TcpRelay> _relays = [];
     private WebService? _service;
 
     private Fleet(int records) => _secrets = Enumerable.Range(0, records).ToDictionary(NameOf, _ => CustomerSecret.Create());

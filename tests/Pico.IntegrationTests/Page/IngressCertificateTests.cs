@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using Pico.IntegrationTests.AspNetCore;
@@ -96,14 +95,8 @@ public sealed class IngressCertificateTests
         return string.Concat(problems.Where(p => (string?)p!["kind"] == "certificate").Select(p => $"{p!["kind"]} {p["name"]} {p["state"]}"));
     }
 
-    private static X509Certificate2 Make(int days)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var (request, names) = (new CertificateRequest($"CN=ingress-{days}", key, HashAlgorithmName.SHA256), new SubjectAlternativeNameBuilder());
-        names.AddIpAddress(IPAddress.Loopback);
-        request.CertificateExtensions.Add(names.Build());
-        return request.CreateSelfSigned(TimeProvider.System.GetUtcNow().AddDays(-1), TimeProvider.System.GetUtcNow().AddDays(days));
-    }
+    private static X509Certificate2 Make(int days) =>
+        new TestCertificate($"ingress-{days}") { Hosts = ["127.0.0.1"], NotAfter = TestCertificate.InDays(days) }.Sign();
 
     private static async Task ServeAsync(TcpListener ingress, Func<(X509Certificate2, int)> route, CancellationToken cancellationToken)
     {

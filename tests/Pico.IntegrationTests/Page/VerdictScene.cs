@@ -19,7 +19,7 @@ internal sealed class VerdictScene : IAsyncDisposable
     private readonly TempFolder _folder = new();
     private readonly TokenIssuer _issuer = new("verdicts");
     private readonly CancellationTokenSource _stop = new();
-    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly DisposableStack _parts = new();
     private readonly List<Task> _running = [];
     private readonly Dictionary<string, string> _secrets = [];
     private readonly HttpClient _http = new();
@@ -35,8 +35,8 @@ internal sealed class VerdictScene : IAsyncDisposable
     /// <summary>The second node's proxy port has TLS with a certificate that ends in 10 days.</summary>
     public async Task StartAsync(Surroundings secondNode, Surroundings controller)
     {
-        _servicePort = Keep(await WebService.StartAsync(app => app.MapGet("/", () => "fine"))).Port;
-        var kubeConfig = _folder.Write("kubeconfig", Keep(await FakeApiPort.StartAsync(Api)).KubeConfig);
+        _servicePort = _parts.Add(await WebService.StartAsync(app => app.MapGet("/", () => "fine"))).Port;
+        var kubeConfig = _folder.Write("kubeconfig", _parts.Add(await FakeApiPort.StartAsync(Api)).KubeConfig);
         var (first, key) = (Ports.Free(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
         var keys = _folder.Write("keys.json", TokenIssuer.Jwks(_issuer));
         for (var i = 0; i < 2; i++)
@@ -49,7 +49,7 @@ internal sealed class VerdictScene : IAsyncDisposable
                 "--proxy.auth.jwks-file", keys, "--proxy.open-endpoints", "*", "--proxy.auth.revoked-file", _folder.Write($"clients-{i}", "# nobody\n"),
                 .. i == 1 ? EndingCertificate.Options(_folder, "proxy", days: 10) : [],
             ];
-            Nodes.Add(Keep(ServerProcess.Launch(ServerAddresses.Free(options), i == 1 ? secondNode : Surroundings.Here, options)));
+            Nodes.Add(_parts.Add(ServerProcess.Launch(ServerAddresses.Free(options), i == 1 ? secondNode : Surroundings.Here, options)));
             await Nodes[i].WaitUntilReadyAsync();
             Api.Put($"/api/v1/namespaces/pico/pods/pico-{i}", Manifests.Parse($$"""
                 metadata: {labels: {app: pico, pico.dev/service-ports: 'true'} }
@@ -58,7 +58,7 @@ internal sealed class VerdictScene : IAsyncDisposable
                 """));
         }
 
-        Keep(PicoProgram.Start("controller", controller,
+        _parts.Add(PicoProgram.Start("controller", controller,
         [
             "--kube-config", kubeConfig, "--namespace", "pico", "--remote.server-labels", "app=pico", "--bind-addr", $"127.0.0.1:{Ports.Free()}",
             "--webhook.bind-addr", $"127.0.0.1:{Ports.Free()}",
@@ -88,17 +88,17 @@ internal sealed class VerdictScene : IAsyncDisposable
             Endpoints = [new EndpointSpec { Id = $"{name}-{entry}", Target = new ServiceTarget("127.0.0.1", hasService ? _servicePort : Ports.Free()) }],
             GracePeriod = TimeSpan.Zero,
         };
-        var agent = Keep(new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System));
+        var agent = _parts.Add(new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System));
         _running.Add(agent.RunAsync(_stop.Token));
         return agent;
     }
 
     /// <summary>Starts the agent of other programs, at the first node.</summary>
     public AgentProcess Launch(string name, Surroundings programs) =>
-        Keep(AgentProcess.Launch(Nodes[0].Upstream, $"{name}-web/{_servicePort}", programs, "--token-file", _folder.Write(name, _secrets[name])));
+        _parts.Add(AgentProcess.Launch(Nodes[0].Upstream, $"{name}-web/{_servicePort}", programs, "--token-file", _folder.Write(name, _secrets[name])));
 
     /// <summary>A way to the first node on which agents come from 127.0.0.2.</summary>
-    public Uri Elsewhere() => Keep(new OtherAddress(Nodes[0].Upstream)).Url;
+    public Uri Elsewhere() => _parts.Add(new OtherAddress(Nodes[0].Upstream)).Url;
 
     /// <summary>Sends a request through the first node.</summary>
     public async Task RequestAsync(string name)
@@ -113,19 +113,11 @@ internal sealed class VerdictScene : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await Task.WhenAll(_running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        while (_parts.TryPop(out var part))
-            await part.DisposeAsync();
+        await _parts.DisposeAsync();
         _stop.Dispose();
         _http.Dispose();
         _issuer.Dispose();
         _folder.Dispose();
         Api.Dispose();
-    }
-
-    private T Keep<T>(T part)
-        where T : IAsyncDisposable
-    {
-        _parts.Push(part);
-        return part;
     }
 }

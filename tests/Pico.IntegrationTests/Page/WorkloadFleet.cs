@@ -17,7 +17,7 @@ internal sealed class WorkloadFleet : IAsyncDisposable
     public const string Resources = "/apis/pico.dev/v1alpha1/namespaces/pico/picoworkloadclusters/";
 
     private readonly TempFolder _folder = new();
-    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly DisposableStack _parts = new();
     private readonly Dictionary<string, Accounts> _keys = [];
     private readonly List<(string Cluster, CancellationTokenSource Stop, Task Running)> _agents = [];
     private int _servicePort;
@@ -42,8 +42,8 @@ internal sealed class WorkloadFleet : IAsyncDisposable
 
     public async Task StartAsync(int servers)
     {
-        _servicePort = Keep(await WebService.StartAsync(app => app.MapGet("/", () => "fine"))).Port;
-        var kubeConfig = _folder.Write("kubeconfig", Keep(await FakeApiPort.StartAsync(Api)).KubeConfig);
+        _servicePort = _parts.Add(await WebService.StartAsync(app => app.MapGet("/", () => "fine"))).Port;
+        var kubeConfig = _folder.Write("kubeconfig", _parts.Add(await FakeApiPort.StartAsync(Api)).KubeConfig);
         var (first, key) = (Ports.Free(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
         string[] trust = HasPublicAddresses ? ["--upstream.proxy-protocol", "--upstream.trusted-proxies", "127.0.0.1"] : [];
         for (var i = 0; i < servers; i++)
@@ -53,7 +53,7 @@ internal sealed class WorkloadFleet : IAsyncDisposable
                 .. StatusPageTests.Options($"pico-{i}", i == 0 ? first : Ports.Free(), first), "--cluster.key", key, "--kube-config", kubeConfig,
                 "--proxy.service-ports", "20000-20009", "--upstream.auth.secret", key, .. trust,
             ];
-            Servers.Add(Keep(await ServerProcess.StartAsync(options)));
+            Servers.Add(_parts.Add(await ServerProcess.StartAsync(options)));
             Api.Put($"/api/v1/namespaces/pico/pods/pico-{i}", Manifests.Parse($$"""
                 metadata: {labels: {app: pico, pico.dev/service-ports: 'true'} }
                 spec: {containers: [{name: server, ports: [{name: admin, containerPort: {{Servers[i].Admin.Port}} }]}]}
@@ -62,7 +62,7 @@ internal sealed class WorkloadFleet : IAsyncDisposable
         }
     }
 
-    public void StartController() => Keep(PicoProgram.Start(
+    public void StartController() => _parts.Add(PicoProgram.Start(
         "controller", "--kube-config", _folder.File("kubeconfig"), "--namespace", "pico", "--remote.server-labels", "app=pico",
         "--bind-addr", $"127.0.0.1:{Ports.Free()}", "--webhook.bind-addr", $"127.0.0.1:{Ports.Free()}"));
 
@@ -77,14 +77,14 @@ internal sealed class WorkloadFleet : IAsyncDisposable
             Endpoints = [new EndpointSpec { Id = endpoint, Target = new ServiceTarget("127.0.0.1", _servicePort) }],
             GracePeriod = TimeSpan.FromSeconds(1),
         };
-        var agent = Keep(new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System));
+        var agent = _parts.Add(new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System));
         var stop = new CancellationTokenSource();
         _agents.Add((cluster, stop, agent.RunAsync(stop.Token)));
         return agent.WhenReady.WaitAsync(BackgroundProcess.StartPatience, TestContext.Current.CancellationToken);
     }
 
     /// <summary>Starts an agent of <c>catalog</c> and <c>NAME-web</c> as a process, at the last server.</summary>
-    public BackgroundProcess Launch(string cluster) => Keep(AgentProcess.Launch(
+    public BackgroundProcess Launch(string cluster) => _parts.Add(AgentProcess.Launch(
         Servers[^1].Upstream, $"catalog/{_servicePort},{cluster}-web/{_servicePort}", "--token", TokenOf(cluster, "shop"))).Process;
 
     /// <summary>Stops a cluster's agents in this process.</summary>
@@ -103,8 +103,7 @@ internal sealed class WorkloadFleet : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_keys.Keys.Select(StopAsync)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        while (_parts.TryPop(out var part))
-            await part.DisposeAsync();
+        await _parts.DisposeAsync();
         _agents.ForEach(agent => agent.Stop.Dispose());
         _folder.Dispose();
         Api.Dispose();
@@ -115,16 +114,9 @@ internal sealed class WorkloadFleet : IAsyncDisposable
         var upstream = Servers[turn % Servers.Count].Upstream;
         if (!HasPublicAddresses)
             return upstream;
-        var header = $"PROXY TCP4 203.0.113.{17 + (23 * _keys.Keys.ToList().IndexOf(cluster))} 127.0.0.1 {49152 + _parts.Count} {upstream.Port}\r\n";
-        return new UriBuilder(upstream) { Port = Keep(new CuttingRelay(upstream.Port) { Preamble = Encoding.ASCII.GetBytes(header) }).Port }.Uri;
+        var header = $"PROXY TCP4 203.0.113.{17 + (23 * _keys.Keys.ToList().IndexOf(cluster))} 127.0.0.1 {49152 + _parts.Parts.Count} {upstream.Port}\r\n";
+        return new UriBuilder(upstream) { Port = _parts.Add(new TcpRelay(upstream.Port) { Preamble = Encoding.ASCII.GetBytes(header) }).Port }.Uri;
     }
 
     private string TokenOf(string cluster, string @namespace) => _keys[cluster].Token(TimeProvider.System.GetUtcNow(), @namespace);
-
-    private T Keep<T>(T part)
-        where T : IAsyncDisposable
-    {
-        _parts.Push(part);
-        return part;
-    }
 }

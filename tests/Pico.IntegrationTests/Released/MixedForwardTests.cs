@@ -24,8 +24,7 @@ public sealed class MixedForwardTests
         });
         var target = $"127.0.0.1:{service.Port}";
         await using var agent = AgentProcess.Launch(then.Upstream, $"db/tcp://{target},net/proxy://?allow={target}", old, "--connections", "1");
-        foreach (var id in (string[])["db", "net"])
-            await today.Process.WaitUntilAsync($"{id} is known", stop => Readiness.IsOkAsync(new(today.Admin, $"/status/endpoints/{id}"), stop));
+        await ServerProcess.WaitUntilKnownAsync([today], "db", "net");
         var (refused, plain, relayed) = (Ports.Free(), Ports.Free(), Ports.Free());
         await using var atOld = await ForwardAsync(then, $"{refused}=net/{target}", $"{plain}=db");
         await using var atNew = await ForwardAsync(today, $"{relayed}=net/{target}");

@@ -13,8 +13,7 @@ public sealed class MixedProxyTests
     {
         var released = await ReleasedPrograms.GetAsync(ReleasedPrograms.Third);
         await using var service = Start();
-        await using var cluster = new NodesWithAPort(released);
-        await cluster.WaitUntilWholeAsync();
+        await using var cluster = await NodesWithAPort.StartAsync(released);
         var (port, endpoint) = (cluster.Port, $"net/proxy://?allow=127.0.0.1:{service.Port}");
         var (oldNode, newNode) = (cluster.Nodes[0].Upstream, cluster.Nodes[1].Upstream);
         (Uri Node, Surroundings Version)[][] mixes =

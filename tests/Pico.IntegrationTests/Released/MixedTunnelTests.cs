@@ -19,7 +19,7 @@ public sealed class MixedTunnelTests
         await using var server = ServerProcess.Launch(
             ServerAddresses.Free([]), isServerOld ? old : Surroundings.Here, "--cluster.bind-addr", isServerOld ? "127.0.0.1:0" : "");
         await server.WaitUntilReadyAsync();
-        await using var line = DelayRelay.Start(server.Upstream.Port, TimeSpan.FromMilliseconds(50), bitsPerSecond: 1_000_000_000); // windows grow on it
+        await using var line = new TcpRelay(server.Upstream.Port) { Path = new(TimeSpan.FromMilliseconds(50), BitsPerSecond: 1_000_000_000) }; // windows grow on it
         await using var agent = AgentProcess.Launch(
             new Uri($"ws://127.0.0.1:{line.Port}"), $"tcp/{services.Tcp}", isServerOld ? Surroundings.Here : old, "--connections", "1");
         await agent.Process.WaitUntilAsync("it has registered", token => Readiness.IsOkAsync(new(agent.Admin, "/ready"), token));

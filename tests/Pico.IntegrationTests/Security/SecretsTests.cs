@@ -18,8 +18,8 @@ public sealed class SecretsTests
     public async Task Secrets_OfEveryKind_StandInNothingThatIsSaid()
     {
         using var folder = new TempFolder();
-        var tls = await Certificates.MakeAsync(folder, "pico.example");
-        var agentTls = await Certificates.MakeAsync(folder, "agent");
+        var tls = TestCertificate.WriteSelfSigned(folder, "pico.example");
+        var agentTls = TestCertificate.WriteSelfSigned(folder, "agent");
         using var upstreamKey = SigningKey.Generate("ES256");
         using var proxyKey = SigningKey.Generate("HS256");
         using var adminKey = SigningKey.Generate("HS512");

@@ -84,7 +84,7 @@ public sealed class CorporateNetworkTests(SharedServer shared)
     public async Task AgentAndForward_WithoutTlsAtAPortWithTls_RepeatTheServersAdvice()
     {
         using var folder = new TempFolder();
-        var files = await Certificates.MakeAsync(folder, "pico.example");
+        var files = TestCertificate.WriteSelfSigned(folder, "pico.example");
         await using var server = await ServerProcess.StartAsync(
             "--proxy.tls.certificate-file", files.Certificate, "--proxy.tls.key-file", files.Key,
             "--upstream.tls.certificate-file", files.Certificate, "--upstream.tls.key-file", files.Key);

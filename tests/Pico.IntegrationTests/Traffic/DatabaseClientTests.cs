@@ -39,7 +39,7 @@ public sealed class DatabaseClientTests
     public async Task OpenSsl_AtAPortWithAlpn_GetsItsProtocol()
     {
         using var folder = new TempFolder();
-        var tls = await Certificates.MakeAsync(folder, "localhost");
+        var tls = TestCertificate.WriteSelfSigned(folder, "localhost");
         await using var postgres = await PostgresService.StartAsync();
         var port = Ports.Free();
         await using var pico = await Deployment.StartAsync(

@@ -43,7 +43,7 @@ public sealed class EndpointPortTests
     public async Task CurlWebSocketAndGrpc_WithAnyHost_ReachTheirService()
     {
         using var folder = new TempFolder();
-        var tls = await Certificates.MakeAsync(folder, "localhost");
+        var tls = TestCertificate.WriteSelfSigned(folder, "localhost");
         await using var web = await WebService.StartAsync(app => app.UseWebSockets().Run(AnswerAsync));
         await using var grpc = await WebService.StartAsync(app => app.MapGrpcService<InteropService>(), HttpProtocols.Http2, services => services.AddGrpc());
         var (plain, secure, rpc) = (Ports.Free(), Ports.Free(), Ports.Free());

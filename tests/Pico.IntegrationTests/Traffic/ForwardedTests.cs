@@ -93,7 +93,7 @@ public sealed class ForwardedTests(SharedServer shared)
 
     private static async Task<string> TlsAsync(TempFolder folder)
     {
-        var files = await Certificates.MakeAsync(folder, "balancer");
+        var files = TestCertificate.WriteSelfSigned(folder, "balancer");
         var both = folder.Write("both.pem", await File.ReadAllTextAsync(files.Certificate) + await File.ReadAllTextAsync(files.Key));
         return $"ssl crt {both}";
     }

@@ -11,7 +11,7 @@ public sealed class HttpProxyTests(SharedServer shared)
     public async Task AgentAndForward_BehindAProxy_ReachTheServerThroughIt(bool tls)
     {
         using var folder = new TempFolder();
-        var certificate = await Certificates.MakeAsync(folder, "pico.example");
+        var certificate = TestCertificate.WriteSelfSigned(folder, "pico.example");
         await using var proxy = await TinyProxyService.StartAsync();
         await using var redis = await RedisService.StartAsync();
         await using var server = await ServerProcess.StartAsync(tls

@@ -72,7 +72,7 @@ public sealed class IdleConnectionTests
         {
             var service = await NodeService.StartAsync("idle.js");
             var server = await ServerProcess.StartAsync();
-            var path = DelayRelay.Start(server.Upstream.Port, RoundTrip, Gigabit);
+            var path = new TcpRelay(server.Upstream.Port) { Path = new(RoundTrip, Gigabit) };
             var agent = await AgentProcess.StartAsync(new($"ws://127.0.0.1:{path.Port}"), $"idle/http://127.0.0.1:{service.Port}", "--connections", "1");
             var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = server.Proxy };
             http.DefaultRequestHeaders.Add("x-pico-endpoint", "idle");

@@ -20,8 +20,8 @@ public sealed class ServiceTlsTests(SharedServer shared)
     {
         var program = new Tool("etcd", "etcd-server").Require();
         using var folder = new TempFolder();
-        var issuing = await CertificateAuthority.MakeAsync(folder, "issuing", await CertificateAuthority.MakeAsync(folder, "root"));
-        var files = await issuing.IssueAsync("etcd.example");
+        var issuing = new TestAuthority("issuing", new TestAuthority("root"));
+        var files = issuing.Issue("etcd.example").WriteTo(folder);
         var (port, peer) = (Ports.Free(), $"http://127.0.0.1:{Ports.Free()}");
         await using var etcd = BackgroundProcess.Start(program,
         [
@@ -31,7 +31,7 @@ public sealed class ServiceTlsTests(SharedServer shared)
         ]);
         await etcd.WaitUntilAsync("etcd listens", () => TcpProbe.Listens(port));
         var server = await shared.StartedAsync();
-        await using var agent = await AgentProcess.StartAsync(server.Upstream, $"etcd-tls/h2://127.0.0.1:{port}?ca={issuing.File}&health=tcp");
+        await using var agent = await AgentProcess.StartAsync(server.Upstream, $"etcd-tls/h2://127.0.0.1:{port}?ca={issuing.WriteTo(folder)}&health=tcp");
 
         var answer = await Curl.RunAsync(
             [
@@ -56,7 +56,7 @@ public sealed class ServiceTlsTests(SharedServer shared)
     public async Task Nginx_WithOnlyAnOlderCipherSuite_IsReachedWithTheSettingThatTheLogNames()
     {
         using var folder = new TempFolder();
-        var files = await Certificates.MakeAsync(folder, "old.example");
+        var files = TestCertificate.WriteSelfSigned(folder, "old.example");
         await using var nginx = await NginxService.StartAsync("ssl_protocols TLSv1.2; ssl_ciphers ECDHE-ECDSA-AES128-SHA; return 200 $ssl_cipher;", tls: files);
         var server = await shared.StartedAsync();
         var address = $"https://127.0.0.1:{nginx.Port}?ca={files.Certificate}";
@@ -71,7 +71,7 @@ public sealed class ServiceTlsTests(SharedServer shared)
     private static async Task AssertEveryMethodAsync(Surroundings surroundings)
     {
         using var folder = new TempFolder();
-        var files = await Certificates.MakeAsync(folder, "rpc.example");
+        var files = TestCertificate.WriteSelfSigned(folder, "rpc.example");
         var port = Ports.Free();
         await using var service = await StartKestrelAsync(port, files);
         await using var server = ServerProcess.Launch(ServerAddresses.Free([]), surroundings, "--cluster.bind-addr", "127.0.0.1:0");

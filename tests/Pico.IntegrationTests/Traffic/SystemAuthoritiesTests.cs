@@ -12,19 +12,19 @@ public sealed class SystemAuthoritiesTests
     {
         using var folder = new TempFolder();
         using var system = new TempFolder();
-        var vendor = await CertificateAuthority.MakeAsync(folder, "vendor");
-        var corporate = await CertificateAuthority.MakeAsync(folder, "corporate");
-        var (own, client) = (await vendor.IssueAsync("localhost"), await corporate.IssueAsync("agent"));
-        var bundle = system.Write("bundle.pem", await ReadAsync(corporate.File));
+        var vendor = new TestAuthority("vendor");
+        var corporate = new TestAuthority("corporate");
+        var (own, client) = (vendor.Issue("localhost").WriteTo(folder), corporate.Issue("agent").WriteTo(folder));
+        var bundle = system.Write("bundle.pem", await ReadAsync(corporate.WriteTo(folder)));
         await using var known = await NginxService.StartAsync(
-            $"ssl_verify_client optional; ssl_client_certificate {corporate.File}; return 200 known$ssl_client_s_dn;", tls: await corporate.IssueAsync("erp"));
+            $"ssl_verify_client optional; ssl_client_certificate {corporate.WriteTo(folder)}; return 200 known$ssl_client_s_dn;", tls: corporate.Issue("erp").WriteTo(folder));
         await using var unknown = await NginxService.StartAsync("return 200 unknown;", tls: own);
         await using var server = await ServerProcess.StartAsync("--upstream.tls.certificate-file", own.Certificate, "--upstream.tls.key-file", own.Key);
         var endpoints = folder.Write("endpoints.yaml", "endpoints: []");
         var place = variable == "SSL_CERT_DIR" ? system.Path : bundle;
         var surroundings = new Surroundings { Environment = new Dictionary<string, string> { [variable] = place } };
         await using var agent = AgentProcess.Launch(
-            server.Upstream, $"first/{Ports.Free()}", surroundings, "--server-tls.ca-file", vendor.File, "--endpoints-file", endpoints);
+            server.Upstream, $"first/{Ports.Free()}", surroundings, "--server-tls.ca-file", vendor.WriteTo(folder), "--endpoints-file", endpoints);
         await agent.Process.WaitForLogAsync("Registered");
 
         File.Move(
@@ -42,7 +42,7 @@ public sealed class SystemAuthoritiesTests
         await agent.Process.WaitForLogAsync("its certificate is not trusted");
 
         // As update-ca-certificates does it.
-        File.Move(folder.Write("next.pem", await ReadAsync(corporate.File) + await ReadAsync(vendor.File)), bundle, overwrite: true);
+        File.Move(folder.Write("next.pem", await ReadAsync(corporate.WriteTo(folder)) + await ReadAsync(vendor.WriteTo(folder))), bundle, overwrite: true);
         await AnswersAsync("unknown", "unknown");
 
         Task AnswersAsync(string id, string text) => agent.Process.WaitUntilAsync(
@@ -53,13 +53,13 @@ public sealed class SystemAuthoritiesTests
     public async Task Agent_WithACaFile_TakesAnIssuerThatTheServerDoesNotSend_FromTheSystem()
     {
         using var folder = new TempFolder();
-        var (root, issuer) = (await CertificateAuthority.MakeAsync(folder, "root"), await CertificateAuthority.MakeAsync(folder, "issuer"));
-        var own = await issuer.IssueAsync("localhost");
-        var signed = folder.Write("system", await root.CrossSignAsync(issuer));
+        var (root, issuer) = (new TestAuthority("root"), new TestAuthority("issuer"));
+        var own = issuer.Issue("localhost").WriteTo(folder);
+        var signed = folder.Write("system", root.CrossSign(issuer).ExportCertificatePem());
         var system = new Surroundings { Environment = new Dictionary<string, string> { ["SSL_CERT_FILE"] = signed } };
         await using var server = await ServerProcess.StartAsync("--upstream.tls.certificate-file", own.Certificate, "--upstream.tls.key-file", own.Key);
 
-        await using var agent = AgentProcess.Launch(server.Upstream, $"web/{Ports.Free()}", system, "--server-tls.ca-file", root.File);
+        await using var agent = AgentProcess.Launch(server.Upstream, $"web/{Ports.Free()}", system, "--server-tls.ca-file", root.WriteTo(folder));
 
         await agent.Process.WaitForLogAsync("Registered");
     }
@@ -68,16 +68,16 @@ public sealed class SystemAuthoritiesTests
     public async Task Server_WhoseSystemTrustsTheNewRoot_StillSendsItsCrossSignedCertificate()
     {
         using var folder = new TempFolder();
-        var (old, root) = (await CertificateAuthority.MakeAsync(folder, "old"), await CertificateAuthority.MakeAsync(folder, "new"));
-        var own = await root.IssueAsync("localhost");
-        var chain = folder.Write("chain.pem", await ReadAsync(own.Certificate) + await old.CrossSignAsync(root));
+        var (old, root) = (new TestAuthority("old"), new TestAuthority("new"));
+        var own = root.Issue("localhost").WriteTo(folder);
+        var chain = folder.Write("chain.pem", await ReadAsync(own.Certificate) + old.CrossSign(root).ExportCertificatePem());
         await using var server = ServerProcess.Launch(
             ServerAddresses.Free([]),
-            new() { Environment = new Dictionary<string, string> { ["SSL_CERT_FILE"] = root.File } },
+            new() { Environment = new Dictionary<string, string> { ["SSL_CERT_FILE"] = root.WriteTo(folder) } },
             "--cluster.bind-addr", "127.0.0.1:0", "--upstream.tls.certificate-file", chain, "--upstream.tls.key-file", own.Key);
         await server.WaitUntilReadyAsync();
 
-        var shown = await Command.RunAsync(Tool.OpenSsl, "s_client", "-connect", server.Upstream.Authority, "-CAfile", old.File);
+        var shown = await Command.RunAsync(Tool.OpenSsl, "s_client", "-connect", server.Upstream.Authority, "-CAfile", old.WriteTo(folder));
 
         Assert.Contains("Verify return code: 0 (ok)", shown.Text, StringComparison.Ordinal);
     }

@@ -102,7 +102,7 @@ public sealed class TcpTests(SharedServer shared)
     public async Task Tls_ByServerName_PassesThroughUndecrypted()
     {
         using var folder = new TempFolder();
-        var certificate = await Certificates.MakeAsync(folder, "secure.pico.example");
+        var certificate = TestCertificate.WriteSelfSigned(folder, "secure.pico.example");
         await using var nginx = await NginxService.StartAsync(
             "location / { return 200 $scheme; }", tls: certificate);
         var port = Ports.Free();

@@ -9,7 +9,7 @@ public sealed class TlsTests
     public async Task ProxyPort_WithTls_SpeaksWhatAlpnChooses()
     {
         using var folder = new TempFolder();
-        var certificate = await Certificates.MakeAsync(folder, "web.pico.example");
+        var certificate = TestCertificate.WriteSelfSigned(folder, "web.pico.example");
         await using var nginx = await NginxService.StartAsync("location / { return 200 \"$http_x_forwarded_proto $request_uri\"; }");
         await using var pico = await Deployment.StartAsync(
             $"web/http://127.0.0.1:{nginx.Port}",

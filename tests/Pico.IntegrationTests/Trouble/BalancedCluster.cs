@@ -13,7 +13,7 @@ internal sealed class BalancedCluster : IAsyncDisposable
     private static readonly string DrainDelay = BalancedRestartTests.IsFullSize ? "7s" : "12s";
 
     private readonly TempFolder _folder = new();
-    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly DisposableStack _parts = new();
     private readonly ServerAddresses _ports = ServerAddresses.Free([]);
     private readonly int _gossip = Ports.Free();
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { ConnectionClose = true, Host = "web.example.com" } };
@@ -37,15 +37,13 @@ internal sealed class BalancedCluster : IAsyncDisposable
             Nodes[i] = Launch(i);
         }
 
-        var nginx = Own(await NginxService.StartAsync("location / { return 200 ok; }"));
-        foreach (var node in Nodes)
-            await node.WaitUntilReadyAsync();
-        _agent = Own(await AgentProcess.StartAsync(Nodes[0].Upstream, $"web/{nginx.Port}", Nodes[1..].SelectMany(n => new[] { "--server", n.Upstream.Authority }).ToArray()));
+        var nginx = _parts.Add(await NginxService.StartAsync("location / { return 200 ok; }"));
+        await ServerProcess.WaitUntilJoinedAsync(Nodes);
+        _agent = _parts.Add(await AgentProcess.StartAsync(Nodes[0].Upstream, $"web/{nginx.Port}", Nodes[1..].SelectMany(n => new[] { "--server", n.Upstream.Authority }).ToArray()));
         await WaitUntilWholeAsync();
-        foreach (var node in Nodes)
-            await node.Process.WaitUntilAsync("it knows the endpoint", token => Readiness.IsOkAsync(new(node.Admin, "/status/endpoints/web"), token));
+        await ServerProcess.WaitUntilKnownAsync(Nodes, "web");
         var idle = TimeSpan.FromMinutes(1);
-        _http.BaseAddress = Own(await HAProxyService.StartAsync(Nodes, idle, idle, $"check port {_ports.Admin.Port}", "", "option httpchk GET /ready", "option http-server-close")).Proxy;
+        _http.BaseAddress = _parts.Add(await HAProxyService.StartAsync(Nodes, idle, idle, $"check port {_ports.Admin.Port}", "", "option httpchk GET /ready", "option http-server-close")).Proxy;
     }
 
     /// <summary>Writes a node's key file.</summary>
@@ -55,7 +53,7 @@ internal sealed class BalancedCluster : IAsyncDisposable
     public ServerProcess Launch(int node)
     {
         var host = $"127.0.0.{node + 1}";
-        return Own(ServerProcess.Launch(
+        return _parts.Add(ServerProcess.Launch(
             ServerAddresses.Of(host, _ports.Proxy.Port, _ports.Upstream.Port, _ports.Admin.Port),
             Surroundings.Here,
             "--node-id", $"node-{node}", "--cluster.bind-addr", $"{host}:{_gossip}", "--cluster.join", "127.0.0.1,127.0.0.2,127.0.0.3",
@@ -72,12 +70,7 @@ internal sealed class BalancedCluster : IAsyncDisposable
     /// <summary>Waits until every node sees the others, and the agent is at two of them.</summary>
     public async Task WaitUntilWholeAsync()
     {
-        foreach (var node in Nodes)
-        {
-            await node.WaitUntilReadyAsync();
-            await node.Process.WaitUntilAsync("it sees all nodes", async _ => await ClusterProcesses.StatesAsync(node) is ["ready", "ready", "ready"]);
-        }
-
+        await ServerProcess.WaitUntilJoinedAsync(Nodes);
         await ClusterProcesses.WaitForTunnelsAsync(_agent!);
     }
 
@@ -92,15 +85,7 @@ internal sealed class BalancedCluster : IAsyncDisposable
     {
         _http.Dispose();
         await (_agent?.DisposeAsync() ?? ValueTask.CompletedTask);
-        foreach (var part in _parts)
-            await part.DisposeAsync();
+        await _parts.DisposeAsync();
         _folder.Dispose();
-    }
-
-    private T Own<T>(T part)
-        where T : IAsyncDisposable
-    {
-        _parts.Push(part);
-        return part;
     }
 }

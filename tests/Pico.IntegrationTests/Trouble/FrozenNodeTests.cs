@@ -28,10 +28,7 @@ public sealed class FrozenNodeTests(ITestOutputHelper output)
         var (near, far) = (cluster.Nodes[0], cluster.Nodes[1]);
         var endpoints = $"db/{echo.Tcp},web/{web.Port},h2/h2c://127.0.0.1:{http2.Port}";
         await using var agent = await AgentProcess.StartAsync(far.Upstream, endpoints, "--connections", "1");
-        await near.Process.WaitUntilAsync("it knows the endpoints", async _ => (await Readiness.GetAsync(new(near.Admin, "/status"))) is var status
-            && status.Contains("\"db\"", StringComparison.Ordinal)
-            && status.Contains("\"web\"", StringComparison.Ordinal)
-            && status.Contains("\"h2\"", StringComparison.Ordinal));
+        await ServerProcess.WaitUntilKnownAsync([near], "db", "web", "h2");
         await using var forward = await ForwardProcess.StartAsync(near.Proxy, "db");
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         var port = near.Proxy.Port;

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Metrics;
 using Pico.Tests.Kubernetes;
-using Pico.Tests.Server.Upstreams;
 
 namespace Pico.IntegrationTests.Voices;
 
@@ -26,9 +25,9 @@ internal sealed class VoiceScene : IAsyncDisposable
     private readonly TokenIssuer _cluster = new("cluster");
     private readonly FakeApiServer _api = new();
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
-    private readonly List<IAsyncDisposable> _started = [];
-    private readonly TestBalancer _forAgents = new(new(IPAddress.Loopback, 0));
-    private readonly TestBalancer _forClients = new(new(IPAddress.Loopback, 0));
+    private readonly DisposableStack _started = new();
+    private readonly TcpRelay _forAgents = new(targetPort: 0);
+    private readonly TcpRelay _forClients = new(targetPort: 0);
     private readonly int _port = Ports.Free();
     private readonly int _probePort = Ports.Free();
 
@@ -56,7 +55,7 @@ internal sealed class VoiceScene : IAsyncDisposable
     /// <summary>Starts all of it. <paramref name="address"/> gives what the invitation says of the database at a port.</summary>
     public async Task StartAsync(Func<int, string> address)
     {
-        Database = Keep(await PostgresService.StartAsync(hasTls: true));
+        Database = Keep(await PostgresService.StartAsync(new() { Tls = TestCertificate.WriteSelfSigned(Folder, "localhost") }));
         Folder.Write("customers.yaml", Record = await InviteAsync(address(Database.Port), "acme.yaml"));
         await StartNodesAsync();
         var rules = await File.ReadAllTextAsync(Alerts.File, TestContext.Current.CancellationToken);
@@ -125,16 +124,11 @@ internal sealed class VoiceScene : IAsyncDisposable
 
     /// <summary>Ends <paramref name="started"/> with the scene.</summary>
     public T Keep<T>(T started)
-        where T : IAsyncDisposable
-    {
-        _started.Add(started);
-        return started;
-    }
+        where T : IAsyncDisposable => _started.Add(started);
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var started in Enumerable.Reverse(_started))
-            await started.DisposeAsync();
+        await _started.DisposeAsync();
         foreach (var owned in (IDisposable[])[_forAgents, _forClients, _http, _api, _cluster, Folder])
             owned.Dispose();
     }
@@ -157,6 +151,6 @@ internal sealed class VoiceScene : IAsyncDisposable
             ServerAddresses.Free(shared),
             Surroundings.Here,
             [.. shared, "--node-id", $"pico-{i}", "--cluster.bind-addr", address, "--proxy.access-log.output", Folder.Write($"access-{i}.log", "")])))];
-        await Task.WhenAll(Nodes.Select(node => node.WaitUntilReadyAsync()));
+        await ServerProcess.WaitUntilJoinedAsync(Nodes);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class WorkloadScene : IAsyncDisposable
     private readonly TempFolder _folder = new();
     private readonly TokenIssuer _issuer = new("workloads");
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
-    private readonly Stack<IAsyncDisposable> _started = [];
+    private readonly DisposableStack _started = new();
     private readonly List<ServerProcess> _nodes = [];
     private readonly int _applicationPort = Ports.Free();
     private int _exposedPort;
@@ -54,8 +54,8 @@ internal sealed class WorkloadScene : IAsyncDisposable
         Api.Put(Endpoints + "selector", Manifests.ForPods("selector", "selector", _exposedPort));
         Api.Put(Endpoints + "serviceref", Manifests.ForService("serviceref", "web", $"{_exposedPort}"));
         Scale(1);
-        var controller = Keep(PicoProgram.Start(
-            "controller", "--kube-config", _folder.Write("kubeconfig", Keep(await FakeApiPort.StartAsync(Api)).KubeConfig), "--namespace", "pico",
+        var controller = _started.Add(PicoProgram.Start(
+            "controller", "--kube-config", _folder.Write("kubeconfig", _started.Add(await FakeApiPort.StartAsync(Api)).KubeConfig), "--namespace", "pico",
             "--bind-addr", $"127.0.0.1:{Ports.Free()}", "--webhook.bind-addr", $"127.0.0.1:{Ports.Free()}"));
         await StartNodesAsync();
         await controller.WaitUntilAsync(
@@ -117,8 +117,7 @@ internal sealed class WorkloadScene : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        while (_started.TryPop(out var started))
-            await started.DisposeAsync();
+        await _started.DisposeAsync();
         await StopApplicationAsync();
         _http.Dispose();
         _issuer.Dispose();
@@ -139,9 +138,9 @@ internal sealed class WorkloadScene : IAsyncDisposable
             "--cluster.key", Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)),
         ];
         foreach (var (index, port) in gossip.Index())
-            _nodes.Add(Keep(await ServerProcess.StartAsync([.. StatusPageTests.Options($"pico-{index}", port, gossip[0]), .. shared])));
+            _nodes.Add(_started.Add(await ServerProcess.StartAsync([.. StatusPageTests.Options($"pico-{index}", port, gossip[0]), .. shared])));
         var rules = await File.ReadAllTextAsync(Alerts.File, TestContext.Current.CancellationToken);
-        Prometheus = Keep(await PrometheusProcess.StartAsync([("pico", [.. _nodes.Select(node => node.Admin.Authority)])], rules));
+        Prometheus = _started.Add(await PrometheusProcess.StartAsync([("pico", [.. _nodes.Select(node => node.Admin.Authority)])], rules));
     }
 
     private async Task StartAgentAsync(string kind, string name, DateTimeOffset readySince)
@@ -153,7 +152,7 @@ internal sealed class WorkloadScene : IAsyncDisposable
             "--server", $"{node.Upstream}", "--connections", "1", "--bind-addr", $"127.0.0.1:{port}", "--log.level", "warn",
             "--token-file", _folder.Write($"{name}.token", _issuer.Mint(TimeSpan.FromHours(1), kind)),
         ];
-        var agent = Keep(PicoProgram.Start("agent", [.. common, .. OptionsOf(kind, name)]));
+        var agent = _started.Add(PicoProgram.Start("agent", [.. common, .. OptionsOf(kind, name)]));
         Agents[name] = agent;
         await agent.WaitUntilAsync("it is ready", token => Readiness.IsOkAsync(new($"http://127.0.0.1:{port}/ready"), token), BackgroundProcess.StartPatience);
         if (kind != "jwt")
@@ -180,12 +179,5 @@ internal sealed class WorkloadScene : IAsyncDisposable
         var pod = Gateway!["spec"]!["template"]!.DeepClone().AsObject();
         pod["spec"]!["containers"]![0]!["ports"]![0]!["containerPort"] = agentPort;
         return pod;
-    }
-
-    private T Keep<T>(T started)
-        where T : IAsyncDisposable
-    {
-        _started.Push(started);
-        return started;
     }
 }

@@ -7,7 +7,6 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Security.Principal;
 using Microsoft.Win32.SafeHandles;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Windows;
 

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Windows;
 

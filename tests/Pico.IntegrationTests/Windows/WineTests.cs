@@ -19,14 +19,13 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
     private readonly TempFolder _folder = new();
     private readonly HttpClient _client = new(new SocketsHttpHandler { UseProxy = false });
     private readonly (int Web, int Echo, int Proxy) _ports = (Ports.Free(), Ports.Free(), Ports.Free());
-    private readonly Stack<IAsyncDisposable> _peers = [];
+    private readonly DisposableStack _peers = new();
 
     public async ValueTask InitializeAsync() => await wine.StartAsync();
 
     public async ValueTask DisposeAsync()
     {
-        while (_peers.TryPop(out var peer))
-            await peer.DisposeAsync();
+        await _peers.DisposeAsync();
         _client.Dispose();
         _folder.Dispose();
     }
@@ -95,9 +94,9 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
     [Fact]
     public async Task File_WithoutASecret_GetsOne_AndTheInstalledProgramCanRemoveItself()
     {
-        var web = Keep(await NginxService.StartAsync("return 200 web;"));
+        var web = _peers.Add(await NginxService.StartAsync("return 200 web;"));
         var records = _folder.Write("customers.yaml", Controls.Customers.RecordOfHashes("initech", [new string('0', 64)], ["web"]));
-        var server = Keep(await ServerProcess.StartAsync("--upstream.auth.customers-file", records));
+        var server = _peers.Add(await ServerProcess.StartAsync("--upstream.auth.customers-file", records));
         await File.WriteAllTextAsync(
             Path.Combine(wine.Drive, "initech.yaml"), $"server: ws://{server.Upstream.Authority}\nendpoints: [initech-web/{web.Port}]\n");
 
@@ -120,7 +119,7 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
     public async Task Agent_WithoutAProxyOfItsOwn_UsesTheSystems()
     {
         var asked = new TaskCompletionSource<string>();
-        var proxy = Keep(RawService.Start(async connection => asked.TrySetResult(await connection.ReadHeadAsync())));
+        var proxy = _peers.Add(RawService.Start(async connection => asked.TrySetResult(await connection.ReadHeadAsync())));
         // What netsh winhttp stores: a version, a counter, the kind, and two texts with their lengths.
         var address = Encoding.ASCII.GetBytes($"127.0.0.1:{proxy.Port}");
         byte[] setting = [0x18, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, (byte)address.Length, 0, 0, 0, .. address, 0, 0, 0, 0];
@@ -145,23 +144,23 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         Assert.Equal(text, await connection.ReadTextAsync(text.Length));
     }
 
-    private async Task<(CuttingRelay Line, int EchoPort)> InviteAsync()
+    private async Task<(TcpRelay Line, int EchoPort)> InviteAsync()
     {
-        var certificate = await Certificates.MakeAsync(_folder, "localhost");
-        var web = Keep(await NginxService.StartAsync("return 200 web;"));
-        var echo = Keep(RawService.Start(async connection =>
+        var certificate = TestCertificate.WriteSelfSigned(_folder, "localhost");
+        var web = _peers.Add(await NginxService.StartAsync("return 200 web;"));
+        var echo = _peers.Add(RawService.Start(async connection =>
         {
             var buffer = new byte[16 * 1024];
             while (await connection.ReadAsync(buffer) is > 0 and var count)
                 await connection.SendAsync(buffer.AsMemory(0, count));
         }));
         var addresses = ServerAddresses.Free([]);
-        var line = Keep(new CuttingRelay(addresses.Upstream.Port));
+        var line = _peers.Add(new TcpRelay(addresses.Upstream.Port));
         var record = await PicoProgram.RunAsync(
             "invite", "acme", $"web/127.0.0.1:{web.Port}", $"echo/tcp://127.0.0.1:{echo.Port}", $"net/proxy://?allow=127.0.0.1:{echo.Port}",
             "--server", $"wss://localhost:{line.Port}", "--ca-file", certificate.Certificate, "--out", Path.Combine(wine.Drive, "acme.yaml"));
         // On a busy machine Wine starts a program more slowly than the default allows for.
-        var server = Keep(ServerProcess.Launch(
+        var server = _peers.Add(ServerProcess.Launch(
             addresses, Surroundings.Here, "--cluster.bind-addr", "127.0.0.1:0", "--proxy.restart-wait", "25s",
             "--upstream.auth.customers-file", _folder.Write("customers.yaml", record.Succeeded().Text),
             "--proxy.ports", $"acme-web=127.0.0.1:{_ports.Web},acme-echo=127.0.0.1:{_ports.Echo},acme-net=127.0.0.1:{_ports.Proxy}",
@@ -245,13 +244,6 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         output.WriteLine($"> {string.Join(' ', command)}\n{text}");
         Assert.True(result.ExitCode == exitCode && text.Contains(part, StringComparison.Ordinal), $"{string.Join(' ', command)} ended with {result.ExitCode}");
         return text;
-    }
-
-    private T Keep<T>(T peer)
-        where T : IAsyncDisposable
-    {
-        _peers.Push(peer);
-        return peer;
     }
 
     [GeneratedRegex("sha256: ([0-9a-f]{64})")]

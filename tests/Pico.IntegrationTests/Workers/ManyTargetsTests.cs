@@ -14,17 +14,17 @@ public sealed class ManyTargetsTests : IAsyncDisposable
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private readonly TempFolder _folder = new();
-    private readonly Stack<IAsyncDisposable> _owned = [];
+    private readonly DisposableStack _owned = new();
     private readonly int _port = Ports.Free();
     private readonly string _probes = $"127.0.0.1:{Ports.Free()}";
 
     [Fact(Timeout = 600_000)]
     public async Task Sidecar_With5000Addresses_KeepsThemThroughAKill_AndCarries1000ConnectionsTo200Endpoints()
     {
-        var server = Own(await ServerProcess.StartAsync());
+        var server = _owned.Add(await ServerProcess.StartAsync());
         var areOpen = new TaskCompletionSource();
-        var services = Enumerable.Range(0, 200).Select(i => $"c{i}/tcp://127.0.0.1:{Own(StartGreeting($"c{i}\n", areOpen.Task)).Port}");
-        Own(await AgentProcess.StartAsync(server.Upstream, string.Join(',', services)));
+        var services = Enumerable.Range(0, 200).Select(i => $"c{i}/tcp://127.0.0.1:{_owned.Add(StartGreeting($"c{i}\n", areOpen.Task)).Port}");
+        _owned.Add(await AgentProcess.StartAsync(server.Upstream, string.Join(',', services)));
         var sidecar = await StartSidecarAsync(server.Proxy);
         var addresses = new List<IPAddress>();
         for (var i = 0; i < 5_000; i++)
@@ -56,8 +56,8 @@ public sealed class ManyTargetsTests : IAsyncDisposable
         "its limit of 512 file descriptors. Send a DELETE request for the targets that you no longer need, or raise the limit (ulimit -n)")]
     public async Task Sidecar_WithTooLittleRoom_RefusesFurtherTargets_AndStillCarriesConnections(string heap, int? openFiles, string advice)
     {
-        var server = Own(await ServerProcess.StartAsync());
-        Own(await AgentProcess.StartAsync(server.Upstream, $"db/tcp://127.0.0.1:{Own(RawService.Echoing()).Port}"));
+        var server = _owned.Add(await ServerProcess.StartAsync());
+        _owned.Add(await AgentProcess.StartAsync(server.Upstream, $"db/tcp://127.0.0.1:{_owned.Add(RawService.Echoing()).Port}"));
         await StartSidecarAsync(server.Proxy, heap, openFiles);
         var (address, answer) = (await PostAsync("db"), "200");
 
@@ -75,8 +75,8 @@ public sealed class ManyTargetsTests : IAsyncDisposable
     [Fact(Timeout = 600_000)]
     public async Task Customer_ThatTakesAllDescriptorsItCan_LeavesSomeForTheOthers()
     {
-        var (server, echo) = (Own(await ServerProcess.StartAsync()), Own(RawService.Echoing()));
-        Own(await AgentProcess.StartAsync(server.Upstream, $"greedy/tcp://127.0.0.1:{echo.Port},well/tcp://127.0.0.1:{echo.Port}"));
+        var (server, echo) = (_owned.Add(await ServerProcess.StartAsync()), _owned.Add(RawService.Echoing()));
+        _owned.Add(await AgentProcess.StartAsync(server.Upstream, $"greedy/tcp://127.0.0.1:{echo.Port},well/tcp://127.0.0.1:{echo.Port}"));
         var sidecar = await StartSidecarAsync(server.Proxy, openFiles: 1024);
         var greedy = await PostAsync("greedy");
 
@@ -92,16 +92,16 @@ public sealed class ManyTargetsTests : IAsyncDisposable
     [Fact(Timeout = 600_000)]
     public async Task Customer_BesideOneThatStallsOneThatIsOfflineAndOneThatIsSilent_IsServed()
     {
-        var server = Own(await ServerProcess.StartAsync());
-        var (echo, block) = (Own(RawService.Echoing()), new byte[64 * 1024]);
-        var flood = Own(RawService.Start(async connection =>
+        var server = _owned.Add(await ServerProcess.StartAsync());
+        var (echo, block) = (_owned.Add(RawService.Echoing()), new byte[64 * 1024]);
+        var flood = _owned.Add(RawService.Start(async connection =>
         {
             while (true)
                 await connection.SendAsync(block);
         }));
-        Own(await AgentProcess.StartAsync(server.Upstream, $"stalled/tcp://127.0.0.1:{flood.Port}"));
-        Own(await AgentProcess.StartAsync(server.Upstream, $"well/tcp://127.0.0.1:{echo.Port}"));
-        var silent = Own(await AgentProcess.StartAsync(server.Upstream, $"silent/tcp://127.0.0.1:{echo.Port}"));
+        _owned.Add(await AgentProcess.StartAsync(server.Upstream, $"stalled/tcp://127.0.0.1:{flood.Port}"));
+        _owned.Add(await AgentProcess.StartAsync(server.Upstream, $"well/tcp://127.0.0.1:{echo.Port}"));
+        var silent = _owned.Add(await AgentProcess.StartAsync(server.Upstream, $"silent/tcp://127.0.0.1:{echo.Port}"));
         await StartSidecarAsync(server.Proxy);
         var earlier = await ConnectAsync(await PostAsync("well"));
         await EchoAsync(earlier);
@@ -122,8 +122,7 @@ public sealed class ManyTargetsTests : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var owned in _owned)
-            await owned.DisposeAsync();
+        await _owned.DisposeAsync();
         _http.Dispose();
         _folder.Dispose();
     }
@@ -141,19 +140,12 @@ public sealed class ManyTargetsTests : IAsyncDisposable
         Assert.Equal("?", await connection.ReadTextAsync(1));
     }
 
-    private T Own<T>(T owned)
-        where T : IAsyncDisposable
-    {
-        _owned.Push(owned);
-        return owned;
-    }
-
     private async Task<BackgroundProcess> StartSidecarAsync(Uri proxy, string heap = HeapOf128MiB, int? openFiles = null)
     {
         var environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = heap, ["PICO_PORTS_KEY"] = Key };
         var server = proxy.GetLeftPart(UriPartial.Authority);
         string[] arguments = [$"{_port}=*", "--server", server, "--probe-addr", _probes, "--ports-file", _folder.File("ports")];
-        var sidecar = Own(PicoProgram.Start("forward", new Surroundings { Environment = environment, OpenFiles = openFiles }, arguments));
+        var sidecar = _owned.Add(PicoProgram.Start("forward", new Surroundings { Environment = environment, OpenFiles = openFiles }, arguments));
         await sidecar.WaitForLogAsync("Forwarding ");
         return sidecar;
     }
@@ -162,7 +154,7 @@ public sealed class ManyTargetsTests : IAsyncDisposable
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(address, _port, TestContext.Current.CancellationToken);
-        return Own(new RawConnection(socket));
+        return _owned.Add(new RawConnection(socket));
     }
 
     private async Task<string> AskAsync(HttpMethod method, string target)

@@ -19,6 +19,8 @@ internal sealed class WorkersNetwork(Site site) : IAsyncDisposable
 
         """;
 
+    private PostgresService? _database;
+
     /// <summary>Where its programs run.</summary>
     public TempFolder Folder => site.Folder;
 
@@ -30,7 +32,7 @@ internal sealed class WorkersNetwork(Site site) : IAsyncDisposable
     {
         var (secret, pico) = (CustomerSecret.Create(), string.Join(' ', PicoProgram.Pico));
         Folder.Write("customers.yaml", Controls.Customers.Record("acme", secret, ["db"]));
-        var tls = await Certificates.MakeAsync(Folder, "pico.example.com");
+        var tls = TestCertificate.WriteSelfSigned(Folder, "pico.example.com");
         (await site.RunAsync($"""
             set -e
             cp {tls.Certificate} server-ca.pem
@@ -66,31 +68,17 @@ internal sealed class WorkersNetwork(Site site) : IAsyncDisposable
     /// <summary>Starts a worker, and waits until it has said <paramref name="ready"/>.</summary>
     public Task<BackgroundProcess> StartWorkerAsync(string ready, string script) => site.StartAsync(ready, Tool.Bash.Require(), "-c", Environment + script);
 
-    public ValueTask DisposeAsync() => site.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await (_database?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await site.DisposeAsync();
+    }
 
-    // PostgreSQL refuses to run as root. With these settings, a killed server leaves no shared memory behind.
     private async Task StartPostgresAsync()
     {
-        if (!Directory.Exists("/usr/lib/postgresql"))
-            throw Tool.Missing("PostgreSQL", "postgresql");
-        var programs = Directory.GetDirectories("/usr/lib/postgresql").Order(StringComparer.Ordinal).Last() + "/bin";
-        var asPostgres = $"{Tool.SetPriv.Require()} --reuid postgres --regid postgres --init-groups";
-        var authority = await CertificateAuthority.MakeAsync(Folder, "acme-ca");
-        var tls = await authority.IssueAsync("db.corp");
-        (await site.RunAsync($"""
-            set -e
-            chmod o+x . && install -d -o postgres -m 700 data
-            echo secret >password && chmod o+r password
-            {asPostgres} {programs}/initdb -D data -U postgres -A scram-sha-256 --pwfile password --no-sync -E UTF8 --locale=C
-            echo 'hostssl all all 127.0.0.1/32 scram-sha-256' >data/pg_hba.conf
-            install -o postgres -m 600 {tls.Certificate} data/server.crt
-            install -o postgres -m 600 {tls.Key} data/server.key
-            """)).Succeeded();
-        await site.StartAsync(
-            "ready to accept connections",
-            [
-                "unshare", "--ipc", .. asPostgres.Split(' '), $"{programs}/postgres", "-D", "data", "-c", "listen_addresses=127.0.0.1", "-c", "ssl=on",
-                "-c", "unix_socket_directories=", "-c", "fsync=off", "-c", "shared_buffers=16MB", "-c", "dynamic_shared_memory_type=mmap",
-            ]);
+        using var authority = new TestAuthority("acme-ca");
+        authority.WriteTo(Folder);
+        var tls = authority.Issue("db.corp").WriteTo(Folder);
+        _database = await PostgresService.StartAsync(new() { Port = 5432, Tls = tls, Password = "secret", Launcher = site.Launcher });
     }
 }

@@ -23,7 +23,7 @@ internal sealed class ChainScene : IAsyncDisposable
     private const string Resources = "/apis/pico.dev/v1alpha1/namespaces/pico/picoworkloadclusters/";
 
     private readonly FakeApiServer _api = new();
-    private readonly Stack<IAsyncDisposable> _owned = [];
+    private readonly DisposableStack _owned = new();
     private readonly List<string> _gossip = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private string _endpoints = "";
@@ -44,7 +44,7 @@ internal sealed class ChainScene : IAsyncDisposable
     public static async Task<ChainScene> StartAsync()
     {
         var scene = new ChainScene();
-        scene.Trusted = await Certificates.MakeAsync(scene.Folder, "keys.test");
+        scene.Trusted = TestCertificate.WriteSelfSigned(scene.Folder, "keys.test");
         scene.Folder.Write("kubeconfig", scene.Own(await FakeApiPort.StartAsync(scene._api)).KubeConfig);
         scene.Folder.Write("own.jwks", new ClusterSigner().Jwks);
         var web = scene.Own(await WebService.StartAsync(app => app.UseWebSockets().Run(ServeWebAsync)));
@@ -57,11 +57,7 @@ internal sealed class ChainScene : IAsyncDisposable
 
     /// <summary>Disposes of <paramref name="part"/> with the scene.</summary>
     public T Own<T>(T part)
-        where T : IAsyncDisposable
-    {
-        _owned.Push(part);
-        return part;
-    }
+        where T : IAsyncDisposable => _owned.Add(part);
 
     public void Apply(string name, object spec) => _api.Put(Resources + name, JsonSerializer.Serialize(new { spec }));
 
@@ -125,8 +121,7 @@ internal sealed class ChainScene : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        while (_owned.TryPop(out var part))
-            await part.DisposeAsync();
+        await _owned.DisposeAsync();
         _http.Dispose();
         _api.Dispose();
         Folder.Dispose();

@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
-using Pico.Tests.Server.Upstreams;
 using static Pico.IntegrationTests.WorkloadClusters.ChainScene;
 
 namespace Pico.IntegrationTests.WorkloadClusters;
@@ -60,7 +59,7 @@ public sealed class ChainTests(ITestOutputHelper output)
         var keys = scene.Own(await TestIssuer.StartAsync(scene.Trusted));
         keys.Jwks = _store.Jwks;
         var stranger = new ClusterSigner { Issuer = "https://stranger.test" };
-        var untrusted = scene.Own(await TestIssuer.StartAsync(await Certificates.MakeAsync(scene.Folder, "stranger.test")));
+        var untrusted = scene.Own(await TestIssuer.StartAsync(TestCertificate.WriteSelfSigned(scene.Folder, "stranger.test")));
         untrusted.Jwks = stranger.Jwks;
         scene.Apply("store", new { jwksUrl = keys.KeysUrl, issuer = _store.Issuer, namespaces = Rules });
         scene.Apply("stranger", new { jwksUrl = untrusted.KeysUrl, issuer = stranger.Issuer });
@@ -95,7 +94,7 @@ public sealed class ChainTests(ITestOutputHelper output)
         string[] withIssuer = ["--upstream.auth.issuers", JsonSerializer.Serialize(issuer)];
         var (old, _) = await scene.StartServerAsync(withIssuer);
         var (entrance, _) = await scene.StartServerAsync(withIssuer);
-        using var balancer = new TestBalancer(IPEndPoint.Parse(old.Upstream.Authority));
+        using var balancer = new TcpRelay(IPEndPoint.Parse(old.Upstream.Authority));
         await scene.StartAgentAsync(balancer.Url, _store);
         await Eventually.TrueAsync("the store is served", Patience, async _ => await scene.GetAsync(entrance) == HttpStatusCode.OK);
         await using var load = SteadyLoad.Start(50, async _ => Assert.Equal(HttpStatusCode.OK, await scene.GetAsync(entrance)));

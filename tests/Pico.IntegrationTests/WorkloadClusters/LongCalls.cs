@@ -26,8 +26,7 @@ internal sealed class LongCalls : IAsyncDisposable
 
     public static async Task<LongCalls> OpenAsync(ServerProcess server, int tcpPort)
     {
-        foreach (var endpoint in new[] { "web", "grpc", "tcp" })
-            await server.Process.WaitUntilAsync($"it knows {endpoint}", stop => Readiness.IsOkAsync(new(server.Admin, $"/status/endpoints/{endpoint}"), stop));
+        await ServerProcess.WaitUntilKnownAsync([server], "web", "grpc", "tcp");
         var calls = new LongCalls(server.Proxy);
         calls._socket.Options.Proxy = null;
         calls._socket.Options.SetRequestHeader("x-pico-endpoint", "web");

@@ -25,7 +25,7 @@ public sealed class RolloutProcessTests(ITestOutputHelper output) : IAsyncLifeti
 
     public async ValueTask InitializeAsync()
     {
-        var certificate = await Certificates.MakeAsync(_folder, "keys.test");
+        var certificate = TestCertificate.WriteSelfSigned(_folder, "keys.test");
         _trusted = certificate.Certificate;
         _issuer = await TestIssuer.StartAsync(certificate);
         var (signer, listed) = (new ClusterSigner { Issuer = _issuer.Url }, new ClusterSigner().Jwks);

@@ -5,7 +5,6 @@ using System.Security.Cryptography.X509Certificates;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Server.Tls;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Agent;
 
@@ -84,13 +83,13 @@ public sealed class CertificateWorkTests : IDisposable
         settings = new()
         {
             CaFile = WriteCaFile(authority),
-            CertificateFile = TestAuthority.WriteChain(_folder.Path, "own.crt", own),
-            KeyFile = TestAuthority.WriteKey(_folder.Path, "own.key", own),
+            CertificateFile = CertificateFiles.WriteChain(_folder.Path, "own.crt", own),
+            KeyFile = CertificateFiles.WriteKey(_folder.Path, "own.key", own),
         };
         return Parsed(settings);
     }
 
-    private string WriteCaFile(TestAuthority authority) => TestAuthority.WriteChain(_folder.Path, "ca.crt", authority.Certificate);
+    private string WriteCaFile(TestAuthority authority) => CertificateFiles.WriteChain(_folder.Path, "ca.crt", authority.Certificate);
 
     /// <summary>Ends each read on a thread outside the pool, as the programs' sockets do.</summary>
     private sealed class ReadOnOwnThread(Socket socket) : NetworkStream(socket)

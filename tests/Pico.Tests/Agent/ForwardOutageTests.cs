@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.ClientPorts;
 using Pico.Options.Addresses;
 using Pico.Tests.Server;
-using Pico.Tests.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
@@ -21,13 +20,13 @@ public sealed class ForwardOutageTests : IAsyncDisposable
     private readonly TempFolder _folder = new();
     private readonly TestNode _node = new("node-1");
     private readonly TestNode _other = new("node-2");
-    private readonly TestBalancer _balancer;
+    private readonly TcpRelay _balancer;
     private readonly PortForwarder _forwarder;
     private readonly Task _run;
 
     public ForwardOutageTests()
     {
-        _balancer = new TestBalancer(new IPEndPoint(IPAddress.Loopback, _node.Port));
+        _balancer = new TcpRelay(new IPEndPoint(IPAddress.Loopback, _node.Port));
         var options = new PortForwarderOptions
         {
             EndpointId = "db",

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using Pico.Agent.Net;
 using Pico.AgentCommands.Checking;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Agent;
 
@@ -24,7 +23,7 @@ public sealed class LoginPageTests
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync("127.0.0.1", page.Port, stop);
         var accepting = TestTls.AcceptAsync(await page.Connections.Reader.ReadAsync(stop), new() { ServerCertificateContext = TestTls.Context(certificate) });
-        var caFile = TestAuthority.WriteChain(folder.Path, "ca.crt", known.Certificate);
+        var caFile = CertificateFiles.WriteChain(folder.Path, "ca.crt", known.Certificate);
 
         var failure = await Assert.ThrowsAsync<TlsException>(async () =>
             await TlsClient.AuthenticateAsync(new NetworkStream(socket, ownsSocket: true), Host, new() { CaFile = caFile }, TlsAdvice.Server, stop));

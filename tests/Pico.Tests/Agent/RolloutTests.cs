@@ -21,7 +21,7 @@ public sealed class RolloutTests : IDisposable
     public async Task Agent_WithANewProtocol_IsReady_AndRegistersWhenTheOldOneHasLeft(EndpointProtocol protocol, bool isStrict)
     {
         await using var server = await TestServer.StartAsync();
-        await using var old = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var old = await TestAgent.ConnectAsync(server);
         Assert.Null(await old.RegisterAsync("web", EndpointProtocol.Http));
         await using var agent = Start(new($"ws://{server.Server.UpstreamAddress}"), protocol, isStrict);
 
@@ -54,7 +54,7 @@ public sealed class RolloutTests : IDisposable
         using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("localhost");
         await using var server = await TestServer.StartAsync(options =>
-            (options.Upstream.Tls.CertificateFile, options.Upstream.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path));
+            (options.Upstream.Tls.CertificateFile, options.Upstream.Tls.KeyFile) = certificate.WriteTo(folder));
         await using var agent = Start(new($"wss://{server.Server.UpstreamAddress}"));
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
 

@@ -20,6 +20,14 @@ internal sealed class RunningAgent : IAsyncDisposable
     /// <summary>Completes when it has drained.</summary>
     public Task Run { get; }
 
+    /// <summary>Starts an agent, and waits until its endpoints are registered. The constructor is for tests of what happens before that.</summary>
+    public static async Task<RunningAgent> StartAsync(AgentOptions options, ILoggerFactory? loggers = null, TimeProvider? time = null)
+    {
+        var agent = new RunningAgent(options, loggers, time);
+        await agent.Agent.WhenReady.WaitAsync(PacedClock.RealPatience, PacedClock.Shared, TestContext.Current.CancellationToken);
+        return agent;
+    }
+
     public Task StopAsync()
     {
         _stop.Cancel();

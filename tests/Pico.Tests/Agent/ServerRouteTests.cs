@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Options.Net;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server.Hosting.Ports;
 using Pico.Tunnel;
 
@@ -25,7 +24,7 @@ public sealed class ServerRouteTests : IDisposable
     public ServerRouteTests()
     {
         _certificate = _authority.Issue(Name);
-        _caFile = TestAuthority.WriteChain(_folder.Path, "ca.crt", _authority.Certificate);
+        _caFile = CertificateFiles.WriteChain(_folder.Path, "ca.crt", _authority.Certificate);
     }
 
     [Fact]
@@ -160,7 +159,7 @@ public sealed class ServerRouteTests : IDisposable
         },
     };
 
-    private string Write(params X509Certificate2[] chain) => TestAuthority.WriteChain(_folder.Path, "tls.crt", chain);
+    private string Write(params X509Certificate2[] chain) => CertificateFiles.WriteChain(_folder.Path, "tls.crt", chain);
 
-    private string WriteKey(X509Certificate2 certificate) => TestAuthority.WriteKey(_folder.Path, "tls.key", certificate);
+    private string WriteKey(X509Certificate2 certificate) => CertificateFiles.WriteKey(_folder.Path, "tls.key", certificate);
 }

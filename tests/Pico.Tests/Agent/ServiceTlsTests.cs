@@ -1,11 +1,9 @@
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Agent;
 
@@ -159,16 +157,5 @@ public sealed class ServiceTlsTests : IDisposable
         }
     }
 
-    private static X509Certificate2 CreateCertificate()
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={Name}", key, HashAlgorithmName.SHA256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(Name);
-        request.CertificateExtensions.Add(names.Build());
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        var now = PacedClock.Shared.GetUtcNow();
-        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
-        return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pfx), null);
-    }
+    private static X509Certificate2 CreateCertificate() => new TestCertificate(Name) { Hosts = [Name], IsAuthority = true }.Sign();
 }

@@ -1,10 +1,8 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Pico.Options.Net;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Agent;
 
@@ -107,16 +105,8 @@ public sealed class TrustAnchorsTests : IDisposable
     private static SslStreamCertificateContext Context(X509Certificate2 peer, X509Certificate2[] sent) =>
         SslStreamCertificateContext.Create(peer, [.. sent], offline: true);
 
-    /// <summary>Signs without the framework's checks of the issuer.</summary>
-    private static X509Certificate2 Sign(X509Certificate2 issuer, string name, bool isAuthority, DateTimeOffset notAfter)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var issuerKey = issuer.GetECDsaPrivateKey()!;
-        var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(isAuthority, false, 0, true));
-        using var certificate = request.Create(issuer.SubjectName, X509SignatureGenerator.CreateForECDsa(issuerKey), Now.AddDays(-5), notAfter, [1]);
-        return certificate.CopyWithPrivateKey(key);
-    }
+    private static X509Certificate2 Sign(X509Certificate2 issuer, string name, bool isAuthority, DateTimeOffset notAfter) =>
+        new TestCertificate(name) { Issuer = issuer, IsAuthority = isAuthority, NotBefore = Now.AddDays(-5), NotAfter = notAfter }.Sign();
 
     private static async Task<CertificateFault> VerifyServerAsync(X509Certificate2 anchor, SslStreamCertificateContext peer)
     {

@@ -58,7 +58,7 @@ public sealed class CompletionTests
     public async Task EndpointIds_OfTheServerThatIsNamed_AreOffered()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.All(await Task.WhenAll(((string[])["orders", "orders-eu", "web"]).Select(id => agent.RegisterAsync(id, EndpointProtocol.Http))), Assert.Null);
         var admin = $"http://{server.Server.AdminAddress}";
 

@@ -1,6 +1,3 @@
-using System.Net;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
@@ -71,13 +68,9 @@ public sealed class InviteSecretsTests : IDisposable
     [InlineData(2, "its last certificate expired at", -1, -1000)]
     public async Task CaFile_IsJudgedByTheCertificateThatLastsLongest(int expectedExitCode, string? said, params int[] daysLeft)
     {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var (now, file) = (PacedClock.Shared.GetUtcNow(), _folder.File("acme.yaml"));
         var roots = daysLeft.Select(days =>
-        {
-            using var root = new CertificateRequest("CN=vendor", key, HashAlgorithmName.SHA256).CreateSelfSigned(now.AddYears(-10), now.AddDays(days));
-            return root.ExportCertificatePem();
-        });
+            new TestCertificate("vendor") { NotBefore = now.AddYears(-10), NotAfter = now.AddDays(days) }.Sign().ExportCertificatePem());
 
         var (exitCode, record, error) = await CommandLine.RunAsync(
             "invite", "acme", "web/wiki:80", "--server", "wss://a.example", "--ca-file", _folder.Write("ca.pem", string.Join('\n', roots)), "--out", file);
@@ -92,14 +85,9 @@ public sealed class InviteSecretsTests : IDisposable
     [InlineData("kubernetes")]
     public async Task CaFile_IsInTheInvitationWithoutItsKey_AndTheAgentTrustsIt(string form)
     {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=vendor", key, HashAlgorithmName.SHA256);
-        var (names, now) = (new SubjectAlternativeNameBuilder(), PacedClock.Shared.GetUtcNow());
-        names.AddIpAddress(IPAddress.Loopback);
-        request.CertificateExtensions.Add(names.Build());
-        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
+        using var certificate = new TestCertificate("vendor") { Hosts = ["127.0.0.1"] }.Sign();
         await using var node = new TestNode { Tls = new() { ServerCertificateContext = TestTls.Context(certificate) } };
-        var (ca, file) = (_folder.Write("ca.pem", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n"), _folder.File("acme.yaml"));
+        var (ca, file) = (_folder.Write("ca.pem", $"{certificate.ExportCertificatePem()}\n{certificate.ExportKeyPem()}"), _folder.File("acme.yaml"));
 
         var (exitCode, _, error) = await CommandLine.RunAsync(
             "invite", "acme", "net/proxy://?allow=db.corp:1", "--server", $"{node.Url}", "--ca-file", ca, "--for", form, "--out", file);

@@ -162,7 +162,7 @@ public sealed class KubernetesJointTests : IDisposable
         settings.Kubernetes.PodUid = "uid-1";
         settings.Server.Upstream.Issuers = [new IssuerOptions { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
         var access = KubernetesJoint.Join(settings, _log, PacedClock.Shared);
-        var server = await TestServer.StartAsync(
+        var server = await TestServer.LaunchAsync(
             o =>
             {
                 o.Upstream.Issuers = settings.Server.Upstream.Issuers;

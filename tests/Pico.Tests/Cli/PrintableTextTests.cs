@@ -17,7 +17,7 @@ public sealed class PrintableTextTests
     public async Task Table_OfAnAgentWhoseNameReversesText_ShowsAQuestionMark()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new TunnelHello { Id = "1", Name = "acme\u202Egpj" });
+        await using var agent = await TestAgent.ConnectAsync(server, new TunnelHello { Id = "1", Name = "acme\u202Egpj" });
         Assert.Null(await agent.RegisterAsync("db"));
 
         var (_, output, _) = await CommandLine.RunAsync("status", "tunnels", "--server", $"{server.Server.AdminAddress}");

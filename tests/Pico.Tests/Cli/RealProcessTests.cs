@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Pico.TestSupport.Programs;
 using TestService = Pico.Tests.Agent.TestService;
 
 namespace Pico.Tests.Cli;

@@ -39,7 +39,7 @@ public sealed class ServerInPodTests : IAsyncDisposable
         var page = $"no healthy upstream {new string('<', 5000)}";
         _api.Intercept = _ => new(HttpStatusCode.ServiceUnavailable) { Content = new StringContent(page) };
         await using var cluster = await TestCluster.StartAsync(1);
-        await using var server = await StartAsync(cluster, o => (o.Proxy.ServicePorts, o.Upstream.Auth.Secret) = ("1024-65535", TokenMint.Secret));
+        await using var server = await LaunchAsync(cluster, o => (o.Proxy.ServicePorts, o.Upstream.Auth.Secret) = ("1024-65535", TokenMint.Secret));
         const string Cause = "The server cannot read the Kubernetes API, so it refuses connections to customers' Services: 503 no healthy upstream";
 
         foreach (var node in new[] { cluster[0], server })
@@ -63,7 +63,7 @@ public sealed class ServerInPodTests : IAsyncDisposable
     {
         var now = DateTimeOffset.FromUnixTimeSeconds(PacedClock.Shared.GetUtcNow().ToUnixTimeSeconds());
         await using var cluster = await TestCluster.StartAsync(1);
-        await using var server = await StartAsync(cluster, o => (o.Proxy.Ports, o.SessionGracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
+        await using var server = await LaunchAsync(cluster, o => (o.Proxy.Ports, o.SessionGracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
         await using var database = await server.ServeTcpAsync("db");
         await using var session = await ConnectAsync((await server.PortAsync("db")).Port);
         await session.ExpectAsync("db");
@@ -87,10 +87,10 @@ public sealed class ServerInPodTests : IAsyncDisposable
          "status": {"phase": "Running"}}
         """);
 
-    private async Task<TestServer> StartAsync(TestCluster cluster, Action<ServerOptions> configure)
+    private async Task<TestServer> LaunchAsync(TestCluster cluster, Action<ServerOptions> configure)
     {
         _port = await FakeApiPort.StartAsync(_api);
-        return await TestServer.StartAsync(
+        return await TestServer.LaunchAsync(
             o =>
             {
                 (o.NodeId, o.Cluster.Key) = ("pod", cluster.Key);

@@ -20,7 +20,7 @@ public sealed class ClosedClientTests
     {
         using var log = new RecordingLogger();
         await using var server = await TestServer.StartAsync(options => options.Proxy.Ports = [Port("db")], log, _time);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db"));
         var options = new PortForwarderOptions { EndpointId = "db", Server = new($"ws://{server.Server.ProxyAddress}"), GracePeriod = TimeSpan.Zero };
         await using var forwarder = new PortForwarder(options, log, _time);

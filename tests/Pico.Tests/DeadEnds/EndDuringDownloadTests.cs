@@ -36,7 +36,7 @@ public sealed class EndDuringDownloadTests
         using var folder = new TempFolder();
         using var log = new RecordingLogger();
         using var certificate = TestCertificate.Create("localhost");
-        var files = TestCertificate.Write(certificate, folder.Path);
+        var files = certificate.WriteTo(folder);
         await using var server = await TestServer.StartAsync(options =>
         {
             options.Proxy.Ports = [Port("job") with { Tls = path == "tls" }];
@@ -46,7 +46,7 @@ public sealed class EndDuringDownloadTests
             options.Proxy.Tls.KeyFile = files.Key;
         });
         var isHttp = requests.Length > 0;
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("job", isHttp ? EndpointProtocol.Http : EndpointProtocol.Tcp));
         var forwarding = new PortForwarderOptions { EndpointId = "job", Server = new($"ws://{server.Server.ProxyAddress}"), GracePeriod = TimeSpan.Zero };
         await using var forwarder = path == "forward" ? new PortForwarder(forwarding, log, PacedClock.Shared) : null;

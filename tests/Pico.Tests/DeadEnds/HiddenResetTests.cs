@@ -11,7 +11,6 @@ using Pico.Server.Tcp;
 using Pico.Server.Tls;
 using Pico.Server.Tunnels.Http;
 using Pico.Tests.Agent;
-using Pico.Tests.Server;
 using Pico.Tests.Tunnel.Relaying;
 using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;

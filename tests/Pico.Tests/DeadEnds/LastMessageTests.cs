@@ -12,7 +12,6 @@ using Pico.Agent.Forwarding;
 using Pico.Server.Auth;
 using Pico.Server.Proxy.General.Upgrades;
 using Pico.Tests.Agent;
-using Pico.Tests.Server;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Cluster;
 using Pico.Tests.Server.Door;
@@ -128,7 +127,7 @@ public sealed class LastMessageTests : IAsyncDisposable
     private async Task StartAsync(EndpointProtocol protocol, bool hasTls, bool needsToken)
     {
         using var certificate = TestCertificate.Create("db");
-        var files = TestCertificate.Write(certificate, _folder.Path);
+        var files = certificate.WriteTo(_folder);
         _listener.Start();
         _servers = await TestCluster.StartAsync(2, options =>
         {

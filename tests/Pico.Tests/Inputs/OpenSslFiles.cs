@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Pico.Server.Auth.Minting;
+using Pico.TestSupport.Programs;
 
 namespace Pico.Tests.Inputs;
 
@@ -46,10 +46,7 @@ public sealed class OpenSslFiles : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        using var shell = Process.Start(new ProcessStartInfo("sh", ["-ec", Script]) { WorkingDirectory = Folder.Path, RedirectStandardError = true })!;
-        var said = await shell.StandardError.ReadToEndAsync();
-        await shell.WaitForExitAsync();
-        Assert.True(shell.ExitCode == 0, said);
+        (await new Command(new("sh", "dash"), "-ec", Script) { WorkingDirectory = Folder.Path, Timeout = PacedClock.RealPatience }.RunAsync()).Succeeded();
 
         Folder.Write("single.json", Jwk("rsa.key"));
         Folder.Write("same-kid.json", $$"""{"keys":[{{Jwk("rsa2.key")}},{{Jwk("rsa.key")}}]}""");

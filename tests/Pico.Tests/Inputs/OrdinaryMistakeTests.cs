@@ -10,7 +10,6 @@ using Pico.Kubernetes.Injecting;
 using Pico.Server.Auth;
 using Pico.Server.Hosting;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 using Pico.Tests.Cli;
 using Pico.Tests.Kubernetes;
 
@@ -207,7 +206,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
     {
         using var authority = new TestAuthority("Acme");
         using var own = authority.Issue("localhost");
-        var (certificate, key) = (TestAuthority.WriteChain(_folder.Path, "tls.crt", own), TestAuthority.WriteKey(_folder.Path, "tls.key", own));
+        var (certificate, key) = (CertificateFiles.WriteChain(_folder.Path, "tls.crt", own), CertificateFiles.WriteKey(_folder.Path, "tls.key", own));
 
         await _folder.ExpectAsync($"{Typed.Server} --proxy.tls.certificate-file {key} --proxy.tls.key-file {certificate}", 2, "are swapped");
         var failure = Assert.Throws<TlsException>(() => ClientCertificate.Read(TlsSettings.Default with { CertificateFile = key, KeyFile = certificate }));

@@ -5,9 +5,7 @@ using Pico.Agent.Forwarding;
 using Pico.Agent.Local;
 using Pico.Kubernetes.Checking;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Kubernetes;
@@ -44,7 +42,7 @@ public sealed class AgentCheckTests
     public async Task Ready_WhileTheTunnelWaitsToBeResumed_OutlastsAShortOutageButNotALongOne()
     {
         await using var servers = await TestCluster.StartAsync(1);
-        using var link = new TestBalancer(IPEndPoint.Parse($"{servers[0].Server.UpstreamAddress}"));
+        using var link = new TcpRelay(IPEndPoint.Parse($"{servers[0].Server.UpstreamAddress}"));
         using var service = new TestService { Serve = TestService.EchoAsync };
         await using var agent = new RunningAgent(
             new() { Servers = [link.Url], Connections = 1, GracePeriod = TimeSpan.Zero, Endpoints = [service.Spec("orders")], BindAddress = "127.0.0.1:0" },

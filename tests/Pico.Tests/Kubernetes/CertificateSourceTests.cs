@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Injecting.Certificates;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Kubernetes;
 

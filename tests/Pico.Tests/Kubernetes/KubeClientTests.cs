@@ -5,7 +5,6 @@ using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Kubernetes;
 
@@ -90,7 +89,7 @@ public sealed class KubeClientTests : IDisposable
         using var certificate = issuing.Issue("api.test");
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var file = TestAuthority.WriteChain(_folder.Path, "ca.crt", (isIssuer ? issuing : other).Certificate);
+        var file = CertificateFiles.WriteChain(_folder.Path, "ca.crt", (isIssuer ? issuing : other).Certificate);
         using var client = Connect($"server: 'https://{listener.LocalEndpoint}', tls-server-name: api.test, certificate-authority: '{file}'");
 
         var version = client.GetVersionAsync(TestContext.Current.CancellationToken);

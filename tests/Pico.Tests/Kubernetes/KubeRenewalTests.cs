@@ -3,7 +3,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Kubernetes;
 
@@ -70,9 +69,9 @@ public sealed class KubeRenewalTests : IDisposable
     private void Install(TestAuthority authority)
     {
         using var certificate = authority.Issue("pico");
-        TestAuthority.WriteChain(_folder.Path, "ca.crt", authority.Certificate);
-        TestAuthority.WriteChain(_folder.Path, "client.crt", certificate);
-        TestAuthority.WriteKey(_folder.Path, "client.key", certificate);
+        CertificateFiles.WriteChain(_folder.Path, "ca.crt", authority.Certificate);
+        CertificateFiles.WriteChain(_folder.Path, "client.crt", certificate);
+        CertificateFiles.WriteKey(_folder.Path, "client.key", certificate);
     }
 
     /// <summary>Makes a request to a server whose certificate is from <paramref name="authority"/>, and returns the issuer of the client's.</summary>

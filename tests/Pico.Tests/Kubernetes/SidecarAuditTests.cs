@@ -5,7 +5,6 @@ using Pico.Kubernetes.Auditing;
 using Pico.Kubernetes.Injecting;
 using Pico.Options.Net;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server.Hosting.Ports;
 
 namespace Pico.Tests.Kubernetes;
@@ -158,7 +157,7 @@ public sealed class SidecarAuditTests : IDisposable
         using var closed = PortClients.Reserve(out var closedPort);
         using var service = new TestService();
         var server = wrong == "port" ? new Uri($"wss://127.0.0.1:{closedPort}") : node.Url;
-        var ca = TestAuthority.WriteChain(folder.Path, "ca.pem", authority.Certificate);
+        var ca = CertificateFiles.WriteChain(folder.Path, "ca.pem", authority.Certificate);
         var proxyUrl = $"http://127.0.0.1:{(wrong == "proxy" ? closedPort : proxy.Port)}";
         await using var agent = new RunningAgent(new()
         {

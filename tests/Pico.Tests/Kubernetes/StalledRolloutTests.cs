@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Kubernetes;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.WebSockets;
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Server.Tunnels;
 using Pico.Tests.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -10,6 +11,8 @@ namespace Pico.Tests.Server;
 /// <summary>A tunnel's client on a real WebSocket, without anything that an agent does on its own.</summary>
 internal sealed class TestAgent : IAsyncDisposable
 {
+    private const string DefaultId = "agent-1";
+
     private uint _registrations;
 
     private TestAgent(WebSocket socket, TunnelConnection tunnel, TestHandler handler) => (Socket, Tunnel, Handler) = (socket, tunnel, handler);
@@ -21,6 +24,21 @@ internal sealed class TestAgent : IAsyncDisposable
 
     public TestHandler Handler { get; }
 
+    /// <summary>Connects as an agent, and waits until the server has recorded the tunnel or ended it. The server sends its HELLO before either.</summary>
+    public static async Task<TestAgent> ConnectAsync(
+        TestServer server, TunnelHello? hello = null, Func<TunnelStream, Task>? serve = null, string? token = null, Action<ClientWebSocketOptions>? configure = null)
+    {
+        var tunnels = server.Get<AgentTunnels>();
+        var opened = tunnels.Opened;
+        var agent = await ConnectAsync(server.Server.UpstreamAddress, hello, serve: serve, token: token, configure: configure);
+        if (hello?.IsDry != true)
+            await Eventually.TrueAsync(() => IsRecorded() || agent.Tunnel.Completion.IsCompleted);
+        return agent;
+
+        bool IsRecorded() => tunnels.OfAgent(hello?.Id ?? DefaultId).Any(tunnel => tunnel.Number > opened);
+    }
+
+    /// <summary>Connects to any port or relay, and waits only for the HELLO.</summary>
     public static async Task<TestAgent> ConnectAsync(
         IPEndPoint server, TunnelHello? hello = null, string path = "/pico/v1/tunnel", Func<TunnelStream, Task>? serve = null, string? token = null,
         Action<ClientWebSocketOptions>? configure = null)
@@ -35,7 +53,7 @@ internal sealed class TestAgent : IAsyncDisposable
         var handler = new TestHandler { Serve = serve };
         var tunnel = await TunnelConnection.ConnectAsync(
             new FrameworkWebSocketTransport(socket),
-            hello ?? new TunnelHello { Id = "agent-1", Name = "test", Software = "test/1" },
+            hello ?? new TunnelHello { Id = DefaultId, Name = "test", Software = "test/1" },
             handler,
             TunnelOptions.Default,
             PacedClock.Shared,

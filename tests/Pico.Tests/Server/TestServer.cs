@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Server.Admin.Status;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Hosting;
+using Pico.Server.Node;
 
 namespace Pico.Tests.Server;
 
@@ -29,7 +30,16 @@ internal sealed class TestServer : IAsyncDisposable
         GracePeriod = TimeSpan.FromSeconds(20),
     };
 
+    /// <summary>Starts a server, and waits until it is ready.</summary>
     public static async Task<TestServer> StartAsync(Action<ServerOptions>? configure = null, ILoggerFactory? loggers = null, TimeProvider? time = null)
+    {
+        var server = await LaunchAsync(configure, loggers, time);
+        await Eventually.TrueAsync(() => server.Get<NodeLifecycle>().IsReady);
+        return server;
+    }
+
+    /// <summary>Starts a server, and waits only until it listens. For tests of a server that is not ready.</summary>
+    public static async Task<TestServer> LaunchAsync(Action<ServerOptions>? configure = null, ILoggerFactory? loggers = null, TimeProvider? time = null)
     {
         var options = Options();
         configure?.Invoke(options);

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Pico.Tests.Agent;
-using Pico.Tests.Server;
 using Pico.Tunnel.Tls;
 
 namespace Pico.Tests.Tunnel;

@@ -31,7 +31,7 @@ public sealed class RenewalCodecTests
     public async Task Token_TooLargeForAFrame_IsNotSent_ButTheLargestIs()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         var largest = new string('a', RenewalCodec.MaxToken);
 
         Assert.Contains("longer than", await agent.Tunnel.Renewals.AskAsync(new(largest + "a")), StringComparison.Ordinal);

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Reports;
-using Pico.TestSupport;
 
 namespace Pico.Benchmarks.Scale.Clusters;
 

@@ -1,11 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Scale.Roll;
-using Pico.TestSupport;
 
 namespace Pico.Benchmarks.Scale.Clusters;
 
@@ -40,8 +38,8 @@ internal static class ItemPart
 
         var moreBytes = await byItem.ReadLiveHeapAsync(cancellationToken) - await byRule.ReadLiveHeapAsync(cancellationToken);
 
-        var service = FreePort.Take(1)[0];
-        await using var echo = EchoVerb.Start(service, context.Time);
+        var service = Ports.Free();
+        await using var echo = EchoVerb.Start(service);
         var ofStore = $"{Web}/127.0.0.1:{service},{Database}/tcp://127.0.0.1:{service}";
         var secret = await File.ReadAllTextAsync(CustomerFiles.SecretPath(folder, 0), cancellationToken);
         await using var ruleAgent = await byRule.StartAgentAsync(stores[0].Token, ofStore, cancellationToken);

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.WebSockets;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Scale.Quiet;
 using Pico.Benchmarks.Soak;
@@ -82,7 +81,7 @@ internal sealed class WatchingServer(ScaleContext context, IReadOnlyList<Store> 
     }
 
     /// <summary>Starts an agent, and waits until it has registered its <paramref name="endpoints"/>. The caller ends it.</summary>
-    public async Task<ManagedProcess> StartAgentAsync(string token, string endpoints, CancellationToken cancellationToken)
+    public async Task<BackgroundProcess> StartAgentAsync(string token, string endpoints, CancellationToken cancellationToken)
     {
         var expected = _node!.Registered + endpoints.Split(',').Length;
         string[] command =
@@ -90,7 +89,7 @@ internal sealed class WatchingServer(ScaleContext context, IReadOnlyList<Store> 
             context.Pico.Agent, "agent", "--server", _node.TunnelUrl, "--server-tls.ca-file", context.Workspace.Credentials.Certificate,
             "--http-proxy", "none", "--connections", "1", "--token", token, "--endpoints", endpoints,
         ];
-        var agent = ManagedProcess.Start("agent", space: null, command, context.Time);
+        var agent = BackgroundProcess.StartDaemon("agent", command);
         try
         {
             await _node.WaitForMetricAsync("pico_registrations", expected, Patience, cancellationToken);

@@ -1,4 +1,3 @@
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Processes;
 
 namespace Pico.Benchmarks.Scale.Fleet;
@@ -18,32 +17,12 @@ internal sealed class Balancer(ScaleContext context, IReadOnlyList<PicoNode> nod
     public int Handshakes => Volatile.Read(ref _handshakes);
 
     /// <summary>Starts a process. Before a lone node it refuses at once while that is down, as the node's own port would.</summary>
-    public ManagedProcess Start(string bind)
+    public Task<HAProxy> StartAsync(string bind)
     {
-        var path = Path.Combine(context.Workspace.Temporary, $"haproxy-{Guid.NewGuid():N}.cfg");
-        File.WriteAllText(path, $"""
-            global
-              nbthread 1
-              maxconn 8000
-              log stdout format raw local0
-            listen tunnels
-              mode tcp
-              maxconn 8000
-              balance roundrobin
-              option redispatch
-              retries {(nodes.Count == 1 ? 0 : 3)}
-              log global
-              log-format "{Mark}%Tc"
-              option logasap
-              timeout connect 5s
-              timeout client 1h
-              timeout server 1h
-              bind {bind}
-              {string.Join("\n  ", nodes.Select(node => $"server {node.Name} 127.0.0.1:{node.Ports.Upstream}"))}
-
-            """);
-        string[] command = [.. context.Cores?.NodeLauncher ?? [], Tool.Find("haproxy"), "-db", "-f", path];
-        return ManagedProcess.Start("HAProxy", space: null, command, context.Time, onLine: Count);
+        var section = HAProxy.Listen(
+            "tunnels", bind, nodes.Select(node => $"127.0.0.1:{node.Ports.Upstream}"),
+            "option redispatch", $"retries {(nodes.Count == 1 ? 0 : 3)}", "timeout connect 5s", "log global", $"log-format \"{Mark}%Tc\"", "option logasap");
+        return HAProxy.StartAsync(section, context.Cores?.NodeLauncher, Count);
     }
 
     private void Count(string line)

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Scale.Fleet;
 
@@ -15,7 +14,7 @@ internal sealed class CoreSplit : IAsyncDisposable
     private CoreSplit(int[] all) => _all = all;
 
     /// <summary>The words in front of a command that make it run on the nodes' cores.</summary>
-    public string[] NodeLauncher => [Tool.Find("taskset"), "--cpu-list", string.Join(',', OfNodes)];
+    public string[] NodeLauncher => [Tool.Taskset.Require(), "--cpu-list", string.Join(',', OfNodes)];
 
     private int[] OfNodes => _all[..(_all.Length / 2)];
 
@@ -61,7 +60,7 @@ internal sealed class CoreSplit : IAsyncDisposable
     {
         string[] arguments = ["--all-tasks", "--cpu-list", "--pid", string.Join(',', cores), $"{Environment.ProcessId}"];
         // taskset fails if a thread ends while it runs.
-        if ((await Tool.RunAsync(Tool.Find("taskset"), arguments, CancellationToken.None)).ExitCode != 0)
-            await Tool.RunOrThrowAsync(Tool.Find("taskset"), arguments, CancellationToken.None);
+        if ((await Tool.Taskset.RunAsync(arguments, CancellationToken.None)).ExitCode != 0)
+            (await Tool.Taskset.RunAsync(arguments, CancellationToken.None)).Succeeded();
     }
 }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
-using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Scale.Fleet;
 
@@ -50,8 +49,8 @@ internal sealed class DatabaseService : IDisposable
     }
 
     /// <summary>Starts that process.</summary>
-    public static ManagedProcess Start(int port, TimeProvider time) =>
-        new("database", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"), [Verb, $"{port}"], time);
+    public static BackgroundProcess Start(int port) =>
+        BackgroundProcess.StartDaemon("database", [Workspace.ThisProgram, Verb, $"{port}"]);
 
     public void Dispose() => _listener.Dispose();
 

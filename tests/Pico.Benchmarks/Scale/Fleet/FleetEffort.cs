@@ -1,5 +1,5 @@
-using Pico.Benchmarks.Lines;
 using Pico.Benchmarks.Scale.Reports;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Scale.Fleet;
 

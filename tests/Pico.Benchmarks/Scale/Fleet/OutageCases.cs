@@ -45,8 +45,9 @@ internal static class OutageCases
                 await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
                 await fleet.KillBalancerAsync();
                 await Task.Delay(TimeSpan.FromSeconds(seconds), time, cancellationToken);
-                fleet.StartBalancer();
+                var starting = fleet.StartBalancerAsync();
                 var (start, recovery) = (time.GetTimestamp(), new FleetEffort(fleet));
+                await starting;
                 await fleet.WaitForAsync("pico_tunnels_resuming", waiting => waiting == 0, isLikely: () => !fleet.Log.SeemsResuming, cancellationToken);
                 (resumed, cpu) = (time.GetElapsedTime(start).TotalSeconds, [.. recovery.ReadCores(what), .. effort.ReadCpu(what)]);
             }

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Security.Cryptography;
-using Pico.Benchmarks.Lines;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Processes;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Scale.Fleet;
 
@@ -37,7 +37,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
     private readonly Stack<IAsyncDisposable> _parts = [];
     private readonly string[] _endpoints = [Pool, FarPool, FarOther, .. Enumerable.Range(0, sizes.Agents).Select(AgentsVerb.DatabaseId)];
     private int _balancerPort;
-    private ManagedProcess? _balancer;
+    private HAProxy? _balancer;
 
     public ScaleContext Context => context;
 
@@ -54,9 +54,9 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
     public bool IsRegistered => Nodes.Sum(node => node.Registered) >= WantedRegistrations;
 
     /// <summary>The standing agents.</summary>
-    public List<ManagedProcess> Agents { get; } = [];
+    public List<BackgroundProcess> Agents { get; } = [];
 
-    public ManagedProcess PoolAgent { get; private set; } = null!;
+    public BackgroundProcess PoolAgent { get; private set; } = null!;
 
     public IReadOnlyList<FleetSession> PoolSessions { get; private set; } = [];
 
@@ -83,8 +83,8 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
     {
         var ports = NodePorts.Take(4);
         (_balancerPort, var web, var database) = (ports[3].Upstream, ports[3].Proxy, ports[3].Admin);
-        _parts.Push(EchoVerb.Start(web, context.Time));
-        _parts.Push(DatabaseService.Start(database, context.Time));
+        _parts.Push(EchoVerb.Start(web));
+        _parts.Push(DatabaseService.Start(database));
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         var join = string.Join(',', ports[..3].Select(own => $"127.0.0.1:{own.Gossip}"));
         for (var i = 0; i < Sizes.Nodes; i++)
@@ -96,7 +96,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
             _parts.Push(Nodes[i]);
         }
 
-        StartBalancer();
+        await StartBalancerAsync();
         context.Say($"{Sizes.Agents:N0} agents connect, with the key exchange {await KeyExchange.ReadAsync(ports[0].Upstream, cancellationToken)}");
         foreach (var group in Enumerable.Range(0, Sizes.Agents).Chunk(StartedAtOnce))
         {
@@ -130,24 +130,17 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         [.. endpoints.SelectMany(id => Enumerable.Repeat(id, each)).Select((id, i) => AddressOf(i % Nodes.Count, id))], context.Time, cancellationToken);
 
     /// <summary>Starts the shipped agent with one tunnel, for a service on the loopback of <paramref name="space"/>.</summary>
-    public ManagedProcess StartAgent(string name, int servicePort, string balancerHost, NetworkSpace? space) =>
+    public BackgroundProcess StartAgent(string name, int servicePort, string balancerHost, NetworkSpace? space) =>
         StartAgent(name, ["--endpoints", $"{name}/tcp://127.0.0.1:{servicePort}", "--connections", "1"], balancerHost, space);
 
     /// <summary>Starts HAProxy in front of the nodes.</summary>
-    public void StartBalancer() => _balancer = Balancer.Start($"127.0.0.1:{_balancerPort}");
+    public async Task StartBalancerAsync() => _balancer = await Balancer.StartAsync($"127.0.0.1:{_balancerPort}");
 
     /// <summary>Starts another HAProxy at the vendor's end of <paramref name="line"/>.</summary>
-    public ManagedProcess StartBalancer(Line line) => Balancer.Start($"{Line.CloudHost}:{_balancerPort} namespace {line.Cloud.Name}");
+    public Task<HAProxy> StartBalancerAsync(Line line) => Balancer.StartAsync($"{Line.CloudHost}:{_balancerPort} namespace {line.Cloud.Name}");
 
     /// <summary>Ends HAProxy as a crash does.</summary>
-    public async Task KillBalancerAsync()
-    {
-        if (_balancer is null)
-            return;
-        await _balancer.KillAsync(entireProcessTree: false);
-        await _balancer.DisposeAsync();
-        _balancer = null;
-    }
+    public ValueTask KillBalancerAsync() => _balancer?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     /// <summary>Waits for <see cref="IsRegistered"/>. Gives how long that took.</summary>
     public async Task<TimeSpan> WaitUntilRegisteredAsync(CancellationToken cancellationToken)
@@ -194,7 +187,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         CloseSessions();
         foreach (var agent in Agents)
         {
-            await agent.KillAsync(entireProcessTree: false);
+            await agent.KillAsync();
             await agent.DisposeAsync();
         }
 
@@ -204,19 +197,19 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         Log.Dispose();
     }
 
-    private ManagedProcess StartAgent(string name, string[] options, string balancerHost, NetworkSpace? space)
+    private BackgroundProcess StartAgent(string name, string[] options, string balancerHost, NetworkSpace? space)
     {
         var credentials = context.Workspace.Credentials;
         var token = Path.Combine(credentials.Folder, $"{name}.token");
         File.WriteAllText(token, credentials.Mint(name, context.Time.GetUtcNow()));
         // The clients and the reader of the nodes' logs share the agents' cores, and must not wait behind hundreds of them.
-        string[] nice = context.Cores is not null ? [Tool.Find("nice"), "-n", "19"] : [];
+        string[] nice = context.Cores is not null ? ["nice", "-n", "19"] : [];
         string[] command =
         [
             .. nice, context.Pico.Agent, "agent", "--name", name, .. options,
             "--server", $"wss://{balancerHost}:{_balancerPort}", "--server-tls.ca-file", credentials.Certificate,
             "--server-tls.server-name", Credentials.ServerName, "--token-file", token, "--http-proxy", "none", "--grace-period", "1s",
         ];
-        return ManagedProcess.Start(name, space, command, context.Time, onLine: line => Log.RecordAgent(name, line));
+        return BackgroundProcess.StartDaemon(name, [.. space?.Launcher ?? [], .. command], onLine: line => Log.RecordAgent(name, line));
     }
 }

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Benchmarks.Lines;
 using Pico.Benchmarks.Scale.Reports;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Scale.Fleet;
 
@@ -18,7 +18,7 @@ internal static class TransferCase
         var (sizes, time) = (fleet.Sizes, fleet.Context.Time);
         var duration = TimeSpan.FromSeconds(sizes.IsWhole ? 3 : 1);
         await using var line = await Line.CreateAsync(new LineShape(RoundTripMilliseconds: 100, sizes.Megabits), time);
-        await using var balancer = fleet.StartBalancer(line);
+        await using var balancer = await fleet.StartBalancerAsync(line);
         using var service = new DatabaseService(line.Site.NewSocket(), ServicePort);
         await using var own = fleet.StartAgent(StandingFleet.FarPool, ServicePort, Line.CloudHost, line.Site);
         await using var other = fleet.StartAgent(StandingFleet.FarOther, ServicePort, Line.CloudHost, line.Site);

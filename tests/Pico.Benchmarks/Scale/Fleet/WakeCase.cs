@@ -1,4 +1,3 @@
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Reports;
 
 namespace Pico.Benchmarks.Scale.Fleet;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Server.Upstreams;
@@ -20,8 +19,8 @@ internal static class EndpointPart
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
     {
         var (sizes, time) = (context.Sizes, context.Time);
-        var servicePort = FreePort.Take(1)[0];
-        await using var service = EchoVerb.Start(servicePort, time);
+        var servicePort = Ports.Free();
+        await using var service = EchoVerb.Start(servicePort);
         await using var node = await PicoNode.StartAsync("server", context, NodePorts.Take(1)[0], [], cancellation);
         var before = node.ReadUsage();
         var agents = Math.Max(1, sizes.Endpoints / PerAgent);

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Pico.Benchmarks.Growth;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Benchmarks.Targets;
@@ -29,8 +28,8 @@ internal static class GrowthPart
     private static async Task<(ScaleResult Result, List<GrowthCost> Costs)> MeasureAsync(
         ScaleContext context, (int Endpoints, int Agents, int Asked)[] sizes, CancellationToken cancellation)
     {
-        var servicePort = FreePort.Take(1)[0];
-        await using var service = NginxProcess.StartService(context.Workspace, servicePort, context.Time);
+        var servicePort = Ports.Free();
+        await using var service = NginxProcess.StartService(context.Workspace, servicePort);
         var run = new GrowthRun(context, servicePort);
         List<GrowthCost> costs = [];
         foreach (var (endpoints, agents, asked) in sizes)

@@ -16,8 +16,8 @@ internal static class IdlePart
 
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
     {
-        var servicePort = FreePort.Take(1)[0];
-        await using var service = EchoVerb.Start(servicePort, context.Time);
+        var servicePort = Ports.Free();
+        await using var service = EchoVerb.Start(servicePort);
         var few = await MeasureAsync(context, context.Sizes.Tunnels / 10, servicePort, cancellation);
         var many = await MeasureAsync(context, context.Sizes.Tunnels, servicePort, cancellation);
         string[][] rows =

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Scale.Reports;
 
@@ -17,8 +16,8 @@ internal static class StormPart
     {
         var (sizes, time) = (context.Sizes, context.Time);
         var figures = new List<ScaleFigure>();
-        var servicePort = FreePort.Take(1)[0];
-        await using var service = EchoVerb.Start(servicePort, time);
+        var servicePort = Ports.Free();
+        await using var service = EchoVerb.Start(servicePort);
         var ports = NodePorts.Take(3);
         var processes = 0;
 

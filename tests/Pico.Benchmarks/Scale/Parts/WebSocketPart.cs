@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Scale.Reports;
 
@@ -25,13 +24,12 @@ internal static class WebSocketPart
         var count = Math.Min(sizes.Streams, most);
         var fewer = count < sizes.Streams ? $" (not {sizes.Streams:N0}: the machine lets a process have {most + OtherFiles:N0} open files)" : "";
         var groups = (count + PerGroup - 1) / PerGroup;
-        var servicePort = FreePort.Take(1)[0];
-        await using var service = EchoVerb.Start(servicePort, time);
+        var servicePort = Ports.Free();
+        await using var service = EchoVerb.Start(servicePort);
         await using var node = await PicoNode.StartAsync("server", context, NodePorts.Take(1)[0], [], cancellation);
         var endpoints = string.Join(',', Enumerable.Range(0, groups).Select(group => $"{Endpoint(group)}/127.0.0.1:{servicePort}"));
-        await using var agent = new ManagedProcess(
-            "agent", context.Pico.Agent,
-            ["agent", "--server", node.TunnelUrl, "--endpoints", endpoints, .. context.Workspace.Credentials.AgentArguments], time);
+        await using var agent = BackgroundProcess.StartDaemon(
+            "agent", [context.Pico.Agent, "agent", "--server", node.TunnelUrl, "--endpoints", endpoints, .. context.Workspace.Credentials.AgentArguments]);
         await node.WaitForMetricAsync("pico_registrations", groups, TimeSpan.FromSeconds(30), cancellation);
         var (serverBefore, agentBefore) = (node.ReadUsage(), ProcessUsage.Read(agent.Id));
         context.Say($"{count:N0} WebSockets are opened{fewer}");

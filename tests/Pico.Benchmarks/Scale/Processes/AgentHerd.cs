@@ -1,5 +1,3 @@
-using Pico.Benchmarks.Processes;
-
 namespace Pico.Benchmarks.Scale.Processes;
 
 /// <summary>What many agents are to do.</summary>
@@ -26,7 +24,7 @@ internal sealed class AgentHerd : IAsyncDisposable
     /// <summary>Together, of all processes.</summary>
     private const int BegunPerSecond = 1_000;
 
-    private readonly ManagedProcess[] _processes;
+    private readonly BackgroundProcess[] _processes;
     private readonly int[] _ready;
 
     public AgentHerd(HerdPlan plan, ScaleContext context)

@@ -3,7 +3,6 @@ using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Roll;
 
 namespace Pico.Benchmarks.Scale.Processes;
@@ -60,13 +59,13 @@ internal static class AgentsVerb
     /// <param name="perSecond">How many agents are begun in a second.</param>
     /// <param name="onReady">Told how many are ready, when more are.</param>
     /// <param name="context">The clock and the credentials.</param>
-    public static ManagedProcess Start(HerdPlan herd, int first, int count, int perSecond, Action<int> onReady, ScaleContext context)
+    public static BackgroundProcess Start(HerdPlan herd, int first, int count, int perSecond, Action<int> onReady, ScaleContext context)
     {
         string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
-        return new ManagedProcess(
-            $"agents from {first}", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"),
-            [Name, string.Join(',', herd.Servers), herd.Service, Text(first), Text(count), Text(herd.Tunnels), Text(herd.EndpointsPerAgent), Text(perSecond),
-                context.Workspace.Credentials.Folder, $"{herd.AreCustomers}"], context.Time, AsTheProgram,
+        return BackgroundProcess.StartDaemon(
+            $"agents from {first}",
+            [Workspace.ThisProgram, Name, string.Join(',', herd.Servers), herd.Service, Text(first), Text(count), Text(herd.Tunnels),
+                Text(herd.EndpointsPerAgent), Text(perSecond), context.Workspace.Credentials.Folder, $"{herd.AreCustomers}"], AsTheProgram,
             onLine: line =>
             {
                 if (line.StartsWith(Said, StringComparison.Ordinal))

@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Scale.Processes;
 
@@ -30,8 +29,8 @@ internal static class EchoVerb
     }
 
     /// <summary>Starts it.</summary>
-    public static ManagedProcess Start(int port, TimeProvider time) =>
-        new("service", Path.Combine(AppContext.BaseDirectory, "Pico.Benchmarks"), [Name, port.ToString(CultureInfo.InvariantCulture)], time);
+    public static BackgroundProcess Start(int port) =>
+        BackgroundProcess.StartDaemon("service", [Workspace.ThisProgram, Name, port.ToString(CultureInfo.InvariantCulture)]);
 
     private static async Task<int> RunAsync(int port, CancellationToken cancellation)
     {

@@ -9,8 +9,8 @@ internal sealed class PicoNode : IAsyncDisposable
 
     private readonly HttpClient _client;
     private readonly TimeProvider _time;
-    private readonly Func<ManagedProcess> _start;
-    private ManagedProcess _process;
+    private readonly Func<BackgroundProcess> _start;
+    private BackgroundProcess _process;
     private int _registered;
 
     private PicoNode(string name, ScaleContext context, NodePorts ports, IEnumerable<string> more)
@@ -28,7 +28,7 @@ internal sealed class PicoNode : IAsyncDisposable
             "--node-id", name,
             .. more,
         ];
-        _start = () => ManagedProcess.Start(name, space: null, command, _time, context.NodeEnvironment, onLine: line =>
+        _start = () => BackgroundProcess.StartDaemon(name, command, context.NodeEnvironment, onLine: line =>
         {
             CountRegistered(line);
             context.OnNodeLine?.Invoke(name, line);
@@ -72,7 +72,7 @@ internal sealed class PicoNode : IAsyncDisposable
     public string LastLines() => _process.LastLines();
 
     /// <summary>Ends it as a crash does.</summary>
-    public ValueTask KillAsync() => _process.KillAsync(entireProcessTree: false);
+    public ValueTask KillAsync() => _process.KillAsync();
 
     /// <summary>Sends SIGTERM. Throws unless it exits with 0 within <paramref name="timeout"/>.</summary>
     public async Task StopAsync(TimeSpan timeout, CancellationToken cancellationToken)
@@ -137,6 +137,7 @@ internal sealed class PicoNode : IAsyncDisposable
             Interlocked.Increment(ref _registered);
     }
 
+    // It polls at a fixed interval, because measurements begin when it returns.
     private async Task WaitUntilReadyAsync(CancellationToken cancellation)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60), _time);
@@ -169,5 +170,5 @@ internal sealed class PicoNode : IAsyncDisposable
 internal sealed record NodePorts(int Proxy, int Upstream, int Admin, int Gossip)
 {
     /// <summary>Ports that nobody uses, for so many nodes.</summary>
-    public static NodePorts[] Take(int nodes) => [.. FreePort.Take(4 * nodes).Chunk(4).Select(four => new NodePorts(four[0], four[1], four[2], four[3]))];
+    public static NodePorts[] Take(int nodes) => [.. Ports.Free(4 * nodes).Chunk(4).Select(four => new NodePorts(four[0], four[1], four[2], four[3]))];
 }

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Pico.Benchmarks.Lines;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Scale.Quiet;
 

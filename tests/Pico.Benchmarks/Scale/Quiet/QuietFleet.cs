@@ -37,7 +37,7 @@ internal sealed partial class QuietFleet(ScaleContext context, int tunnels) : IA
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
-    private readonly List<ManagedProcess> _agents = [];
+    private readonly List<BackgroundProcess> _agents = [];
     private PicoNode? _node;
 
     /// <summary>How many tunnels it has.</summary>
@@ -59,7 +59,7 @@ internal sealed partial class QuietFleet(ScaleContext context, int tunnels) : IA
                 var endpoints = $"{AgentsVerb.EndpointId(agent)}/127.0.0.1:{webPort},{AgentsVerb.DatabaseId(agent)}/tcp://127.0.0.1:{databasePort}";
                 string[] arguments = ["agent", "--server", Node.TunnelUrl, "--endpoints", endpoints, .. context.Workspace.Credentials.AgentArguments];
                 // Real agents have a machine each. Here a thousand of them would leave their node a thousandth of the cores.
-                _agents.Add(new($"agent {agent}", Tool.Find("nice"), ["-n", "19", context.Pico.Agent, .. arguments], context.Time));
+                _agents.Add(BackgroundProcess.StartDaemon($"agent {agent}", ["nice", "-n", "19", context.Pico.Agent, .. arguments]));
             }
 
             // One group may lag: an agent of 0.2.0 waits before it takes a second tunnel to the same node.
@@ -134,7 +134,7 @@ internal sealed partial class QuietFleet(ScaleContext context, int tunnels) : IA
     {
         foreach (var agent in _agents)
         {
-            await agent.KillAsync(entireProcessTree: false);
+            await agent.KillAsync();
             await agent.DisposeAsync();
         }
 
@@ -150,7 +150,7 @@ internal sealed partial class QuietFleet(ScaleContext context, int tunnels) : IA
 
     private async Task<long> ReadSegmentsAsync(CancellationToken cancellation)
     {
-        var (sockets, _) = await Tool.RunAsync(Tool.Find("ss"), ["-tinH", "state", "established", $"src 127.0.0.1:{Node.Ports.Upstream}"], cancellation);
-        return Segments().Matches(sockets).Sum(match => long.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture));
+        var sockets = await Tool.Ss.RunAsync(["-tinH", "state", "established", $"src 127.0.0.1:{Node.Ports.Upstream}"], cancellation);
+        return Segments().Matches(sockets.Text).Sum(match => long.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture));
     }
 }

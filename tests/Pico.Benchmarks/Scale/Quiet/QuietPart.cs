@@ -1,5 +1,4 @@
 using System.Globalization;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Reports;
@@ -24,9 +23,9 @@ internal static class QuietPart
 
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellation)
     {
-        var ports = FreePort.Take(2);
-        await using var web = NginxProcess.StartService(context.Workspace, ports[0], context.Time);
-        await using var database = DatabaseService.Start(ports[1], context.Time);
+        var ports = Ports.Free(2);
+        await using var web = NginxProcess.StartService(context.Workspace, ports[0]);
+        await using var database = DatabaseService.Start(ports[1]);
         List<Row> rows = [];
         string? keyExchange = null;
         foreach (var tunnels in context.Sizes.QuietTunnels)

@@ -46,9 +46,9 @@ internal sealed class RollPart(ScaleContext context, ServiceBalancer balancer, S
         var clientKey = Path.Combine(context.Workspace.Temporary, "workers.pub");
         await File.WriteAllTextAsync(clientKey, signer.PublicKey, cancellationToken);
         var records = CustomerFiles.Write(context.Workspace.Credentials.Folder, sizes.Customers);
-        var servicePort = FreePort.Take(1)[0];
-        await using var service = DatabaseService.Start(servicePort, context.Time);
-        await using var balancer = new ServiceBalancer(context);
+        var servicePort = Ports.Free();
+        await using var service = DatabaseService.Start(servicePort);
+        await using var balancer = await ServiceBalancer.StartAsync(context);
         string[] options = ["--upstream.auth.customers-file", records, "--proxy.auth.public-key-files", clientKey];
         await using var servers = new ServerDeployment(context, balancer, options);
         await servers.StartAsync(cancellationToken);

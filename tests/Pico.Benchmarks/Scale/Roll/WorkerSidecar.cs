@@ -10,10 +10,10 @@ internal sealed class WorkerSidecar : IAsyncDisposable
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
-    private readonly int[] _ports = FreePort.Take(2);
+    private readonly int[] _ports = Ports.Free(2);
     private readonly string _key = Guid.NewGuid().ToString("N");
     private readonly TaskCompletionSource _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ManagedProcess _process;
+    private readonly BackgroundProcess _process;
     private readonly TimeProvider _time;
 
     /// <summary>Starts it. As with the chart's defaults, it reaches <paramref name="server"/> without TLS.</summary>
@@ -25,7 +25,7 @@ internal sealed class WorkerSidecar : IAsyncDisposable
             .. context.Cores?.NodeLauncher ?? [], context.Pico.Agent, "forward", $"{_ports[0]}=*", "--probe-addr", $"127.0.0.1:{_ports[1]}",
             "--ports-key", _key, "--server", $"ws://{server}", "--http-proxy", "none", "--token", token,
         ];
-        _process = ManagedProcess.Start("the sidecar", space: null, command, _time, ContainerMemory.LimitTo(MemoryLimit), line =>
+        _process = BackgroundProcess.StartDaemon("the sidecar", command, ContainerMemory.LimitTo(MemoryLimit), line =>
         {
             onLine(line);
             if (line.Contains("Forwarding ", StringComparison.Ordinal))

@@ -21,7 +21,7 @@ internal sealed class InjectedSidecar : IAsyncDisposable
     /// <summary>An idle pool thread ends after 20 s, and the kernel then forgets its wake-ups. So they are counted more often than that.</summary>
     private static readonly TimeSpan CountInterval = TimeSpan.FromSeconds(10);
 
-    private readonly ManagedProcess _process;
+    private readonly BackgroundProcess _process;
     private readonly HttpClient _client;
     private readonly TimeProvider _time;
     private readonly int _proxyPort;
@@ -43,7 +43,7 @@ internal sealed class InjectedSidecar : IAsyncDisposable
             "--pod-labels-file", Mount("pod", "labels", "app=\"web\"\npico.dev/agent=\"sidecar\"\npod-template-hash=\"5dffb9648\""),
             .. context.Workspace.Credentials.AgentArguments,
         ];
-        _process = new(name, context.Pico.Agent, arguments, _time, ContainerMemory.LimitTo(MemoryLimit), line =>
+        _process = BackgroundProcess.StartDaemon(name, [context.Pico.Agent, .. arguments], ContainerMemory.LimitTo(MemoryLimit), line =>
         {
             if (line.Contains("Registered ", StringComparison.Ordinal))
                 _registered.TrySetResult();

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Scale.Reports;
@@ -30,12 +29,12 @@ internal static class SidecarPart
 
     public static async Task<ScaleResult> RunAsync(ScaleContext context, CancellationToken cancellationToken)
     {
-        await using var balancer = new ServiceBalancer(context);
+        await using var balancer = await ServiceBalancer.StartAsync(context);
         await using var servers = new ServerDeployment(context, balancer, []);
         await servers.StartAsync(cancellationToken);
         PicoExecutables[] builds = context.Baseline is null ? [context.Pico] : [context.Pico, context.Baseline];
-        var ports = FreePort.Take((builds.Length * Cases.Length * SidecarsPerCase) + 1);
-        await using var service = EchoVerb.Start(ports[^1], context.Time);
+        var ports = Ports.Free((builds.Length * Cases.Length * SidecarsPerCase) + 1);
+        await using var service = EchoVerb.Start(ports[^1]);
         List<Pod> pods = [];
         using var stop = new CancellationTokenSource();
         try

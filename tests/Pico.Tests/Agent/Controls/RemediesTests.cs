@@ -6,7 +6,6 @@ using Pico.Agent.Net;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Checking;
 using Pico.Options.Net;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server;
 using Pico.Tests.Server.Auth;
 using Pico.Tunnel;

@@ -5,7 +5,6 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Tunnels;
 using Pico.Tests.Server;
-using Pico.Tests.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 using HttpService = Pico.Tests.Server.Proxy.General.TestService;
 
@@ -31,11 +30,10 @@ public sealed class LongOutageTests
         });
         // A node whose clock stands still waits, as one does that hears only silence.
         await using var server = await TestServer.StartAsync(time: new TestClock(PacedClock.Shared.GetUtcNow()));
-        using var proxy = new TestBalancer(server.Server.UpstreamAddress);
+        using var proxy = new TcpRelay(server.Server.UpstreamAddress);
         using var log = new RecordingLogger();
         var options = new AgentOptions { Endpoints = EndpointSpecParser.Parse([$"web/{service.Port}"], []), Servers = [proxy.Url], Connections = 1 };
-        await using var agent = new RunningAgent(options, log);
-        await agent.Agent.WhenReady.WaitAsync(Cancel);
+        await using var agent = await RunningAgent.StartAsync(options, log);
         using var http = new HttpClient { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
         var posting = http.PostAsync(new Uri($"http://{server.Server.ProxyAddress}/"), content: null, Cancel);
         await arrived.Task.WaitAsync(Cancel);

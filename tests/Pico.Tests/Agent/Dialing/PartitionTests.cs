@@ -52,7 +52,7 @@ public sealed class PartitionTests
         await using var cluster = await TestCluster.StartAsync(nodes);
         var hello = new TunnelHello { Id = "agent", WeighsReports = weighsReports, Resumption = new() { Tunnel = 1, Node = "node-9" } };
 
-        var refusal = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress, hello));
+        var refusal = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(cluster[0], hello));
 
         Assert.Equal(expected, refusal.Error);
     }

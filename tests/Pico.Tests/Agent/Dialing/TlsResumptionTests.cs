@@ -2,7 +2,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server;
 using Pico.Tests.Server.Hosting.Tls;
 
@@ -20,7 +19,7 @@ public sealed class TlsResumptionTests
         using var folder = new TempFolder();
         using var authority = new TestAuthority("authority");
         using var certificate = authority.Issue("resumed.test");
-        var settings = new TlsSettings { CaFile = TestAuthority.WriteChain(folder.Path, "ca.crt", authority.Certificate) };
+        var settings = new TlsSettings { CaFile = CertificateFiles.WriteChain(folder.Path, "ca.crt", authority.Certificate) };
         var options = new SslServerAuthenticationOptions { ServerCertificateContext = TestTls.Context(certificate) };
         using var service = new TestService();
         var sent = new List<long>();
@@ -54,7 +53,7 @@ public sealed class TlsResumptionTests
         using var certificate = authority.Issue(Host);
         folder.Write(certificate);
         await using var server = await TestServer.StartAsync(options => folder.Set(options.Upstream.Tls));
-        var settings = new TlsSettings { CaFile = TestAuthority.WriteChain(folder.Path, "authority.crt", authority.Certificate) };
+        var settings = new TlsSettings { CaFile = CertificateFiles.WriteChain(folder.Path, "authority.crt", authority.Certificate) };
 
         var (first, second) = (await CountHandshakeBytesAsync(), await CountHandshakeBytesAsync());
 

@@ -165,7 +165,7 @@ public sealed class TokenTrialTests : IAsyncDisposable
     public async Task Server_ThatHasNoRoom_IsNoVerdictOnTheToken()
     {
         await using var server = await TestServer.StartAsync(options => options.Upstream.MaxTunnels = 1);
-        await using var other = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var other = await TestAgent.ConnectAsync(server);
         var connector = new ServerConnector(TlsSettings.Default, new HttpProxySettings { Url = "none" }, TimeSpan.FromMinutes(1), PacedClock.Shared);
         var dialer = new TunnelDialer([new($"ws://{server.Server.UpstreamAddress}")], "/pico/v1/tunnel", connector, _source, PacedClock.Shared);
         var first = await BeginAsync("first");

@@ -4,7 +4,6 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Tunnels;
 using Pico.Tests.Server;
 using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Agent.Dialing;
@@ -59,7 +58,7 @@ public sealed class TwoRegionsTests
     {
         await using var east = await TestCluster.StartAsync(2, static options => options.GracePeriod = TimeSpan.FromMinutes(1));
         await using var west = await TestServer.StartAsync(static options => options.NodeId = "west");
-        using var balancer = new TestBalancer(east[0].Server.UpstreamAddress);
+        using var balancer = new TcpRelay(east[0].Server.UpstreamAddress);
         using var log = new RecordingLogger();
         await using var agent = new RunningAgent(Options([balancer.Url, new($"ws://{west.Server.UpstreamAddress}")], tunnels: 2), log);
         await east.KnowAsync("web", upstreams: 1);
@@ -117,7 +116,7 @@ public sealed class TwoRegionsTests
     {
         await using var first = new TestNode("node-1");
         await using var second = new TestNode("node-2");
-        using var balancer = new TestBalancer(new IPEndPoint(IPAddress.Loopback, first.Port), TestBalancer.Secluded);
+        using var balancer = new TcpRelay(new IPEndPoint(IPAddress.Loopback, first.Port), TcpRelay.Secluded);
         await using var agent = new RunningAgent(Options([balancer.Url], tunnels: 2), time: new SearchClock(_clock));
         await first.NextTunnelAsync(Cancel);
         await first.NextTunnelAsync(Cancel);

@@ -13,7 +13,7 @@ public sealed class BenchVerbTests
     public async Task Bench_OfAnEndpointThatAnswers_CountsEveryRequest(string http2)
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestService.Answering("hello"));
+        await using var agent = await TestAgent.ConnectAsync(server, serve: TestService.Answering("hello"));
         Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
 
         var (exitCode, output, error) = await CommandLine.RunAsync(
@@ -58,7 +58,7 @@ public sealed class BenchVerbTests
     public async Task Bench_OfAServiceThatDoesNotAnswer_FailsByItsTimeout()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: async stream => await stream.Input.ReadAsync(TestContext.Current.CancellationToken));
+        await using var agent = await TestAgent.ConnectAsync(server, serve: async stream => await stream.Input.ReadAsync(TestContext.Current.CancellationToken));
         Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
 
         var (exitCode, output, _) = await CommandLine.RunAsync(

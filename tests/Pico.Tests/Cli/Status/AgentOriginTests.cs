@@ -41,7 +41,7 @@ public sealed class AgentOriginTests
         async Task<TestAgent> ConnectAsync(int server, string pod, Accounts accounts, string @namespace, string endpoint)
         {
             var token = accounts.Token(PacedClock.Shared.GetUtcNow(), @namespace);
-            var agent = await TestAgent.ConnectAsync(servers[server].Server.UpstreamAddress, new() { Id = pod, Name = pod, Software = "test/1" }, token: token);
+            var agent = await TestAgent.ConnectAsync(servers[server], new() { Id = pod, Name = pod, Software = "test/1" }, token: token);
             Assert.Null(await agent.RegisterAsync(endpoint));
             return agent;
         }

@@ -8,7 +8,6 @@ using Pico.Tests.Server;
 using Pico.Tests.Server.Auth.Issuers;
 using Pico.Tests.Server.Cluster;
 using Pico.Tests.Server.Customers;
-using Pico.Tests.Server.Upstreams;
 
 namespace Pico.Tests.Cli.Status;
 
@@ -22,7 +21,7 @@ public sealed class BalancerStatusTests : IAsyncLifetime
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     private readonly TempFolder _folder = new();
-    private readonly Dictionary<string, TestBalancer> _paths = [];
+    private readonly Dictionary<string, TcpRelay> _paths = [];
     private readonly List<RunningAgent> _agents = [];
     private TestCluster _servers = null!;
 
@@ -94,7 +93,7 @@ public sealed class BalancerStatusTests : IAsyncLifetime
         });
     }
 
-    private static void Fail(TestBalancer path, bool isSilent)
+    private static void Fail(TcpRelay path, bool isSilent)
     {
         path.Target = null;
         if (isSilent)

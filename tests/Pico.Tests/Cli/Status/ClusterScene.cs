@@ -43,7 +43,7 @@ internal sealed class ClusterScene(Action<ServerOptions>? configure = null, Time
     {
         for (var i = 0; i < count; i++)
         {
-            _servers.Add(await TestServer.StartAsync(Configure, time: time));
+            _servers.Add(await TestServer.LaunchAsync(Configure, time: time));
             await TestCluster.WaitUntilJoinedAsync(_servers);
         }
     }
@@ -77,7 +77,7 @@ internal sealed class ClusterScene(Action<ServerOptions>? configure = null, Time
     public async Task<TestAgent> ConnectWithAsync(string token)
     {
         var hello = new TunnelHello { Id = $"pod-{_agents.Count}", Name = $"pod-{_agents.Count}", Software = "pico/1.0.0" };
-        _agents.Add(await TestAgent.ConnectAsync(Newest.Server.UpstreamAddress, hello, token: token));
+        _agents.Add(await TestAgent.ConnectAsync(Newest, hello, token: token));
         return _agents[^1];
     }
 

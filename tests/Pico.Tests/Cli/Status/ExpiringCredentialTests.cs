@@ -30,7 +30,7 @@ public sealed class ExpiringCredentialTests
         await asked.ShowsAsync("customers --cause credential_expiring", @"\ACUSTOMER.*\nacme +connected .*Ask the customer to install the new secret\.\n\z");
         Assert.Matches(@"^secret acme 25\d{4}$", Assert.Single(await holder.SeriesAsync(Metric)));
 
-        await using var renewed = await TestAgent.ConnectAsync(holder.Server.UpstreamAddress, token: next);
+        await using var renewed = await TestAgent.ConnectAsync(holder, token: next);
         await agent.Tunnel.CloseAsync(TunnelError.None, "it restarts");
 
         await scene.CustomerAsync("acme", customer => customer is { Agents.Count: 1, Warnings: [] });
@@ -47,7 +47,7 @@ public sealed class ExpiringCredentialTests
         await using var scene = await FleetScene.StartAsync(options => options.Upstream.Auth.Secret = TokenMint.Secret);
         var token = TokenMint.Create(
             "HS256", Now.AddHours(hoursLeft - lifetimeHours), new { endpoints = new[] { endpoint } }, TimeSpan.FromHours(lifetimeHours));
-        await using var agent = await TestAgent.ConnectAsync(scene.Cluster[1].Server.UpstreamAddress, token: token);
+        await using var agent = await TestAgent.ConnectAsync(scene.Cluster[1], token: token);
         Assert.Null(await agent.RegisterAsync(endpoint));
 
         var warning = $@"\n{problem} +warning .*uses a token that expires at 2.*Give the agent a new token\.";

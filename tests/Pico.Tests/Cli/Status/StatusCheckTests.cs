@@ -140,7 +140,7 @@ public sealed class StatusCheckTests
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret);
         var token = TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow());
-        await using (var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: token))
+        await using (var agent = await TestAgent.ConnectAsync(server, token: token))
         {
             Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
             if (!isLater)
@@ -157,7 +157,7 @@ public sealed class StatusCheckTests
         Broken(result, "route", "The agent disconnected or withdrew");
         Assert.Equal(isLater, result.Out.Contains("was refused at", StringComparison.Ordinal));
 
-        Task RefuseStrangerAsync() => Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
+        Task RefuseStrangerAsync() => Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server));
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class StatusCheckTests
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret);
         await using var agent = await TestAgent.ConnectAsync(
-            server.Server.UpstreamAddress, token: TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "orders" } }));
+            server, token: TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "orders" } }));
         Assert.NotNull(await agent.RegisterAsync("web", EndpointProtocol.Http));
         await WhenToldAsync(server, "was not registered");
 
@@ -199,7 +199,7 @@ public sealed class StatusCheckTests
     {
         using var log = new Agent.RecordingLogger();
         await using var server = await TestServer.StartAsync(o => o.Proxy.Auth.Secret = TokenMint.Secret, log);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("web", protocol));
         agent.Handler.AutoAccept = false;
         using var done = new CancellationTokenSource();
@@ -340,7 +340,7 @@ public sealed class StatusCheckTests
         public static async Task<SetUp> StartAsync(Func<TunnelStream, Task> serve, Action<ServerOptions>? configure = null)
         {
             var server = await TestServer.StartAsync(configure);
-            var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: serve);
+            var agent = await TestAgent.ConnectAsync(server, serve: serve);
             Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
             return new SetUp(server, agent);
         }

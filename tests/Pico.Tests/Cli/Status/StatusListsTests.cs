@@ -53,7 +53,7 @@ public sealed class StatusListsTests
         Assert.Null(AgentVersions.Explain(AgentVersions.Current));
 
         Task<TestAgent> ConnectAsync(int customer, string version) => TestAgent.ConnectAsync(
-            scene.Cluster[0].Server.UpstreamAddress, new TunnelHello { Id = version, Name = "host", Software = $"pico-agent/{version}" },
+            scene.Cluster[0], new TunnelHello { Id = version, Name = "host", Software = $"pico-agent/{version}" },
             token: scene.Secrets.ElementAt(customer));
     }
 }

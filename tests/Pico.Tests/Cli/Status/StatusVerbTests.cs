@@ -16,7 +16,7 @@ public sealed class StatusVerbTests
     public async Task Overview_OfAServer_HasTotalsNodesEndpointsAndAgents()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         await agent.RegisterAsync("web", EndpointProtocol.Http);
 
         var output = await StatusAsync(server);
@@ -32,7 +32,7 @@ public sealed class StatusVerbTests
     public async Task Overview_OfAServerWithoutTunnels_HasTheClustersAgents_AndTunnelsSayWhoseTheyAre()
     {
         await using var cluster = await TestCluster.StartAsync(2);
-        await using var agent = await TestAgent.ConnectAsync(cluster[1].Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(cluster[1]);
         await agent.RegisterAsync("web");
 
         await cluster[0].ShowsAsync("all", @"\nAGENT .*\ntest .* node-1 .*web\n\z");
@@ -48,8 +48,8 @@ public sealed class StatusVerbTests
     {
         const int count = 1100; // a page has 1,000 at the most, and so has a tunnel
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
-        await using var other = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
+        await using var other = await TestAgent.ConnectAsync(server);
         var ids = Enumerable.Range(0, count).Select(i => $"endpoint-{i:0000}").ToArray();
         Assert.All(await Task.WhenAll(ids.Select((id, i) => (i % 2 == 0 ? agent : other).RegisterAsync(id))), Assert.Null);
 
@@ -69,7 +69,7 @@ public sealed class StatusVerbTests
     public async Task Upstreams_MoreThanAListNames_AreAllThere()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         for (var i = 0; i < 20; i++)
             await agent.RegisterAsync("web");
 
@@ -82,7 +82,7 @@ public sealed class StatusVerbTests
     public async Task Tunnels_OfAnotherNode_AreThatNodesOwn()
     {
         await using var cluster = await TestCluster.StartAsync(2);
-        await using var agent = await TestAgent.ConnectAsync(cluster[1].Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(cluster[1]);
         await agent.RegisterAsync("web");
 
         Assert.DoesNotContain("127.0.0.1", await StatusAsync(cluster[0], "tunnels"), StringComparison.Ordinal);
@@ -95,7 +95,7 @@ public sealed class StatusVerbTests
     public async Task Filters_AreTheServers()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         await agent.RegisterAsync("web", EndpointProtocol.Http);
         await agent.RegisterAsync("db");
 
@@ -112,7 +112,7 @@ public sealed class StatusVerbTests
     public async Task Endpoint_AsYaml_IsItsDocument()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         await agent.RegisterAsync("web", EndpointProtocol.Http);
 
         var yaml = await StatusAsync(server, "endpoint", "web", "--output", "yaml");

@@ -16,7 +16,7 @@ public sealed class StatusWatchTests
     public async Task Watch_ShowsWhatChanges_AndEndsWhenAsked(object format)
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         await agent.RegisterAsync("first");
         using var output = new HeardWriter();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);

@@ -61,8 +61,8 @@ public sealed class WorkloadClusterStatusTests : IDisposable
         var withOtherKey = new Accounts("far-east").Token(_date.GetUtcNow(), "shop");
         var withFastClock = _keys["east"].Token(_date.GetUtcNow().AddMinutes(10), "shop");
 
-        await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(servers[1].Server.UpstreamAddress, token: withOtherKey));
-        await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(servers[1].Server.UpstreamAddress, token: withFastClock));
+        await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(servers[1], token: withOtherKey));
+        await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(servers[1], token: withFastClock));
 
         await servers[0].ShowsAsync("clusters", @"\neast +offline .*Refused the token of an agent: .*\nfar-east +offline .*No agent has connected");
     }
@@ -101,7 +101,7 @@ public sealed class WorkloadClusterStatusTests : IDisposable
     private async Task<TestAgent> ConnectAsync(TestServer server, string cluster, string pod, string version, params string[] endpoints)
     {
         var hello = new TunnelHello { Id = pod, Name = pod, Software = $"pico/{version}" };
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, hello, token: _keys[cluster].Token(_date.GetUtcNow(), "shop"));
+        var agent = await TestAgent.ConnectAsync(server, hello, token: _keys[cluster].Token(_date.GetUtcNow(), "shop"));
         foreach (var endpoint in endpoints)
             Assert.Null(await agent.RegisterAsync(endpoint));
         return agent;

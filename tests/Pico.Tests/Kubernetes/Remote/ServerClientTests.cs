@@ -1,6 +1,5 @@
 using System.Net;
 using Pico.Kubernetes.Remote;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server;
 using Pico.Tests.Server.Auth.Issuers;
 
@@ -19,16 +18,16 @@ public sealed class ServerClientTests
         var (accounts, now) = (new Accounts("key-1"), PacedClock.Shared.GetUtcNow());
         await using var server = await TestServer.StartAsync(o =>
         {
-            o.Admin.Tls.CertificateFile = TestAuthority.WriteChain(folder.Path, "tls.crt", right);
-            o.Admin.Tls.KeyFile = TestAuthority.WriteKey(folder.Path, "tls.key", right);
+            o.Admin.Tls.CertificateFile = CertificateFiles.WriteChain(folder.Path, "tls.crt", right);
+            o.Admin.Tls.KeyFile = CertificateFiles.WriteKey(folder.Path, "tls.key", right);
             (o.Admin.ControllerAccount, o.Admin.Auth.Secret) = ("pico/app", new string('s', 64));
             o.Upstream.PlatformKeys = _ => Task.FromResult(accounts.Jwks);
         });
-        var options = new RemoteOptions { CertificateFile = TestAuthority.WriteChain(folder.Path, "pin.crt", wrong), TokenFile = folder.Write("token", accounts.Token(now, "pico")) };
+        var options = new RemoteOptions { CertificateFile = CertificateFiles.WriteChain(folder.Path, "pin.crt", wrong), TokenFile = folder.Write("token", accounts.Token(now, "pico")) };
         using var client = new ServerClient(options, PacedClock.Shared);
 
         await UntilAsync(e => e is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError });
-        TestAuthority.WriteChain(folder.Path, "pin.crt", right, authority.Certificate);
+        CertificateFiles.WriteChain(folder.Path, "pin.crt", right, authority.Certificate);
         await UntilAsync(e => e is HttpRequestException { StatusCode: HttpStatusCode.Unauthorized });
         folder.Write("token", accounts.Token(now, "pico", "pico-admin"));
         await UntilAsync(e => e is null);

@@ -16,7 +16,7 @@ public sealed class AdminApiTests
     public async Task Status_OfAnotherNode_IsThatNodesOwn()
     {
         await using var cluster = await TestCluster.StartAsync(2);
-        await using var agent = await TestAgent.ConnectAsync(cluster[1].Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(cluster[1]);
         await agent.RegisterAsync("web", EndpointProtocol.Http);
         await cluster.KnowAsync("web", 1);
 
@@ -87,7 +87,7 @@ public sealed class AdminApiTests
         var agents = new List<TestAgent>();
         for (var i = 0; i < 5; i++)
         {
-            agents.Add(await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new TunnelHello { Id = $"a{i}", Name = $"n{i}", Zone = i < 2 ? "east" : "west" }));
+            agents.Add(await TestAgent.ConnectAsync(server, new TunnelHello { Id = $"a{i}", Name = $"n{i}", Zone = i < 2 ? "east" : "west" }));
             await server.StatusAsync(s => s.Tunnels.Count == i + 1);
         }
 
@@ -107,7 +107,7 @@ public sealed class AdminApiTests
     public async Task OpenApi_EveryAnswer_HasTheMembersOfItsSchema()
     {
         await using var cluster = await TestCluster.StartAsync(1);
-        await using var agent = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(cluster[0]);
         await agent.RegisterAsync("web", EndpointProtocol.Http);
         using var api = JsonDocument.Parse(await (await cluster[0].AdminAsync("/openapi.json")).Content.ReadAsStringAsync(Cancel));
         var schemas = api.RootElement.GetProperty("components").GetProperty("schemas");

@@ -45,7 +45,7 @@ public sealed class ChangingSeriesTests
         {
             var agents = new List<TestAgent>();
             foreach (var name in Enumerable.Range(0, AtOnce).Select(i => $"round{round}-{i}"))
-                agents.Add(await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = name, Name = name, Software = "test/1" }, token: token));
+                agents.Add(await TestAgent.ConnectAsync(server, new() { Id = name, Name = name, Software = "test/1" }, token: token));
 
             var series = $"\npico_token_remaining_seconds{{.*subject=\"round{round}-";
             await Eventually.TrueAsync(async () => Regex.Count(await ScrapeAsync(server), series) == AtOnce);

@@ -16,7 +16,7 @@ public sealed class LiveAnswersTests
         await using var server = await TestServer.StartAsync();
         using var stream = await FollowAsync(server, "/events");
 
-        await using (var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress))
+        await using (var agent = await TestAgent.ConnectAsync(server))
         {
             await agent.RegisterAsync("web", EndpointProtocol.Http);
             await stream.ReadUntilAsync("\"endpointAppeared\"");
@@ -29,7 +29,7 @@ public sealed class LiveAnswersTests
     public async Task Events_WithTheLastIdThatIsKnown_GoOnBehindIt()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         await agent.RegisterAsync("web", EndpointProtocol.Http);
         string id;
         using (var stream = await FollowAsync(server, "/events"))
@@ -51,7 +51,7 @@ public sealed class LiveAnswersTests
         using var stream = await FollowAsync(cluster[0], path);
         await stream.ReadUntilAsync("\"items\":[]");
 
-        await using var agent = await TestAgent.ConnectAsync(cluster[isOther ? 1 : 0].Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(cluster[isOther ? 1 : 0]);
         await agent.RegisterAsync("web", EndpointProtocol.Http);
 
         await stream.ReadUntilAsync("\"agentId\":\"agent-1\"");

@@ -73,7 +73,7 @@ public sealed class SiteMetricsTests
 
         async Task<TestAgent> ConnectAsync(string entry)
         {
-            var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = entry, Name = entry, Software = "pico/1.0.0" }, token: secret);
+            var agent = await TestAgent.ConnectAsync(server, new() { Id = entry, Name = entry, Software = "pico/1.0.0" }, token: secret);
             Assert.Null(await agent.RegisterAsync($"acme-{entry}"));
             return agent;
         }

@@ -79,7 +79,7 @@ public sealed class ClientTokensOnPortsTests
     {
         var date = new HeldDate();
         await using var server = await StartAsync(o => o.Proxy.Auth.ClockSkew = TimeSpan.Zero, date);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         Assert.Null(await agent.RegisterAsync("cache"));
         await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward"));
@@ -132,7 +132,7 @@ public sealed class ClientTokensOnPortsTests
             while (await socket.ReceiveAsync(buffer, context.RequestAborted) is { MessageType: not WebSocketMessageType.Close } message)
                 await socket.SendAsync(buffer.AsMemory(0, message.Count), message.MessageType, message.EndOfMessage, context.RequestAborted);
         });
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: ProxyTestServer.To(service.Port));
+        var agent = await TestAgent.ConnectAsync(server, serve: ProxyTestServer.To(service.Port));
         Assert.Null(await agent.RegisterAsync(endpoint, endpoint == "rpc" ? EndpointProtocol.H2C : EndpointProtocol.Http));
         return new Both(agent, service);
     }

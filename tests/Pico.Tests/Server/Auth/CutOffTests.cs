@@ -70,7 +70,7 @@ public sealed class CutOffTests
     {
         var finish = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var server = await TestServer.StartAsync(o => o.Proxy.Auth.PublicKey = TokenMint.Es256Key, time: _date);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: AnswerAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: AnswerAsync);
         Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         (await AskAsync("/", Token(cutOff: true), HttpCompletionOption.ResponseContentRead)).Dispose();

@@ -55,7 +55,7 @@ public sealed class ExpiredTokenTests
         await using var server = await TestServer.StartAsync(
             o => (o.Upstream.Auth.Secret, o.Upstream.Auth.ClockSkew) = (TokenMint.Secret, TimeSpan.FromSeconds(30)), time: clock);
         var (left, token) = (TimeSpan.FromSeconds(7), TokenMint.Create("HS256", clock.GetUtcNow() - Hour, lifetime: Hour - TimeSpan.FromSeconds(23)));
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: token);
+        await using var agent = await TestAgent.ConnectAsync(server, token: token);
 
         Assert.Equal(left, await clock.WhenTimerAsync(new(typeof(WallClock), "WaitUntilAsync")));
         Assert.Null(await agent.RegisterAsync("db"));
@@ -73,9 +73,9 @@ public sealed class ExpiredTokenTests
         var clock = new TestClock(DateTimeOffset.FromUnixTimeSeconds(Now.ToUnixTimeSeconds()));
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret, time: clock);
         await using var later = await TestAgent.ConnectAsync(
-            server.Server.UpstreamAddress, token: TokenMint.Create("HS256", clock.GetUtcNow(), lifetime: 2 * Hour));
+            server, token: TokenMint.Create("HS256", clock.GetUtcNow(), lifetime: 2 * Hour));
         await using var sooner = await TestAgent.ConnectAsync(
-            server.Server.UpstreamAddress, token: TokenMint.Create("HS256", clock.GetUtcNow(), lifetime: Hour));
+            server, token: TokenMint.Create("HS256", clock.GetUtcNow(), lifetime: Hour));
         Assert.Null(await later.RegisterAsync("db"));
         Assert.Null(await sooner.RegisterAsync("db"));
 
@@ -85,7 +85,7 @@ public sealed class ExpiredTokenTests
     }
 
     private static Task<WebSocketException> RefuseAsync(TestServer server, string token) =>
-        Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: token));
+        Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server, token: token));
 
     private static async Task<string> GetAsync(TestServer server, string path)
     {

@@ -7,7 +7,6 @@ using Pico.Model;
 using Pico.Server.Auth;
 using Pico.Server.Hosting;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 using Pico.Tests.Cli;
 using Pico.Tests.Server.Auth.Issuers;
 using Pico.Tests.Server.Customers;
@@ -39,7 +38,7 @@ public sealed class HostedIssuerTests : IDisposable
     public async Task Port_WithoutAnAudience_Works_ButTheLogAndTheCheckWarn(string port, string audience, bool warns)
     {
         await using var keys = await ServeAsync(_issuer.Jwks);
-        await using var server = await TestServer.StartAsync(options => Trust(options, port, keys.Urls.First()).Audience = audience, _log);
+        await using var server = await TestServer.LaunchAsync(options => Trust(options, port, keys.Urls.First()).Audience = audience, _log);
         var token = _folder.Write("token", Token);
 
         var check = await CommandLine.RunAsync(
@@ -71,7 +70,7 @@ public sealed class HostedIssuerTests : IDisposable
         var customers = new TestCustomers();
         var secret = customers.Add("pico", "{name: check}");
         await using var keys = await ServeAsync(_issuer.Jwks);
-        await using var server = await TestServer.StartAsync(options => Trust(options, "upstream", keys.Urls.First()).CustomerSource = customers);
+        await using var server = await TestServer.LaunchAsync(options => Trust(options, "upstream", keys.Urls.First()).CustomerSource = customers);
 
         Assert.True(await IsRevealedAsync(Token));
         Assert.False(await IsRevealedAsync(secret));
@@ -93,14 +92,14 @@ public sealed class HostedIssuerTests : IDisposable
     {
         var customers = new TestCustomers();
         await using var keys = await ServeAsync("down for maintenance");
-        await using var server = await TestServer.StartAsync(options =>
+        await using var server = await TestServer.LaunchAsync(options =>
         {
             Trust(options, port, keys.Urls.First());
             options.Upstream.Auth.CustomerSource = customers;
         });
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await ProbeAsync());
 
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: customers.Add("acme", "{name: db}"));
+        await using var agent = await TestAgent.ConnectAsync(server, token: customers.Add("acme", "{name: db}"));
         Assert.Equal(withCustomer, await ProbeAsync());
 
         customers.Change("acme", _ => null);

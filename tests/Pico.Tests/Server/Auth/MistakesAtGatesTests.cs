@@ -55,7 +55,7 @@ public sealed class MistakesAtGatesTests : IDisposable
     public async Task Agent_WithATokenOfASerializerOrOfPiko_RegistersOnlyItsEndpoint_AndTheServerWarns(string claims)
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret, _log);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Sign(claims));
+        await using var agent = await TestAgent.ConnectAsync(server, token: Sign(claims));
 
         Assert.Null(await agent.RegisterAsync("shop"));
         Assert.Contains("endpoint_not_permitted", await agent.RegisterAsync("bank"), StringComparison.Ordinal);

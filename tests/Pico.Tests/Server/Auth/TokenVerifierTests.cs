@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -206,7 +205,7 @@ public sealed class TokenVerifierTests
         string Key(RSA rsa, string id)
         {
             var p = rsa.ExportParameters(false);
-            using var certificate = new CertificateRequest("CN=provider", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1).CreateSelfSigned(Now, Now.AddDays(1));
+            using var certificate = new TestCertificate("provider") { Key = rsa, NotBefore = Now, NotAfter = Now.AddDays(1) }.Sign();
             return $$"""{"kty":"RSA","use":"sig","kid":"{{id}}","n":"{{Base64Url.EncodeToString(p.Modulus)}}","e":"{{Base64Url.EncodeToString(p.Exponent)}}","x5c":["{{Convert.ToBase64String(certificate.RawData)}}"]}""";
         }
 

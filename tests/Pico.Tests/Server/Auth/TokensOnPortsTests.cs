@@ -15,8 +15,8 @@ public sealed class TokensOnPortsTests
     public async Task Agent_WithoutAGoodToken_GetsNoTunnel()
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret);
-        await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
-        await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: "nonsense"));
+        await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server));
+        await Assert.ThrowsAsync<WebSocketException>(() => TestAgent.ConnectAsync(server, token: "nonsense"));
 
         using var http = new HttpClient();
         http.DefaultRequestHeaders.Authorization = new("Bearer", TokenMint.Create("HS256", Now, lifetime: TimeSpan.FromHours(-1), validAfter: TimeSpan.FromHours(-2)));
@@ -32,7 +32,7 @@ public sealed class TokensOnPortsTests
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.PublicKey = TokenMint.PublicKeys);
         var token = TokenMint.Create("ES384", Now, new { endpoints = new[] { "orders", "team-a-*" } });
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: token);
+        await using var agent = await TestAgent.ConnectAsync(server, token: token);
 
         Assert.Null(await agent.RegisterAsync("orders"));
         Assert.Contains("endpoint_not_permitted", await agent.RegisterAsync("payments"), StringComparison.Ordinal);
@@ -47,7 +47,7 @@ public sealed class TokensOnPortsTests
         await using var server = await TestServer.StartAsync(o => (o.Upstream.Auth.Secret, o.Upstream.Auth.ClockSkew) = (TokenMint.Secret, TimeSpan.Zero), time: date);
         // A JWT's times are whole seconds.
         await using var agent = await TestAgent.ConnectAsync(
-            server.Server.UpstreamAddress, serve: TestAgent.EchoAsync, token: TokenMint.Create("HS512", date.GetUtcNow(), lifetime: TimeSpan.FromSeconds(3)));
+            server, serve: TestAgent.EchoAsync, token: TokenMint.Create("HS512", date.GetUtcNow(), lifetime: TimeSpan.FromSeconds(3)));
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
         await using var stream = await client.Tunnel.OpenAsync(new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp }, TestContext.Current.CancellationToken);
@@ -75,10 +75,10 @@ public sealed class TokensOnPortsTests
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.Secret = TokenMint.Secret);
         var release = new TaskCompletionSource();
         await using var slow = await TestAgent.ConnectAsync(
-            server.Server.UpstreamAddress, serve: TestService.Answering("ok", () => release.Task), token: TokenMint.Create("HS256", Now, new { maxStreams = 1 }));
+            server, serve: TestService.Answering("ok", () => release.Task), token: TokenMint.Create("HS256", Now, new { maxStreams = 1 }));
         Assert.Null(await slow.RegisterAsync("slow", EndpointProtocol.Http));
         await using var often = await TestAgent.ConnectAsync(
-            server.Server.UpstreamAddress, serve: TestService.Answering("ok"), token: TokenMint.Create("HS256", Now, new { rateLimit = 2 }));
+            server, serve: TestService.Answering("ok"), token: TokenMint.Create("HS256", Now, new { rateLimit = 2 }));
         Assert.Null(await often.RegisterAsync("often", EndpointProtocol.Http));
         using var http = new HttpClient { BaseAddress = new Uri($"http://{server.Server.ProxyAddress}"), DefaultRequestVersion = new Version(version), DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
 

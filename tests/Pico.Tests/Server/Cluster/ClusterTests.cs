@@ -168,7 +168,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task Start_NobodyToJoin_IsReadyAloneAfterTheTimeOut()
     {
-        await using var server = await TestServer.StartAsync(options =>
+        await using var server = await TestServer.LaunchAsync(options =>
         {
             options.Cluster.BindAddress = "127.0.0.1:0";
             options.Cluster.Join = ["127.0.0.1:9"];
@@ -186,7 +186,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task Start_WithTheGossipPortClosed_IsReadyAtOnce()
     {
-        await using var server = await TestServer.StartAsync();
+        await using var server = await TestServer.LaunchAsync();
 
         using var ready = await server.AdminAsync("/ready");
 
@@ -197,7 +197,7 @@ public sealed class ClusterTests
 
     private static async Task<TestAgent> AgentAsync(TestServer node, string endpoint, EndpointProtocol protocol, Func<TunnelStream, Task> serve)
     {
-        var agent = await TestAgent.ConnectAsync(node.Server.UpstreamAddress, serve: serve);
+        var agent = await TestAgent.ConnectAsync(node, serve: serve);
         Assert.Null(await agent.RegisterAsync(endpoint, protocol));
         return agent;
     }

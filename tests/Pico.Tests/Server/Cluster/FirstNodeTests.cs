@@ -16,14 +16,14 @@ public sealed class FirstNodeTests
     public async Task FirstNode_IsReadyAtOnce_AndOneClusterWithWhoJoinsIt()
     {
         using var log = new RecordingLogger();
-        await using var first = await StartAsync("first", log);
+        await using var first = await LaunchAsync("first", log);
         using (var ready = await first.AdminAsync("/ready"))
             Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
         Assert.Equal(first.Server.ClusterAddress.ToString(), Assert.Single((await first.StatusAsync()).Nodes).Address);
         Assert.DoesNotContain("pico_cluster_peers", await MetricsAsync(first), StringComparison.Ordinal);
 
-        await using var second = await StartAsync("second", log, first.Server.ClusterAddress.ToString());
-        await using var agent = await TestAgent.ConnectAsync(second.Server.UpstreamAddress, serve: TestService.Answering("from the second"));
+        await using var second = await LaunchAsync("second", log, first.Server.ClusterAddress.ToString());
+        await using var agent = await TestAgent.ConnectAsync(second, serve: TestService.Answering("from the second"));
         Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
 
         await second.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2);
@@ -40,8 +40,8 @@ public sealed class FirstNodeTests
     {
         var key = TestCluster.CreateKey();
         using var log = new RecordingLogger();
-        await using var first = await StartAsync("first", log, configure: o => o.Cluster.Key = key);
-        await using var second = await StartAsync("second", log, first.Server.ClusterAddress.ToString(), o => o.Cluster.Key = key);
+        await using var first = await LaunchAsync("first", log, configure: o => o.Cluster.Key = key);
+        await using var second = await LaunchAsync("second", log, first.Server.ClusterAddress.ToString(), o => o.Cluster.Key = key);
 
         await first.StatusAsync(s => s.Nodes.Count == 2);
 
@@ -60,13 +60,13 @@ public sealed class FirstNodeTests
         var address = taken.LocalEndPoint!.ToString()!;
         using var log = new RecordingLogger();
 
-        await using var server = await StartAsync("first", log, configure: o => o.Cluster.BindAddress = address);
+        await using var server = await LaunchAsync("first", log, configure: o => o.Cluster.BindAddress = address);
 
         using var ready = await server.AdminAsync("/ready");
         Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
         Assert.Contains(log.Messages, m => m.Message.Contains($"cluster.bind-addr: cannot listen on '{address}': the address is already in use.", StringComparison.Ordinal));
         Assert.Throws<InvalidOperationException>(() => server.Server.ClusterAddress);
-        var refused = await Assert.ThrowsAsync<ServerStartException>(() => StartAsync("second", log, "127.0.0.1:9", o => o.Cluster.BindAddress = address));
+        var refused = await Assert.ThrowsAsync<ServerStartException>(() => LaunchAsync("second", log, "127.0.0.1:9", o => o.Cluster.BindAddress = address));
         Assert.Contains("cluster.bind-addr", refused.Message, StringComparison.Ordinal);
     }
 
@@ -77,7 +77,7 @@ public sealed class FirstNodeTests
         var file = folder.Write("gossip.key", "no key\n");
         using var log = new RecordingLogger();
 
-        await using var server = await StartAsync("first", log, configure: o => o.Cluster.KeyFiles = [file]);
+        await using var server = await LaunchAsync("first", log, configure: o => o.Cluster.KeyFiles = [file]);
 
         Assert.Throws<InvalidOperationException>(() => server.Server.ClusterAddress);
         Assert.Contains(log.Messages, m => m.Message.Contains("standalone", StringComparison.Ordinal) && m.Message.Contains(file, StringComparison.Ordinal));
@@ -87,14 +87,14 @@ public sealed class FirstNodeTests
     public async Task FirstNode_YieldsItsGossipPortToANodeOfACluster_WhichYieldsItToNobody()
     {
         using var log = new RecordingLogger();
-        await using var first = await StartAsync("first", log);
+        await using var first = await LaunchAsync("first", log);
         var address = first.Server.ClusterAddress.ToString();
         using (var program = new TcpListener(first.Server.ClusterAddress)) // the port is held by UDP alone
             program.Start();
 
-        await using var member = await StartAsync("member", log, "127.0.0.1:9", o => (o.Cluster.BindAddress, o.Cluster.JoinTimeout) = (address, TimeSpan.FromMilliseconds(100)));
-        await Assert.ThrowsAsync<ServerStartException>(() => StartAsync("another", log, "127.0.0.1:9", o => o.Cluster.BindAddress = address));
-        await using var joining = await StartAsync("joining", log, address);
+        await using var member = await LaunchAsync("member", log, "127.0.0.1:9", o => (o.Cluster.BindAddress, o.Cluster.JoinTimeout) = (address, TimeSpan.FromMilliseconds(100)));
+        await Assert.ThrowsAsync<ServerStartException>(() => LaunchAsync("another", log, "127.0.0.1:9", o => o.Cluster.BindAddress = address));
+        await using var joining = await LaunchAsync("joining", log, address);
 
         await member.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2);
         Assert.Single((await first.StatusAsync()).Nodes);
@@ -104,9 +104,9 @@ public sealed class FirstNodeTests
     public async Task FirstNode_ThatHearsStrangersOrNodesWithAnotherKey_GoesOnWaiting()
     {
         using var log = new RecordingLogger();
-        await using var first = await StartAsync("first", log, configure: o => o.Cluster.Key = TestCluster.CreateKey());
+        await using var first = await LaunchAsync("first", log, configure: o => o.Cluster.Key = TestCluster.CreateKey());
         await SendAsAStrangerAsync(first.Server.ClusterAddress);
-        await using var other = await StartAsync(
+        await using var other = await LaunchAsync(
             "other", log, first.Server.ClusterAddress.ToString(), o => (o.Cluster.Key, o.Cluster.JoinTimeout) = (Convert.ToBase64String([.. Enumerable.Repeat((byte)1, 32)]), TimeSpan.FromSeconds(1)));
 
         await Eventually.TrueAsync(() => log.Messages.Any(m => m.Message.StartsWith("No other server was found", StringComparison.Ordinal)));
@@ -117,7 +117,7 @@ public sealed class FirstNodeTests
         Assert.Single((await first.StatusAsync()).Nodes);
 
         // Its port is still one that yields.
-        await using var member = await StartAsync(
+        await using var member = await LaunchAsync(
             "member", log, "127.0.0.1:9", o => (o.Cluster.BindAddress, o.Cluster.JoinTimeout) = (first.Server.ClusterAddress.ToString(), TimeSpan.FromMilliseconds(100)));
         Assert.Equal(first.Server.ClusterAddress, member.Server.ClusterAddress);
     }
@@ -130,9 +130,9 @@ public sealed class FirstNodeTests
         var key = TestCluster.CreateKey();
         var file = folder.Write("gossip.key", key);
         using var log = new RecordingLogger();
-        await using var first = await StartAsync("first", log, configure: o => o.Cluster.KeyFiles = [file]);
+        await using var first = await LaunchAsync("first", log, configure: o => o.Cluster.KeyFiles = [file]);
         File.Delete(file);
-        await using var second = await StartAsync("second", log, first.Server.ClusterAddress.ToString(), o => (o.Cluster.Key, o.Cluster.JoinTimeout) = (key, TimeSpan.FromMilliseconds(100)));
+        await using var second = await LaunchAsync("second", log, first.Server.ClusterAddress.ToString(), o => (o.Cluster.Key, o.Cluster.JoinTimeout) = (key, TimeSpan.FromMilliseconds(100)));
         await Eventually.TrueAsync(() => log.Messages.Any(m => m.Message.Contains("could not", StringComparison.Ordinal) && m.Message.Contains(file, StringComparison.Ordinal)));
 
         folder.Write("gossip.key", key);
@@ -140,7 +140,7 @@ public sealed class FirstNodeTests
         await second.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2);
     }
 
-    private static Task<TestServer> StartAsync(string id, RecordingLogger log, string? join = null, Action<ServerOptions>? configure = null) => TestServer.StartAsync(
+    private static Task<TestServer> LaunchAsync(string id, RecordingLogger log, string? join = null, Action<ServerOptions>? configure = null) => TestServer.LaunchAsync(
         options =>
         {
             options.NodeId = id;

@@ -27,7 +27,7 @@ public sealed class JoiningTests
     {
         await using var cluster = await TestCluster.StartAsync(1, o => o.Cluster.Key = theirs);
         // Longer than a key check that times out, after which the node would serve alone.
-        await using var node = await StartAsync([cluster[0].Server.ClusterAddress.ToString()], key: own, joinSeconds: 6);
+        await using var node = await LaunchAsync([cluster[0].Server.ClusterAddress.ToString()], key: own, joinSeconds: 6);
 
         await node.StatusAsync(s => s.Nodes[0].Reason?.Contains(reason, StringComparison.Ordinal) == true);
         using var ready = await node.AdminAsync("/ready");
@@ -43,7 +43,7 @@ public sealed class JoiningTests
     public async Task Node_ThatFindsOnlyItselfAndAProxyWithNobodyBehind_IsReadyAlone()
     {
         using var proxy = new Pico.Tests.Agent.TestService { Serve = socket => socket.DisconnectAsync(reuseSocket: false).AsTask() };
-        await using var node = await StartAsync(["127.0.0.2", $"127.0.0.1:{proxy.Port}"], bind: "0.0.0.0:0", joinSeconds: 0);
+        await using var node = await LaunchAsync(["127.0.0.2", $"127.0.0.1:{proxy.Port}"], bind: "0.0.0.0:0", joinSeconds: 0);
 
         Assert.Single((await node.StatusAsync(s => s.Nodes[0].State == "ready")).Nodes);
     }
@@ -68,7 +68,7 @@ public sealed class JoiningTests
         await site.AddAgentAsync("web", await site.AddServiceAsync());
         using var http = new HttpClient { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
 
-        await using var node = await StartAsync([site.Cluster[0].Server.ClusterAddress.ToString()], key: site.Cluster.Key);
+        await using var node = await LaunchAsync([site.Cluster[0].Server.ClusterAddress.ToString()], key: site.Cluster.Key);
 
         Assert.Equal("service", await http.GetStringAsync($"http://{node.Server.ProxyAddress}/", TestContext.Current.CancellationToken));
     }
@@ -76,16 +76,16 @@ public sealed class JoiningTests
     [Fact]
     public async Task NodeWithoutJoinTargets_StartedAgainAfterACrash_KnowsTheRoutesWhenItIsReady()
     {
-        await using var crashed = await StartAsync([], bind: OwnAddress);
+        await using var crashed = await LaunchAsync([], bind: OwnAddress);
         var address = crashed.Server.ClusterAddress.ToString();
-        await using var other = await StartAsync([address], id: "other");
-        await using var agent = await TestAgent.ConnectAsync(other.Server.UpstreamAddress);
+        await using var other = await LaunchAsync([address], id: "other");
+        await using var agent = await TestAgent.ConnectAsync(other);
         Assert.Null(await agent.RegisterAsync("db"));
         await crashed.StatusAsync(s => s.Endpoints.Count == 1);
         await crashed.DisposeAsync();
 
         var clock = new TestClock(PacedClock.Shared.GetUtcNow());
-        await using var again = await StartAsync([], bind: address, time: clock);
+        await using var again = await LaunchAsync([], bind: address, time: clock);
 
         // The node hears of the other in its first round of waiting, and gives it one more round to tell its routes.
         await again.StatusAsync(s => s.Endpoints.Count == 1);
@@ -105,15 +105,15 @@ public sealed class JoiningTests
     [InlineData(false)]
     public async Task Node_WhoseClockWasSetBackAfterACrash_IsAMemberAgain(bool hasJoinTargets)
     {
-        await using var crashed = await StartAsync([], bind: OwnAddress);
+        await using var crashed = await LaunchAsync([], bind: OwnAddress);
         var address = crashed.Server.ClusterAddress.ToString();
-        await using var other = await StartAsync([address], id: "other");
+        await using var other = await LaunchAsync([address], id: "other");
         await other.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2);
         await crashed.DisposeAsync();
         using var log = new RecordingLogger();
         var began = PacedClock.Shared.GetTimestamp();
 
-        await using var again = await StartAsync(hasJoinTargets ? [other.Server.ClusterAddress.ToString()] : [], bind: address, log: log, time: new ClockBehind());
+        await using var again = await LaunchAsync(hasJoinTargets ? [other.Server.ClusterAddress.ToString()] : [], bind: address, log: log, time: new ClockBehind());
 
         var self = (await again.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == 2)).Nodes[0];
         await other.StatusAsync(s => s.Nodes is [_, { State: "ready" } node] && node.StartedAt < self.StartedAt!.Value.AddMinutes(1));
@@ -122,9 +122,9 @@ public sealed class JoiningTests
         Assert.Null(again.Server.Failure);
     }
 
-    private static Task<TestServer> StartAsync(
+    private static Task<TestServer> LaunchAsync(
         string[] join, string id = "node", string key = Key, string bind = "127.0.0.1:0", int joinSeconds = 60, RecordingLogger? log = null, TimeProvider? time = null) =>
-        TestServer.StartAsync(o => (o.NodeId, o.Cluster) = (id, new() { BindAddress = bind, Join = join, Key = key, JoinTimeout = TimeSpan.FromSeconds(joinSeconds) }), log, time);
+        TestServer.LaunchAsync(o => (o.NodeId, o.Cluster) = (id, new() { BindAddress = bind, Join = join, Key = key, JoinTimeout = TimeSpan.FromSeconds(joinSeconds) }), log, time);
 
     private sealed class ClockBehind : DelegatingClock
     {

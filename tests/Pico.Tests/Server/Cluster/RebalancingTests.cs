@@ -12,16 +12,16 @@ public sealed class RebalancingTests
     public async Task MovingTunnel_IsTakenOnlyByANodeThatIsNotAboveTheMean()
     {
         await using var cluster = await TestCluster.StartAsync(2);
-        await using var one = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress);
-        await using var two = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress, new TunnelHello { Id = "agent-2" });
-        await using var three = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress, new TunnelHello { Id = "agent-3" });
+        await using var one = await TestAgent.ConnectAsync(cluster[0]);
+        await using var two = await TestAgent.ConnectAsync(cluster[0], new TunnelHello { Id = "agent-2" });
+        await using var three = await TestAgent.ConnectAsync(cluster[0], new TunnelHello { Id = "agent-3" });
         // The status shows a load that has not arrived as 0, so the emptier node has a tunnel too.
-        await using var four = await TestAgent.ConnectAsync(cluster[1].Server.UpstreamAddress, new TunnelHello { Id = "agent-4" });
+        await using var four = await TestAgent.ConnectAsync(cluster[1], new TunnelHello { Id = "agent-4" });
         await cluster[0].StatusAsync(s => s.Nodes[1].Tunnels == 1);
         await cluster[1].StatusAsync(s => s.Nodes[1].Tunnels == 3);
 
-        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress, Moving));
-        await using var moved = await TestAgent.ConnectAsync(cluster[1].Server.UpstreamAddress, Moving);
+        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(cluster[0], Moving));
+        await using var moved = await TestAgent.ConnectAsync(cluster[1], Moving);
 
         Assert.Equal(TunnelError.Rebalance, refused.Error);
         Assert.Equal("node-1", moved.Tunnel.Remote.Id);

@@ -29,7 +29,7 @@ internal sealed class TestCluster : IAsyncDisposable
         for (var i = 0; i < count; i++)
         {
             var (id, join) = ($"node-{i}", i == 0 ? "127.0.0.1" : cluster[0].Server.ClusterAddress.ToString());
-            cluster._nodes.Add(await TestServer.StartAsync(options =>
+            cluster._nodes.Add(await TestServer.LaunchAsync(options =>
             {
                 options.NodeId = id;
                 options.Cluster.BindAddress = "127.0.0.1:0";

@@ -84,7 +84,7 @@ public sealed class CustomerAdmissionTests
     {
         using var log = new RecordingLogger();
         var (clock, customers) = (new TestClock(), new TestCustomers(isListed: false));
-        var starting = TestServer.StartAsync(o => o.Upstream.Auth.CustomerSource = customers, log, clock);
+        var starting = TestServer.LaunchAsync(o => o.Upstream.Auth.CustomerSource = customers, log, clock);
         Assert.Equal(TimeSpan.FromSeconds(5), await clock.ElapseAsync(typeof(RegistrationKeeper)));
         await using var server = await starting;
 
@@ -101,7 +101,7 @@ public sealed class CustomerAdmissionTests
         var (acme, globex) = (_customers.Add("acme", "{name: db}"), _customers.Add("globex", "{name: db}"));
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.CustomerSource = _customers);
         await using var owner = await server.ServeTcpAsync("globex-db", globex);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: acme);
+        await using var agent = await TestAgent.ConnectAsync(server, token: acme);
 
         foreach (var (id, protocol) in new[] { ("globex-db", EndpointProtocol.Tcp), ("globex-db", EndpointProtocol.Http), ("nobody-db", EndpointProtocol.Tcp) })
         {
@@ -138,7 +138,7 @@ public sealed class CustomerAdmissionTests
         await cluster.KnowAsync("acme-db", 1);
 
         Assert.Matches("^401 .*no PicoCustomers are configured", await TestCustomers.RefusalAsync(cluster[1].Server.UpstreamAddress, secret));
-        await using var stranger = await TestAgent.ConnectAsync(cluster[1].Server.UpstreamAddress);
+        await using var stranger = await TestAgent.ConnectAsync(cluster[1]);
         Assert.Contains("belongs to a customer", await stranger.RegisterAsync("acme-db"), StringComparison.Ordinal);
     }
 
@@ -165,7 +165,7 @@ public sealed class CustomerAdmissionTests
         var secret = _customers.Add("acme", "{name: db, protocol: TCP}");
         await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.CustomerSource = _customers);
         var hello = new TunnelHello { Id = "check", Name = "check", Software = "test/1", IsDry = true };
-        await using var check = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, hello, token: secret);
+        await using var check = await TestAgent.ConnectAsync(server, hello, token: secret);
 
         Assert.True(check.Tunnel.Remote.KnowsDry);
         Assert.Null(await check.RegisterAsync("acme-db"));

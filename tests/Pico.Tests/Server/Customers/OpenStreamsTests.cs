@@ -92,7 +92,7 @@ public sealed class OpenStreamsTests
 
     private static async Task<TestAgent> ServeAsync(TestServer server, string endpoint, string? token)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = endpoint, Name = endpoint }, serve: TestAgent.EchoAsync, token: token);
+        var agent = await TestAgent.ConnectAsync(server, new() { Id = endpoint, Name = endpoint }, serve: TestAgent.EchoAsync, token: token);
         Assert.Null(await agent.RegisterAsync(endpoint));
         return agent;
     }

@@ -79,7 +79,7 @@ public sealed class AccountStatusTests
     public async Task Service_ThatFailedOnceLongAgo_IsInDoubt_AndNotFailed()
     {
         await using var scene = await StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(scene.Server.Server.UpstreamAddress, token: scene.Customers.Add("acme", "{name: net}"));
+        await using var agent = await TestAgent.ConnectAsync(scene.Server, token: scene.Customers.Add("acme", "{name: net}"));
         scene.Customers.Change("acme", record => record with { Clients = ["jobs/sync"] });
         agent.Handler.AutoAccept = false;
         agent.Handler.Serve = stream =>

@@ -128,7 +128,7 @@ public sealed class DoorProtocolTests
         using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("localhost");
         await using var scene = await DoorScene.StartAsync(
-            o => (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path));
+            o => (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder));
         await scene.AddCustomerAsync("acme");
         var token = scene.Token("acme-net");
 

@@ -98,7 +98,7 @@ public sealed class OrdinaryProxyTests : IDisposable
     {
         await using var scene = await DoorScene.StartAsync(isRelayed: isRelayed);
         var secret = scene.Customers.Add("acme", "{name: net}");
-        await using var agent = await TestAgent.ConnectAsync(scene.TunnelNode.Server.UpstreamAddress, serve: AnswerOnceAsync, token: secret);
+        await using var agent = await TestAgent.ConnectAsync(scene.TunnelNode, serve: AnswerOnceAsync, token: secret);
         var registration = new Registration { Id = 1, EndpointId = "acme-net", Protocol = EndpointProtocol.Tcp, Reach = EndpointReach.OneService };
         Assert.Null(await agent.Tunnel.RegisterAsync(registration, Stop));
         await scene.Server.StatusAsync(status => status.Endpoints.Count > 0);

@@ -175,7 +175,7 @@ public sealed class DrainTests
 
     private async Task<TestAgent> AgentAsync(TestServer server)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestService.Answering("hello", () =>
+        var agent = await TestAgent.ConnectAsync(server, serve: TestService.Answering("hello", () =>
         {
             _asked.TrySetResult();
             return _answer.Task;

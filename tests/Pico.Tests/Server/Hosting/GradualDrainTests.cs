@@ -105,7 +105,7 @@ public sealed class GradualDrainTests
     {
         List<TestAgent> agents = [];
         for (var number = 0; number < count; number++)
-            agents.Add(await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = $"agent-{number}", Name = "agent", Software = "test/1" }));
+            agents.Add(await TestAgent.ConnectAsync(server, new() { Id = $"agent-{number}", Name = "agent", Software = "test/1" }));
         await Eventually.TrueAsync(() => server.Get<AgentTunnels>().Count == count);
         return agents;
     }

@@ -144,7 +144,7 @@ public sealed class LingerTests : IDisposable
             (o.GracePeriod, o.DrainDelay) = (TimeSpan.FromMinutes(1), gracePeriod);
             (o.Cluster.Discovery, o.Cluster.BindAddress, o.Cluster.JoinTimeout) = (discovery, "127.0.0.1:0", TimeSpan.FromSeconds(1));
         });
-        await using var server = await TestServer.StartAsync(configure, _log, _time);
+        await using var server = await TestServer.LaunchAsync(configure, _log, _time);
         await _time.RunUntilAsync(server.StatusAsync(status => status.Nodes[0].State == "ready"));
         await using var database = await server.ServeTcpAsync("db");
         await using var session = await OpenSessionAsync(server);
@@ -210,7 +210,7 @@ public sealed class LingerTests : IDisposable
 
     private static async Task<TestAgent> ServeWebSocketsAsync(TestServer server)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = "web", Name = "web", Software = "test/1" }, serve: async stream =>
+        var agent = await TestAgent.ConnectAsync(server, new() { Id = "web", Name = "web", Software = "test/1" }, serve: async stream =>
         {
             stream.Input.AdvanceTo((await stream.Input.ReadAsync()).Buffer.End);
             await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 101 Switching Protocols\r\n{Upgrade}"));

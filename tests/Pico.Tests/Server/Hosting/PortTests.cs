@@ -47,7 +47,7 @@ public sealed class PortTests
     {
         using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("orders.test");
-        var files = TestCertificate.Write(certificate, folder.Path);
+        var files = certificate.WriteTo(folder);
         await using var server = await TestServer.StartAsync(o => (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = files);
         await using var agent = await AgentAsync(server);
         using var handler = new SocketsHttpHandler { SslOptions = { RemoteCertificateValidationCallback = (_, c, _, _) => Same(certificate, c) } };
@@ -69,7 +69,7 @@ public sealed class PortTests
     {
         using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("node");
-        var files = TestCertificate.Write(certificate, folder.Path);
+        var files = certificate.WriteTo(folder);
         await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files);
         using var socket = await ConnectAsync(server.Server.UpstreamAddress);
         await using var tls = new SslStream(socket.GetStream(), false, (_, c, _, _) => Same(certificate, c));
@@ -106,7 +106,7 @@ public sealed class PortTests
 
     private static async Task<TestAgent> AgentAsync(TestServer server)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestService.Answering("hello"));
+        var agent = await TestAgent.ConnectAsync(server, serve: TestService.Answering("hello"));
         Assert.Null(await agent.RegisterAsync("orders", EndpointProtocol.Http));
         return agent;
     }

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server.Hosting.Tls;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -120,7 +119,7 @@ public sealed class SlowAndGoneClientsTests
 
     private static async Task<TestAgent> AgentAsync(TestServer server, Func<TunnelStream, Task> serve)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: serve);
+        var agent = await TestAgent.ConnectAsync(server, serve: serve);
         Assert.Null(await agent.RegisterAsync("orders", EndpointProtocol.Http));
         return agent;
     }

@@ -176,7 +176,7 @@ public sealed class ItemAccessTests
 
         Assert.Equal("503 this server has not loaded the PicoWorkloadClusters yet", await AskForTunnelAsync(scene));
         await scene.AssertNotPublicAsync();
-        await using var pod = await TestAgent.ConnectAsync(scene.Door.Server.Server.UpstreamAddress, token: scene.Access.AgentToken("shop"));
+        await using var pod = await TestAgent.ConnectAsync(scene.Door.Server, token: scene.Access.AgentToken("shop"));
         Assert.Contains("or a workload cluster", await pod.RegisterAsync(Id), StringComparison.Ordinal);
 
         scene.AtClientsNode.IsPaused = false;

@@ -84,7 +84,7 @@ public sealed class ItemMigrationTests : IDisposable
     private async Task<TestAgent> ServeAsync(TestServer server)
     {
         var hello = new TunnelHello { Id = $"{Guid.NewGuid():N}" };
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, hello, token: _signer.Sign(PacedClock.Shared.GetUtcNow()), serve: AnswerAsync);
+        var agent = await TestAgent.ConnectAsync(server, hello, token: _signer.Sign(PacedClock.Shared.GetUtcNow()), serve: AnswerAsync);
         Assert.Null(await agent.RegisterAsync("edge-web", EndpointProtocol.Http));
         Assert.Null(await agent.RegisterAsync("edge-admin", EndpointProtocol.Http));
         return agent;

@@ -92,7 +92,7 @@ internal sealed class ItemScene : IAsyncDisposable
 
     /// <summary>Opens a tunnel to the tunnels' node. Its service says "other".</summary>
     public Task<TestAgent> ConnectAgentAsync(string token) => TestAgent.ConnectAsync(
-        Door.TunnelNode.Server.UpstreamAddress, token: token, serve: async stream =>
+        Door.TunnelNode, token: token, serve: async stream =>
         {
             await stream.WriteAsync("other"u8.ToArray());
             await TestAgent.EchoAsync(stream);

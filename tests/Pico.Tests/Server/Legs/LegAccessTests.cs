@@ -185,7 +185,7 @@ public sealed class LegAccessTests
         await using var session = await HandMadeSession.BeginAsync(scene, node: 1, scene.Jwt());
         var hello = new TunnelHello { Id = session.Ticket.Agent, KnowsSessions = kind != "knows no sessions" };
         var secret = kind == "may not have the endpoint" ? scene.AddCustomer("globex") : scene.Secret;
-        await using var other = await TestAgent.ConnectAsync(scene.Nodes[LegScene.Spare].Server.UpstreamAddress, hello, token: secret);
+        await using var other = await TestAgent.ConnectAsync(scene.Nodes[LegScene.Spare], hello, token: secret);
         other.Handler.AutoAccept = kind != "never answers";
         await scene.Nodes[LegScene.Spare].StatusAsync(status => status.Tunnels.Count == 1);
 

@@ -18,7 +18,6 @@ using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Auth.Issuers;
 using Pico.Tests.Server.Cluster;
 using Pico.Tests.Server.Customers;
-using Pico.Tests.Server.Upstreams;
 using Pico.Tunnel.Sessions;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
 
@@ -56,9 +55,9 @@ internal sealed class LegScene : IAsyncDisposable
 
     public TestCluster Nodes { get; private set; } = null!;
 
-    public TestBalancer ForAgents { get; private set; } = null!;
+    public TcpRelay ForAgents { get; private set; } = null!;
 
-    public TestBalancer ForClients { get; private set; } = null!;
+    public TcpRelay ForClients { get; private set; } = null!;
 
     public HeldDate Date { get; } = new();
 
@@ -199,13 +198,13 @@ internal sealed class LegScene : IAsyncDisposable
     }
 
     /// <summary>Sends those who would come to <paramref name="node"/> to the spare one, and gives their balancers.</summary>
-    public TestBalancer[] TakeOut(int node)
+    public TcpRelay[] TakeOut(int node)
     {
         var (server, spare) = (Nodes[node].Server, Nodes[Spare].Server);
         var (hasAgents, hasClients) = (server.UpstreamAddress.Equals(ForAgents.Target), server.ProxyAddress.Equals(ForClients.Target));
         ForAgents.Target = hasAgents ? spare.UpstreamAddress : ForAgents.Target;
         ForClients.Target = hasClients ? spare.ProxyAddress : ForClients.Target;
-        return [.. new[] { hasAgents ? ForAgents : null, hasClients ? ForClients : null }.OfType<TestBalancer>()];
+        return [.. new[] { hasAgents ? ForAgents : null, hasClients ? ForClients : null }.OfType<TcpRelay>()];
     }
 
     /// <summary>Stops <paramref name="node"/> in order.</summary>

@@ -27,12 +27,12 @@ public sealed class UpstreamLimitTests
         var now = PacedClock.Shared.GetUtcNow();
         var (one, renewed, other) = (
             TokenMint.Create("HS256", now, issuer: "one"), TokenMint.Create("HS512", now, issuer: "one"), TokenMint.Create("HS256", now, issuer: "other"));
-        var first = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: one);
+        var first = await TestAgent.ConnectAsync(server, token: one);
         Assert.Null(await first.RegisterAsync("db"));
 
-        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: renewed));
+        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server, token: renewed));
         Assert.Equal(TunnelError.TooManyTunnels, refused.Error);
-        await using var second = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: other);
+        await using var second = await TestAgent.ConnectAsync(server, token: other);
         await first.DisposeAsync();
         await server.StatusAsync(s => s.Tunnels.Count == 1);
         await using var third = await ConnectSoonAsync(server, renewed);
@@ -45,7 +45,7 @@ public sealed class UpstreamLimitTests
     public async Task Tunnel_WithAllItsEndpoints_IsRefusedOneMore_UntilItWithdrawsOne()
     {
         await using var server = await StartAsync(o => o.Upstream.Limits.EndpointsPerTunnel = 2);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("one"));
         Assert.Null(await agent.RegisterAsync("two"));
 
@@ -60,7 +60,7 @@ public sealed class UpstreamLimitTests
     public async Task Tunnel_MayHaveMoreEndpointsThanTheProtocolsDefault()
     {
         await using var server = await StartAsync(o => o.Upstream.Limits.EndpointsPerTunnel = 0);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
 
         for (var i = 0; i <= TunnelOptions.Default.MaxRegistrations; i++)
             Assert.Null(await agent.RegisterAsync($"e-{i}"));
@@ -70,7 +70,7 @@ public sealed class UpstreamLimitTests
     public async Task Tunnel_WithAllItsStreams_GetsNoOther_AndIsNotLeftOut()
     {
         await using var server = await StartAsync(o => o.Upstream.Limits.StreamsPerTunnel = 1);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
         var stream = await OpenAsync(client);
@@ -87,7 +87,7 @@ public sealed class UpstreamLimitTests
     public async Task Endpoint_WithAllItsStreamsInFlight_RefusesForwardClients()
     {
         await using var server = await StartAsync(o => o.Proxy.Limits.RequestsPerEndpoint = 1);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         Assert.Null(await agent.RegisterAsync("other"));
         await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
@@ -106,7 +106,7 @@ public sealed class UpstreamLimitTests
     {
         var (clock, timeout) = (new TestClock(), TimeSpan.FromMilliseconds(499)); // no other timer has this length
         await using var server = await TestServer.StartAsync(o => o.Upstream.Limits.HandshakeTimeout = timeout, time: clock);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("first")); // the server has ended this handshake
         using var silent = await ConnectAsync(server.Server.UpstreamAddress);
         using var slow = await ConnectAsync(server.Server.UpstreamAddress);
@@ -128,7 +128,7 @@ public sealed class UpstreamLimitTests
     public async Task Address_WithAllItsHandshakes_GetsNoOther_UntilOneEnds()
     {
         await using var server = await StartAsync(o => o.Upstream.Limits.HandshakesPerClient = 2);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         var one = await ConnectAndAskAsync(server.Server.UpstreamAddress);
         using var two = await ConnectAndAskAsync(server.Server.UpstreamAddress);
 
@@ -144,7 +144,7 @@ public sealed class UpstreamLimitTests
     public async Task UpstreamPort_WithAllItsConnections_TakesNoOther()
     {
         await using var server = await StartAsync(o => o.Upstream.Limits.Connections = 1);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
 
         await Eventually.TrueAsync(async () => await IsClosedAsync(server.Server.UpstreamAddress));
 
@@ -227,7 +227,7 @@ public sealed class UpstreamLimitTests
         {
             try
             {
-                agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: token);
+                agent = await TestAgent.ConnectAsync(server, token: token);
                 return true;
             }
             catch (Exception e) when (e is TunnelException or System.Net.WebSockets.WebSocketException)

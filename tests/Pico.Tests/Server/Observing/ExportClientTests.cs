@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using OpenTelemetry.Exporter;
 using Pico.Server.Observing.Tracing;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server.Hosting.Tls;
 
 namespace Pico.Tests.Server.Observing;
@@ -27,9 +26,9 @@ public sealed class ExportClientTests
         var authority = trusted switch { "root" => root, "issuing" => issuing, _ => sibling };
         var variables = new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
         {
-            ["OTEL_EXPORTER_OTLP_CERTIFICATE"] = TestAuthority.WriteChain(folder.Path, "trusted.pem", authority.Certificate),
-            ["OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE"] = TestAuthority.WriteChain(folder.Path, "own.pem", own),
-            ["OTEL_EXPORTER_OTLP_CLIENT_KEY"] = TestAuthority.WriteKey(folder.Path, "own.key", own),
+            ["OTEL_EXPORTER_OTLP_CERTIFICATE"] = CertificateFiles.WriteChain(folder.Path, "trusted.pem", authority.Certificate),
+            ["OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE"] = CertificateFiles.WriteChain(folder.Path, "own.pem", own),
+            ["OTEL_EXPORTER_OTLP_CLIENT_KEY"] = CertificateFiles.WriteKey(folder.Path, "own.key", own),
         }).Build();
         var address = new Uri($"https://localhost:{server.Server.AdminAddress.Port}/status");
         using var client = ExportClient.Create(new OtlpExporterOptions { Endpoint = address, TimeoutMilliseconds = 60_000 }, variables);

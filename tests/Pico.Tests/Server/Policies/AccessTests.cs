@@ -159,7 +159,7 @@ public sealed class AccessTests
         var claims = new TestClaims();
         await using var site = await Site.StartAsync(nodes: 2, configure: o => o.Upstream.Claims = claims);
         claims.Declare("web", "access=10.0.0.0/8");
-        await using var agent = await TestAgent.ConnectAsync(site.Cluster[0].Server.UpstreamAddress, serve: TestService.Answering("hello"));
+        await using var agent = await TestAgent.ConnectAsync(site.Cluster[0], serve: TestService.Answering("hello"));
         Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
         await site.Cluster.KnowAsync("web", 1);
         Assert.Equal(403, (await site.AskAsync("GET web")).Status);

@@ -131,7 +131,7 @@ public sealed class HostAndOriginTests
     {
         await using var site = await Site.StartAsync(way, configure: o => o.Proxy.TrustedProxies = ["127.0.0.1"]);
         string? head = null;
-        await using var agent = await TestAgent.ConnectAsync(site.Cluster[0].Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(site.Cluster[0], serve: async stream =>
         {
             head = await TestService.ReadHeadAsync(stream);
             stream.CompleteOutput();

@@ -40,7 +40,7 @@ public sealed class SessionAffinityTests
             string[] endpoints = ["web"];
             var token = TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow(), new { endpoints, maxStreams = 1 });
             var service = ProxyTestServer.To(await site.AddServiceAsync(name, HoldAsync));
-            var agent = await TestAgent.ConnectAsync(site.Cluster[0].Server.UpstreamAddress, new() { Id = name, Name = name }, serve: service, token: token);
+            var agent = await TestAgent.ConnectAsync(site.Cluster[0], new() { Id = name, Name = name }, serve: service, token: token);
             Assert.Null(await agent.RegisterAsync("web", way.EndsWith('2') ? EndpointProtocol.H2C : EndpointProtocol.Http));
             return agent;
         }
@@ -85,7 +85,7 @@ public sealed class SessionAffinityTests
         async Task<TestAgent> AddAgentAsync(string name, int node)
         {
             var agent = await TestAgent.ConnectAsync(
-                site.Cluster[node].Server.UpstreamAddress, new() { Id = name, Name = name },
+                site.Cluster[node], new() { Id = name, Name = name },
                 serve: async stream => await stream.WriteAsync(Encoding.ASCII.GetBytes(name)));
             Assert.Null(await agent.RegisterAsync("db"));
             return agent;

@@ -33,7 +33,7 @@ public sealed class BothPathsTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _server = await TestServer.StartAsync(loggers: _log);
-        _agent = await TestAgent.ConnectAsync(_server.Server.UpstreamAddress, serve: AnswerAsync);
+        _agent = await TestAgent.ConnectAsync(_server, serve: AnswerAsync);
         Assert.Null(await _agent.RegisterAsync("orders", EndpointProtocol.Http));
     }
 
@@ -96,7 +96,7 @@ public sealed class BothPathsTests : IAsyncLifetime
             _seen.Enqueue($"{context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget} {context.Request.Host} {context.Request.Headers["X-Forwarded-Host"]}");
             return Task.CompletedTask;
         });
-        await using var agent = await TestAgent.ConnectAsync(_server.Server.UpstreamAddress, new() { Id = "agent-2" }, serve: ProxyTestServer.To(service.Port));
+        await using var agent = await TestAgent.ConnectAsync(_server, new() { Id = "agent-2" }, serve: ProxyTestServer.To(service.Port));
         Assert.Null(await agent.RegisterAsync("rpc", EndpointProtocol.H2C));
 
         Assert.Equal((200, ""), await AskAsync("", "GET http://rpc.test/a HTTP/1.1\r\nHost: orders.test"));
@@ -110,7 +110,7 @@ public sealed class BothPathsTests : IAsyncLifetime
     public async Task Endpoint_ThatLeadsToTheProxyPortItself_IsFoundOutWithinAFewHops(EndpointProtocol protocol)
     {
         var hops = 0;
-        await using var agent = await TestAgent.ConnectAsync(_server.Server.UpstreamAddress, new() { Id = "agent-2" }, serve: stream =>
+        await using var agent = await TestAgent.ConnectAsync(_server, new() { Id = "agent-2" }, serve: stream =>
         {
             Interlocked.Increment(ref hops);
             return ProxyTestServer.To(Proxy.Port)(stream);
@@ -126,8 +126,8 @@ public sealed class BothPathsTests : IAsyncLifetime
     public async Task TwoServers_ThatLeadToEachOther_FindOut()
     {
         await using var other = await TestServer.StartAsync(o => o.NodeId = "node-2");
-        await using var there = await TestAgent.ConnectAsync(_server.Server.UpstreamAddress, new() { Id = "agent-2" }, serve: ProxyTestServer.To(other.Server.ProxyAddress.Port));
-        await using var back = await TestAgent.ConnectAsync(other.Server.UpstreamAddress, serve: ProxyTestServer.To(Proxy.Port));
+        await using var there = await TestAgent.ConnectAsync(_server, new() { Id = "agent-2" }, serve: ProxyTestServer.To(other.Server.ProxyAddress.Port));
+        await using var back = await TestAgent.ConnectAsync(other, serve: ProxyTestServer.To(Proxy.Port));
         Assert.Null(await there.RegisterAsync("round", EndpointProtocol.Http));
         Assert.Null(await back.RegisterAsync("round", EndpointProtocol.Http));
 

@@ -131,7 +131,7 @@ public sealed class LogFloodTests : IDisposable
             await using var server = await StartAsync(o =>
             {
                 if (hasTls)
-                    (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+                    (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
                 o.Proxy.TlsPassthroughBindAddress = "127.0.0.1:0";
                 o.Proxy.Ports = [Port("db") with { Tls = hasTls }, Port("web") with { Tls = hasTls, ProxyProtocol = hasTls }];
             });
@@ -188,7 +188,7 @@ public sealed class LogFloodTests : IDisposable
 
     private async Task<TestAgent> AddAgentAsync(TestServer server, EndpointProtocol protocol, Func<TunnelStream, Task> serve)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: serve);
+        var agent = await TestAgent.ConnectAsync(server, serve: serve);
         Assert.Null(await agent.RegisterAsync("web", protocol));
         await Eventually.TrueAsync(() => Array.Exists(Lines, line => line.Contains("registered web", StringComparison.Ordinal)));
         _linesBefore = _log.Messages.Length;

@@ -55,7 +55,7 @@ internal sealed class WaysIn : IAsyncDisposable
             o.Proxy.Ports = [.. endpoints.Select(id => Port(id) with { Protocol = PortProtocol.Http, Tokens = hasAuth })];
             configure?.Invoke(o);
         });
-        ways._agent = await TestAgent.ConnectAsync(ways._server.Server.UpstreamAddress, serve: ways.AnswerAsync);
+        ways._agent = await TestAgent.ConnectAsync(ways._server, serve: ways.AnswerAsync);
         foreach (var id in endpoints[..^1])
             Assert.Null(await ways._agent.RegisterAsync(id, id == "db" ? EndpointProtocol.Tcp : EndpointProtocol.Http));
         foreach (var id in endpoints)

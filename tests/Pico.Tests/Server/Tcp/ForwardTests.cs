@@ -12,7 +12,7 @@ public sealed class ForwardTests
     public async Task Open_TcpEndpoint_CarriesBytesAndHalfCloseBothWays()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await Forward(server);
 
@@ -31,7 +31,7 @@ public sealed class ForwardTests
     {
         var received = new TaskCompletionSource<byte[]>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(server, serve: async stream =>
         {
             stream.CompleteOutput();
             received.SetResult(await ReadToEnd(stream));
@@ -51,7 +51,7 @@ public sealed class ForwardTests
     public async Task Open_LargeTransferBothWays_ArrivesWhole()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await Forward(server);
         var data = new byte[8 * 1024 * 1024];
@@ -69,7 +69,7 @@ public sealed class ForwardTests
     public async Task Open_ServiceResets_ClientSeesAResetNeverAnEnd()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: stream =>
+        await using var agent = await TestAgent.ConnectAsync(server, serve: stream =>
         {
             stream.Abort(StreamError.ServiceReset);
             return Task.CompletedTask;
@@ -88,7 +88,7 @@ public sealed class ForwardTests
     {
         var seen = new TaskCompletionSource<StreamError>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(server, serve: async stream =>
         {
             try
             {
@@ -112,7 +112,7 @@ public sealed class ForwardTests
     public async Task Open_SilentLongerThanAllowed_IsReset()
     {
         await using var server = await TestServer.StartAsync(o => o.Proxy.StreamIdleTimeout = TimeSpan.FromMilliseconds(200));
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await Forward(server);
 
@@ -129,7 +129,7 @@ public sealed class ForwardTests
     public async Task Open_WhatIsNoTcpEndpoint_IsRefusedInWords(string endpoint, string words)
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
         await using var client = await Forward(server);
 
@@ -144,14 +144,14 @@ public sealed class ForwardTests
     {
         // An ejection ends after about a second, unless the time stands still.
         await using var server = await TestServer.StartAsync(time: new TestClock());
-        await using var broken = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var broken = await TestAgent.ConnectAsync(server);
         broken.Handler.AutoAccept = false;
         broken.Handler.Serve = stream =>
         {
             stream.Refuse(StreamError.ServiceUnreachable, "connection refused");
             return Task.CompletedTask;
         };
-        await using var good = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var good = await TestAgent.ConnectAsync(server, serve: TestAgent.EchoAsync);
         Assert.Null(await broken.RegisterAsync("db"));
         Assert.Null(await good.RegisterAsync("db"));
         await using var client = await Forward(server);
@@ -182,7 +182,7 @@ public sealed class ForwardTests
     {
         var clock = new TestClock();
         await using var server = await TestServer.StartAsync(time: clock);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await Forward(server);
         var stream = await Open(client, "db");

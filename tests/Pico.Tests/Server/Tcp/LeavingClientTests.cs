@@ -142,10 +142,10 @@ public sealed class LeavingClientTests : IAsyncDisposable
         var server = await StartServerAsync(o =>
         {
             if (hasTls)
-                (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+                (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
             o.Proxy.Ports = [Port("db") with { Tls = hasTls }];
         });
-        var agent = Own(await TestAgent.ConnectAsync(server.Server.UpstreamAddress));
+        var agent = Own(await TestAgent.ConnectAsync(server));
         agent.Handler.AutoAccept = false;
         Assert.Null(await agent.RegisterAsync("db"));
         var port = entrance == "forward" ? StartForwarder(server.Server.ProxyAddress.Port, "db")[0] : (await server.PortAsync("db")).Port;

@@ -20,7 +20,7 @@ public sealed class RawDrainTests
         var cancellation = TestContext.Current.CancellationToken;
         await using var cluster = await TestCluster.StartAsync(2);
         var answer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var agent = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(cluster[0], serve: async stream =>
         {
             await answer.Task;
             await TestAgent.EchoAsync(stream);
@@ -47,7 +47,7 @@ public sealed class RawDrainTests
     {
         var cancellation = TestContext.Current.CancellationToken;
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
         var open = new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp };
@@ -70,7 +70,7 @@ public sealed class RawDrainTests
     {
         var answer = new string('a', 12_000);
         await using var cluster = await TestCluster.StartAsync(2, o => o.Proxy.Ports = [Port("db")]);
-        await using var agent = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(cluster[0]);
         Assert.Null(await agent.RegisterAsync("db"));
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 1024 };
         await cluster.KnowAsync("db", 1);
@@ -94,7 +94,7 @@ public sealed class RawDrainTests
     {
         const string Upgrade = "Connection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
         await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.GracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db", protocol));
         await using var client = await ConnectAsync((await server.PortAsync("db")).Port);
         await client.WriteAsync(Encoding.ASCII.GetBytes($"GET / HTTP/1.1\r\nHost: db\r\n{Upgrade}"), Stop);

@@ -22,7 +22,7 @@ public sealed class SessionEndTests
     {
         await using var server = await TestServer.StartAsync(o =>
             (o.Proxy.Ports, o.Proxy.TlsPassthroughBindAddress, o.Proxy.ConnectTimeout) = ([Port("db")], "127.0.0.1:0", TimeSpan.FromHours(1)));
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         agent.Handler.AutoAccept = false;
         Assert.Null(await agent.RegisterAsync("db"));
         var options = new PortForwarderOptions { EndpointId = "db", Server = new($"ws://{server.Server.ProxyAddress}") };
@@ -60,11 +60,11 @@ public sealed class SessionEndTests
         await using var server = await TestServer.StartAsync(
             o =>
             {
-                (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+                (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
                 o.Proxy.Ports = [Port("db") with { Tls = hasTls }];
             },
             time: clock);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         agent.Handler.AutoAccept = false;
         Assert.Null(await agent.RegisterAsync("db"));
         await using var tcp = await ConnectAsync((await server.PortAsync("db")).Port);
@@ -88,7 +88,7 @@ public sealed class SessionEndTests
         using var folder = new TempFolder();
         await using var server = await TestServer.StartAsync(o =>
             (o.Proxy.Ports, o.Proxy.AccessLog.IsEnabled, o.Proxy.AccessLog.Output) = ([Port("db")], true, folder.Write("access.log", "")));
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await ConnectAsync((await server.PortAsync("db")).Port);
         var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
@@ -114,7 +114,7 @@ public sealed class SessionEndTests
     public async Task LoneNode_ThatStops_DeliversAFinishedTransferToASlowReader(int length, bool hasHalfClosed)
     {
         await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.GracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db"));
         var port = (await server.PortAsync("db")).Port;
         using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
@@ -143,10 +143,10 @@ public sealed class SessionEndTests
         using var certificate = TestCertificate.Create("localhost");
         await using var server = await TestServer.StartAsync(o =>
         {
-            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
             (o.Proxy.Ports, o.GracePeriod) = ([Port("db") with { Tls = true }], TimeSpan.FromHours(1));
         });
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db"));
         var port = (await server.PortAsync("db")).Port;
         List<(SslStream Client, int Length)> downloads = [];
@@ -185,7 +185,7 @@ public sealed class SessionEndTests
     public async Task LoneNode_ThatStops_WaitsForTheServiceOfAFinishedUpload()
     {
         await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.GracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db"));
         var port = (await server.PortAsync("db")).Port;
         await using var client = await ConnectAsync(port);

@@ -26,7 +26,7 @@ public sealed class TcpClientTests
             (o.Proxy.Ports, o.Proxy.TlsPassthroughBindAddress) = ([Port("db")], "127.0.0.1:0");
             (o.Proxy.AccessLog.IsEnabled, o.Proxy.AccessLog.Output) = (true, folder.Write("access.log", ""));
         });
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db"));
         await using var forward = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
         var open = new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp };
@@ -64,7 +64,7 @@ public sealed class TcpClientTests
         using var certificate = TestCertificate.Create("localhost");
         await using var server = await TestServer.StartAsync(o =>
         {
-            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
             o.Proxy.Ports = [Port("db") with { Tls = true, Alpn = setting }];
         });
         await using var agent = await server.ServeTcpAsync("db");
@@ -86,7 +86,7 @@ public sealed class TcpClientTests
     {
         using var log = new RecordingLogger();
         await using var server = await TestServer.StartAsync(o => o.Proxy.Ports = [Port("db")], log);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(server, serve: async stream =>
         {
             await stream.WriteAsync(Encoding.Latin1.GetBytes(greeting));
             await TestAgent.EchoAsync(stream);
@@ -115,7 +115,7 @@ public sealed class TcpClientTests
         using var log = new RecordingLogger();
         await using var server = await TestServer.StartAsync(loggers: log);
         var greeting = "";
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(server, serve: async stream =>
         {
             await stream.WriteAsync(Encoding.Latin1.GetBytes(greeting));
             await TestAgent.EchoAsync(stream);

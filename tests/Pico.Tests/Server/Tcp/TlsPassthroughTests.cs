@@ -19,7 +19,7 @@ public sealed class TlsPassthroughTests
     public async Task Connection_KnownName_ReachesTheServiceUndecrypted(string baseDomain, string name)
     {
         await using var server = await StartAsync(baseDomain);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: ServeTlsAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: ServeTlsAsync);
         Assert.Null(await agent.RegisterAsync("db"));
 
         using var socket = await ConnectAsync(server);
@@ -35,7 +35,7 @@ public sealed class TlsPassthroughTests
     public async Task Connection_HelloInManySegments_IsRouted()
     {
         await using var server = await StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var agent = await TestAgent.ConnectAsync(server, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         var hello = await ClientHelloTests.RealHello("db.example.com");
 
@@ -52,7 +52,7 @@ public sealed class TlsPassthroughTests
     {
         var received = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var server = await StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(server, serve: async stream =>
         {
             await stream.WriteAsync(Encoding.ASCII.GetBytes("bye"));
             stream.CompleteOutput();
@@ -74,7 +74,7 @@ public sealed class TlsPassthroughTests
     public async Task Connection_ServiceResets_ClientSeesAReset()
     {
         await using var server = await StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: stream =>
+        await using var agent = await TestAgent.ConnectAsync(server, serve: stream =>
         {
             stream.Abort(Pico.Tunnel.Protocol.StreamError.ServiceReset);
             return Task.CompletedTask;
@@ -95,7 +95,7 @@ public sealed class TlsPassthroughTests
     {
         const int Length = 1_000_000;
         await using var server = await StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(server, serve: async stream =>
         {
             if (clientHasEnded)
                 await CountAsync(stream.AsStream());
@@ -130,7 +130,7 @@ public sealed class TlsPassthroughTests
     public async Task Connection_ThatCannotBeRouted_GetsAnAlert(string name, byte alert)
     {
         await using var server = await StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         agent.Handler.AutoAccept = false;
         agent.Handler.Serve = stream =>
         {

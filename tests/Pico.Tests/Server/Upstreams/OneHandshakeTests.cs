@@ -52,7 +52,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     {
         await using var before = await StartServerAsync();
         await using var after = await StartServerAsync(options => options.NodeId = nodeId);
-        using var balancer = new TestBalancer(before.Server.UpstreamAddress, TestBalancer.Secluded);
+        using var balancer = new TcpRelay(before.Server.UpstreamAddress, TcpRelay.Secluded);
         await using var agent = await StartAgentAsync(balancer, before, tunnels: 2);
 
         await MoveAsync(balancer, after, tunnels: 2);
@@ -68,7 +68,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     {
         await using var before = await StartServerAsync(options => options.NodeId = "node-0");
         await using var after = await TestCluster.StartAsync(2, static options => options.GracePeriod = TimeSpan.Zero);
-        using var balancer = new TestBalancer(before.Server.UpstreamAddress, TestBalancer.Secluded);
+        using var balancer = new TcpRelay(before.Server.UpstreamAddress, TcpRelay.Secluded);
         await using var agent = await StartAgentAsync(balancer, before);
 
         await MoveAsync(balancer, after[1]);
@@ -82,11 +82,11 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     public async Task Node_ThatIsAboutToBeReady_LetsBothTunnelsWait_AndTakesBoth()
     {
         await using var before = await StartServerAsync();
-        using var balancer = new TestBalancer(before.Server.UpstreamAddress, TestBalancer.Secluded);
+        using var balancer = new TcpRelay(before.Server.UpstreamAddress, TcpRelay.Secluded);
         await using var agent = await StartAgentAsync(balancer, before, tunnels: 2);
         var nodeClock = new TestClock(PacedClock.Shared.GetUtcNow());
         // With a key, a node first listens for a former cluster.
-        await using var after = await StartServerAsync(options => JoinNobody(options, []), nodeClock);
+        await using var after = await LaunchJoiningAsync([], nodeClock);
 
         Move(balancer, after);
         Assert.Equal(TimeSpan.FromSeconds(2), await nodeClock.WhenTimerAsync(typeof(ResumeRouter), count: 2));
@@ -101,9 +101,9 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     public async Task Node_ThatIsAboutToBeReady_AnswersATunnelWithARequestAtOnce_AndDoesNotCallItGone()
     {
         await using var own = await StartServerAsync(time: new TestClock(PacedClock.Shared.GetUtcNow())); // it waits for ever
-        using var balancer = new TestBalancer(own.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(own.Server.UpstreamAddress);
         await using var agent = await StartAgentAsync(balancer, own);
-        await using var fresh = await StartServerAsync(options => JoinNobody(options, []), new TestClock(PacedClock.Shared.GetUtcNow()));
+        await using var fresh = await LaunchJoiningAsync([], new TestClock(PacedClock.Shared.GetUtcNow()));
         var posting = PostAsync(own, "/held");
         await _arrived.Task.WaitAsync(Cancel);
 
@@ -119,8 +119,8 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     public async Task Node_ThatCannotJoin_OpensANewTunnel_AndTheOldOneKeepsItsRequest()
     {
         await using var own = await StartServerAsync(time: new TestClock(PacedClock.Shared.GetUtcNow())); // it waits for ever
-        await using var stranger = await StartServerAsync(options => JoinNobody(options, [$"{own.Server.ProxyAddress}"]));
-        using var balancer = new TestBalancer(own.Server.UpstreamAddress, TestBalancer.Secluded);
+        await using var stranger = await LaunchJoiningAsync([$"{own.Server.ProxyAddress}"]);
+        using var balancer = new TcpRelay(own.Server.UpstreamAddress, TcpRelay.Secluded);
         await using var agent = await StartAgentAsync(balancer, own);
         var posting = PostAsync(own, "/held");
         await _arrived.Task.WaitAsync(Cancel);
@@ -140,7 +140,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     {
         await using var before = await StartServerAsync();
         await using var after = await StartServerAsync(static options => options.Upstream.MaxTunnels = 1);
-        using var balancer = new TestBalancer(before.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(before.Server.UpstreamAddress);
         await using var agent = await StartAgentAsync(balancer, before, tunnels: 2);
 
         await MoveAsync(balancer, after);
@@ -154,7 +154,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     {
         await using var before = await StartServerAsync();
         await using var after = await StartServerAsync(static options => options.Upstream.Auth.PublicKey = TokenMint.Es256Key);
-        using var balancer = new TestBalancer(before.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(before.Server.UpstreamAddress);
         var token = TokenMint.Create("ES256", _clock.Start, new { endpoints = new[] { "other" } });
         await using var agent = await StartAgentAsync(balancer, before, token: token);
 
@@ -168,7 +168,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     public async Task Tunnels_ThatKeepEndingAtOnce_AreNotReplacedWithoutAPauseForEver()
     {
         await using var first = await StartServerAsync();
-        using var balancer = new TestBalancer(first.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(first.Server.UpstreamAddress);
         await using var agent = await StartAgentAsync(balancer, first);
         await using var second = await StartServerAsync();
         await using var third = await StartServerAsync();
@@ -185,6 +185,7 @@ public sealed class OneHandshakeTests : IAsyncLifetime
 
     private static void JoinNobody(ServerOptions options, string[] targets)
     {
+        options.GracePeriod = TimeSpan.Zero;
         options.NodeId = "node-2";
         options.Cluster.BindAddress = "127.0.0.1:0";
         options.Cluster.Key = TestCluster.CreateKey();
@@ -193,21 +194,19 @@ public sealed class OneHandshakeTests : IAsyncLifetime
     }
 
     /// <summary>It does not wait at its end for the tunnels that were taken from it.</summary>
-    private static Task<TestServer> StartServerAsync(Action<ServerOptions>? configure = null, TimeProvider? time = null) => TestServer.StartAsync(
-        options =>
-        {
-            options.GracePeriod = TimeSpan.Zero;
-            configure?.Invoke(options);
-        },
-        time: time);
+    private static Task<TestServer> StartServerAsync(Action<ServerOptions>? configure = null, TimeProvider? time = null) =>
+        TestServer.StartAsync((options => options.GracePeriod = TimeSpan.Zero) + configure, time: time);
 
-    private static void Move(TestBalancer balancer, TestServer server)
+    private static Task<TestServer> LaunchJoiningAsync(string[] targets, TimeProvider? time = null) =>
+        TestServer.LaunchAsync(options => JoinNobody(options, targets), time: time);
+
+    private static void Move(TcpRelay balancer, TestServer server)
     {
         balancer.Target = server.Server.UpstreamAddress;
         balancer.Cut();
     }
 
-    private static Task MoveAsync(TestBalancer balancer, TestServer server, int tunnels = 1)
+    private static Task MoveAsync(TcpRelay balancer, TestServer server, int tunnels = 1)
     {
         Move(balancer, server);
         return WhenRegisteredAsync(server, tunnels);
@@ -218,11 +217,11 @@ public sealed class OneHandshakeTests : IAsyncLifetime
 
     private int Logged(string text) => _log.Messages.Count(line => line.Message.Contains(text, StringComparison.Ordinal));
 
-    private void AssertDials(int expected, TestBalancer balancer) => Assert.True(
+    private void AssertDials(int expected, TcpRelay balancer) => Assert.True(
         balancer.Passed == expected,
         $"{balancer.Passed} dials, not {expected}. The agent's log:\n{string.Join('\n', _log.Messages.Select(static line => line.Message))}");
 
-    private async Task<RunningAgent> StartAgentAsync(TestBalancer balancer, TestServer server, int tunnels = 1, string token = "")
+    private async Task<RunningAgent> StartAgentAsync(TcpRelay balancer, TestServer server, int tunnels = 1, string token = "")
     {
         var endpoints = EndpointSpecParser.Parse([$"web/{_service.Port}"], []);
         var options = new AgentOptions { Endpoints = endpoints, Servers = [balancer.Url], Connections = tunnels, Token = token, GracePeriod = TimeSpan.Zero };

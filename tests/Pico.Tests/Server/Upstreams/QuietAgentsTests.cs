@@ -30,7 +30,7 @@ public sealed class QuietAgentsTests : IDisposable
     {
         await using var first = await TestServer.StartAsync();
         await using var next = await TestServer.StartAsync(options => options.NodeId = nextNodeId);
-        using var balancer = new TestBalancer(first.Server.UpstreamAddress, TestBalancer.Secluded);
+        using var balancer = new TcpRelay(first.Server.UpstreamAddress, TcpRelay.Secluded);
         // The agent's clock stands still. Otherwise a dial that takes a second on a busy machine gets another beside it.
         await using var agent = await StartAgentAsync(balancer.Url, "web/1", connections: 2, new TestClock());
         await first.StatusAsync(status => status.Tunnels.Count(tunnel => tunnel.Endpoints.Count == 1) == 2);
@@ -48,8 +48,7 @@ public sealed class QuietAgentsTests : IDisposable
     {
         var (clock, key) = (new TestClock(), TestCluster.CreateKey());
         await using var first = await TestServer.StartAsync(options => (options.Cluster.BindAddress, options.Cluster.Key) = ("127.0.0.1:0", key));
-        await first.StatusAsync(status => status.Nodes.All(node => node.State == "ready"));
-        using var balancer = new TestBalancer(first.Server.UpstreamAddress, TestBalancer.Secluded);
+        using var balancer = new TcpRelay(first.Server.UpstreamAddress, TcpRelay.Secluded);
         await using var agent = await StartAgentAsync(balancer.Url, "web/1", connections: 2, clock);
         await first.StatusAsync(status => status.Tunnels.Count(tunnel => tunnel.Endpoints.Count == 1) == 2);
         Assert.Empty(clock.TimeLeftOf(typeof(TunnelSearch)));
@@ -76,7 +75,7 @@ public sealed class QuietAgentsTests : IDisposable
         await using var near = await HttpService.StartAsync(protocols, context => context.Response.WriteAsync("frozen"));
         await using var far = await HttpService.StartAsync(protocols, context => context.Response.WriteAsync("well"));
         await using var cluster = await TestCluster.StartAsync(2);
-        using var balancer = new TestBalancer(cluster[0].Server.UpstreamAddress);
+        using var balancer = new TcpRelay(cluster[0].Server.UpstreamAddress);
         await using var frozen = await StartAgentAsync(balancer.Url, $"web/{scheme}://127.0.0.1:{near.Port}", connections: 2);
         await using var well = await StartAgentAsync(UrlOf(cluster[1]), $"web/{scheme}://127.0.0.1:{far.Port}");
         await cluster.KnowAsync("web", upstreams: 3);
@@ -117,7 +116,7 @@ public sealed class QuietAgentsTests : IDisposable
     {
         await using var service = await HttpService.StartAsync(protocols, context => context.Response.WriteAsync("served"));
         await using var node = await TestServer.StartAsync(options => options.Proxy.ConnectTimeout = TimeSpan.FromMinutes(1));
-        using var balancer = new TestBalancer(node.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(node.Server.UpstreamAddress);
         await using var agent = await StartAgentAsync(balancer.Url, $"web/{scheme}://127.0.0.1:{service.Port}", connections: 2);
         await node.StatusAsync(status => status.Tunnels.Count(tunnel => tunnel.Endpoints.Count == 1) == 2);
 
@@ -144,8 +143,7 @@ public sealed class QuietAgentsTests : IDisposable
 
     private static async Task<RunningAgent> StartAgentAsync(Uri server, string endpoint, int connections = 1, TimeProvider? time = null)
     {
-        var agent = new RunningAgent(new() { Endpoints = EndpointSpecParser.Parse([endpoint], []), Servers = [server], Connections = connections }, time: time);
-        await agent.Agent.WhenReady.WaitAsync(Cancel);
+        var agent = await RunningAgent.StartAsync(new() { Endpoints = EndpointSpecParser.Parse([endpoint], []), Servers = [server], Connections = connections }, time: time);
         return agent;
     }
 

@@ -7,7 +7,6 @@ using Pico.Agent.Endpoints;
 using Pico.Options;
 using Pico.Server.Upstreams;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Cluster;
 using Pico.Tests.Server.Hosting.Tls;
@@ -55,7 +54,7 @@ public sealed class ResumingTests : IAsyncLifetime
         using var certificate = authority.Issue("pico.test");
         folder.Write(certificate);
         await using var server = await TestServer.StartAsync(scheme == "wss" ? options => folder.Set(options.Upstream.Tls) : null, _log, _clock);
-        using var balancer = new TestBalancer(server.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(server.Server.UpstreamAddress);
         await using var agent = await StartAgentAsync(new Uri($"{scheme}://{balancer.Url.Authority}"));
         var posting = PostAsync(server, "/held");
         var release = await _held.Reader.ReadAsync(Cancel);
@@ -75,7 +74,7 @@ public sealed class ResumingTests : IAsyncLifetime
     public async Task Tunnel_WhoseAgentReachesAnotherNode_KeepsItsStreamAndIsReplaced()
     {
         await using var cluster = await TestCluster.StartAsync(2);
-        using var balancer = new TestBalancer(cluster[0].Server.UpstreamAddress);
+        using var balancer = new TcpRelay(cluster[0].Server.UpstreamAddress);
         await using var agent = await StartAgentAsync(balancer.Url);
         var posting = PostAsync(cluster[0], "/held");
         var release = await _held.Reader.ReadAsync(Cancel);
@@ -95,7 +94,7 @@ public sealed class ResumingTests : IAsyncLifetime
     public async Task Agent_ThatIsKilled_LeavesNewRequestsToItsReplicaAtOnce_AndItsOwnEndAfterFiveSeconds()
     {
         await using var server = await TestServer.StartAsync(loggers: _log, time: _clock);
-        using var balancer = new TestBalancer(server.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(server.Server.UpstreamAddress);
         await using var killed = await StartAgentAsync(balancer.Url);
         var posting = PostAsync(server, "/held");
         await _held.Reader.ReadAsync(Cancel);
@@ -114,7 +113,7 @@ public sealed class ResumingTests : IAsyncLifetime
     public async Task Post_ThatWaitsForAKilledAgent_GoesToItsSuccessor()
     {
         await using var server = await TestServer.StartAsync(loggers: _log, time: _clock);
-        using var balancer = new TestBalancer(server.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(server.Server.UpstreamAddress);
         await using var killed = await StartAgentAsync(balancer.Url);
         Assert.Equal(HttpStatusCode.OK, await PostAsync(server, "/")); // its stream is kept
         await KillAsync(balancer);
@@ -131,7 +130,7 @@ public sealed class ResumingTests : IAsyncLifetime
     public async Task Post_ThatHasWaitedLongForAKilledAgent_GoesToItsSuccessorWhileTheClockStandsStill()
     {
         await using var server = await TestServer.StartAsync(loggers: _log, time: _clock);
-        using var balancer = new TestBalancer(server.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(server.Server.UpstreamAddress);
         await using var killed = await StartAgentAsync(balancer.Url);
         await KillAsync(balancer);
         var posting = PostAsync(server, "/");
@@ -149,7 +148,7 @@ public sealed class ResumingTests : IAsyncLifetime
     {
         var timeout = TimeSpan.FromSeconds(3);
         await using var server = await TestServer.StartAsync(options => options.Proxy.ConnectTimeout = timeout, _log, _clock);
-        using var balancer = new TestBalancer(server.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(server.Server.UpstreamAddress);
         await using var killed = await StartAgentAsync(balancer.Url);
         await KillAsync(balancer);
 
@@ -178,7 +177,7 @@ public sealed class ResumingTests : IAsyncLifetime
     public async Task Credential_ThatHasExpired_ResumesNothing()
     {
         await using var server = await TestServer.StartAsync(options => options.Upstream.Auth.PublicKey = TokenMint.Es256Key, _log, _clock);
-        using var balancer = new TestBalancer(server.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(server.Server.UpstreamAddress);
         var token = TokenMint.Create("ES256", _clock.Start, new { endpoints = new[] { "web" } }, lifetime: TimeSpan.FromHours(1));
         using var agentLog = new RecordingLogger();
         await using var agent = await StartAgentAsync(balancer.Url, token, agentLog);
@@ -195,7 +194,7 @@ public sealed class ResumingTests : IAsyncLifetime
     private int Logged(string text) => _log.Messages.Count(m => m.Message.Contains(text, StringComparison.Ordinal));
 
     /// <summary>To the node this is the same as a killed agent: a reset, and nothing after it.</summary>
-    private Task KillAsync(TestBalancer balancer)
+    private Task KillAsync(TcpRelay balancer)
     {
         balancer.Target = null;
         balancer.Cut();
@@ -208,8 +207,7 @@ public sealed class ResumingTests : IAsyncLifetime
         var options = new AgentOptions { Endpoints = endpoints, Servers = [server], Connections = 1, Token = token };
         if (server.Scheme == "wss")
             options.ServerTls = new TlsSettings { Insecure = true };
-        var agent = new RunningAgent(options, log);
-        await agent.Agent.WhenReady.WaitAsync(Cancel);
+        var agent = await RunningAgent.StartAsync(options, log);
         return agent;
     }
 

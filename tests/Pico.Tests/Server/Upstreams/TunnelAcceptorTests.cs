@@ -13,7 +13,7 @@ public sealed class TunnelAcceptorTests
     public async Task Agent_Registers_AndLeavesWhenItsTunnelEnds()
     {
         await using var server = await TestServer.StartAsync();
-        await using (var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress))
+        await using (var agent = await TestAgent.ConnectAsync(server))
         {
             Assert.Null(await agent.RegisterAsync("orders", EndpointProtocol.Http));
             Assert.Null(await agent.RegisterAsync("db"));
@@ -35,8 +35,8 @@ public sealed class TunnelAcceptorTests
     public async Task Register_OtherProtocolThanTheEndpointHas_IsRefusedUntilItIsFree()
     {
         await using var server = await TestServer.StartAsync();
-        await using var first = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
-        await using var second = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var first = await TestAgent.ConnectAsync(server);
+        await using var second = await TestAgent.ConnectAsync(server);
         Assert.Null(await first.RegisterAsync("db"));
 
         Assert.Contains("tcp", await second.RegisterAsync("db", EndpointProtocol.Http), StringComparison.Ordinal);
@@ -50,7 +50,7 @@ public sealed class TunnelAcceptorTests
         const int Times = 200;
         using var log = new RecordingLogger();
         await using var server = await TestServer.StartAsync(loggers: log, time: new TestClock());
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
 
         for (var i = 0; i < Times; i++)
             Assert.NotNull(await agent.RegisterAsync("no endpoint ID"));
@@ -62,8 +62,8 @@ public sealed class TunnelAcceptorTests
     public async Task Register_TwoAgents_GiveTheEndpointTwoUpstreams()
     {
         await using var server = await TestServer.StartAsync();
-        await using var first = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
-        await using var second = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var first = await TestAgent.ConnectAsync(server);
+        await using var second = await TestAgent.ConnectAsync(server);
         Assert.Null(await first.RegisterAsync("db"));
         Assert.Null(await second.RegisterAsync("DB".ToLowerInvariant()));
 
@@ -76,10 +76,10 @@ public sealed class TunnelAcceptorTests
         await using var server = await TestServer.StartAsync();
         var hello = new TunnelHello { Id = "agent-1", HeldNodes = ["node-0", "node-1"] };
 
-        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress, hello));
+        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server, hello));
         Assert.True(TunnelError.Duplicate == refused.Error, refused.ToString());
 
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, hello with { AcceptsDuplicate = true });
+        await using var agent = await TestAgent.ConnectAsync(server, hello with { AcceptsDuplicate = true });
         Assert.Equal("node-1", agent.Tunnel.Remote.Id);
     }
 
@@ -87,10 +87,10 @@ public sealed class TunnelAcceptorTests
     public async Task Hello_MoreTunnelsThanAllowed_IsSentElsewhere()
     {
         await using var server = await TestServer.StartAsync(o => o.Upstream.MaxTunnels = 1);
-        await using var first = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var first = await TestAgent.ConnectAsync(server);
         Assert.Null(await first.RegisterAsync("db"));
 
-        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
+        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server));
         Assert.Equal(TunnelError.TooManyTunnels, refused.Error);
     }
 
@@ -99,16 +99,16 @@ public sealed class TunnelAcceptorTests
     {
         using var log = new RecordingLogger();
         await using var server = await TestServer.StartAsync(o => o.Upstream.MaxTunnels = 1, log, new TestClock());
-        await using var first = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, new() { Id = "first", CanResume = true });
+        await using var first = await TestAgent.ConnectAsync(server, new() { Id = "first", CanResume = true });
         Assert.Null(await first.RegisterAsync("db"));
         first.Socket.Abort();
         await log.WaitForAsync("lost its connection", TimeSpan.FromSeconds(30));
 
-        await using var second = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var second = await TestAgent.ConnectAsync(server);
 
         await log.WaitForAsync("closed to make room for a new tunnel", TimeSpan.FromSeconds(30));
         await server.StatusAsync(s => s.Tunnels.Count == 1 && s.Endpoints.Count == 0);
-        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
+        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server));
         Assert.Equal(TunnelError.TooManyTunnels, refused.Error);
     }
 
@@ -119,7 +119,7 @@ public sealed class TunnelAcceptorTests
         await using var server = await TestServer.StartAsync(o => o.Upstream.MaxTunnels = 1, log, new TestClock());
         var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var first = await TestAgent.ConnectAsync(
-            server.Server.UpstreamAddress, new() { Id = "first", CanResume = true }, serve: _ => Task.FromResult(opened.TrySetResult()));
+            server, new() { Id = "first", CanResume = true }, serve: _ => Task.FromResult(opened.TrySetResult()));
         Assert.Null(await first.RegisterAsync("web", EndpointProtocol.Http));
         using var client = new TcpClient { LingerState = new(true, 0) };
         await client.ConnectAsync(server.Server.ProxyAddress, TestContext.Current.CancellationToken);
@@ -128,7 +128,7 @@ public sealed class TunnelAcceptorTests
         first.Socket.Abort();
         await log.WaitForAsync("lost its connection", TimeSpan.FromSeconds(30));
 
-        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server.Server.UpstreamAddress));
+        var refused = await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server));
 
         Assert.Equal(TunnelError.TooManyTunnels, refused.Error);
     }
@@ -138,7 +138,7 @@ public sealed class TunnelAcceptorTests
     {
         using var log = new RecordingLogger();
         await using var server = await TestServer.StartAsync(loggers: log);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
 
         await agent.Tunnel.CloseAsync(TunnelError.None, "it stops");
 
@@ -154,7 +154,7 @@ public sealed class TunnelAcceptorTests
     public async Task GoAway_FromTheAgent_TakesItsUpstreamsOutAndKeepsTheTunnel()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db"));
 
         agent.Tunnel.GoAway(TunnelError.Draining, "the agent stops");
@@ -167,7 +167,7 @@ public sealed class TunnelAcceptorTests
     public async Task Open_ByAnAgent_IsRefusedAndHarmsNothing()
     {
         await using var server = await TestServer.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
 
         var refused = await Assert.ThrowsAsync<StreamException>(async () => await agent.Tunnel.OpenAsync(
             new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp }, TestContext.Current.CancellationToken));

@@ -16,7 +16,7 @@ public sealed class TunnelEndTests
     public async Task UpgradedClient_ThatHasLongHadEverything_IsResetWhileTheClockStands()
     {
         await using var server = await TestServer.StartAsync(time: new TestClock());
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(server, serve: async stream =>
             await stream.WriteAsync("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\nhalf"u8.ToArray()));
         Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
         using var client = new TcpClient();
@@ -42,7 +42,7 @@ public sealed class TunnelEndTests
     {
         using var log = new RecordingLogger();
         await using var server = await TestServer.StartAsync(loggers: log);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
 
         await agent.Tunnel.CloseAsync(reason, "on purpose");
 

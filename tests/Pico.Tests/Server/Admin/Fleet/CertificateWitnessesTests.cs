@@ -22,7 +22,7 @@ public sealed class CertificateWitnessesTests
         foreach (var (i, days) in Enumerable.Repeat(5, 3).Append(90).Index())
         {
             await using var agent = await TestAgent.ConnectAsync(
-                server.Server.UpstreamAddress, new() { Id = $"agent-{i}", Name = "test", Software = "test/1" },
+                server, new() { Id = $"agent-{i}", Name = "test", Software = "test/1" },
                 token: TokenMint.Create("HS256", now, lifetime: TimeSpan.FromHours(1 + i)),
                 configure: socket => socket.SetRequestHeader("Pico-Certificate-End", $"{now.AddDays(days).ToUnixTimeSeconds()}"));
 

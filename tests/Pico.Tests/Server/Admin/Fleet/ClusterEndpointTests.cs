@@ -55,7 +55,7 @@ public sealed class ClusterEndpointTests
     public async Task Endpoint_ThatFailsOnlyForAnotherNodesClients_IsFailingInTheCluster()
     {
         await using var scene = await FleetScene.StartAsync();
-        await using var agent = await TestAgent.ConnectAsync(scene.Cluster[1].Server.UpstreamAddress, serve: async stream =>
+        await using var agent = await TestAgent.ConnectAsync(scene.Cluster[1], serve: async stream =>
         {
             await TestService.ReadHeadAsync(stream);
             await stream.WriteAsync("HTTP/1.1 500 Broken\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"u8.ToArray());
@@ -181,11 +181,11 @@ public sealed class ClusterEndpointTests
     public async Task Node_ThatIsReplacedWithoutADrain_HasFailed()
     {
         await using var scene = await FleetScene.StartAsync();
-        await using var first = await scene.JoinAsync();
+        await using var first = await scene.LaunchNodeAsync();
         await scene.Cluster[0].StatusAsync(status => status.Nodes.Count(node => node.State == "ready") == 3);
 
         // Nobody has missed the first one yet, as after a crash and a quick restart.
-        await using var second = await scene.JoinAsync();
+        await using var second = await scene.LaunchNodeAsync();
 
         await scene.GetAsync("/events", StatusJson.Default.EventPage, page => page.Items.Any(each =>
             each is { Kind: EventKind.NodeFailed, Subject: "newcomer" } && each.Message.EndsWith("restarted.", StringComparison.Ordinal)));

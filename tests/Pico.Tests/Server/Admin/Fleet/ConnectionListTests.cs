@@ -28,7 +28,7 @@ public sealed class ConnectionListTests
         using var folder = new TempFolder();
         var revoked = folder.Write("revoked", "");
         await using var cluster = await TestCluster.StartAsync(3, o => (o.Proxy.Auth.Secret, o.Proxy.Auth.RevokedFile) = (TokenMint.Secret, revoked));
-        await using var agent = await TestAgent.ConnectAsync(cluster[0].Server.UpstreamAddress, serve: TestAgent.EchoAsync);
+        await using var agent = await TestAgent.ConnectAsync(cluster[0], serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         await cluster.KnowAsync("db", 1);
         var clients = new List<TestAgent>();

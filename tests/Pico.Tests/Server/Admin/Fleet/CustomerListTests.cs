@@ -67,7 +67,7 @@ public sealed class CustomerListTests
         await scene.LoseBoltAsync();
         var before = await scene.CustomerAsync("bolt", _ => true);
 
-        await using var newcomer = await scene.JoinAsync();
+        await using var newcomer = await scene.LaunchNodeAsync();
 
         var report = await scene.GetAsync(
             "/status/report?node=newcomer", StatusJson.Default.NodeReport, own => own.Outages.Count(outage => outage.LastSeen is not null) == 2);
@@ -85,7 +85,7 @@ public sealed class CustomerListTests
         await scene.CustomerAsync("cora", customer => customer.LastSeen is not null);
         scene.Change("bolt", _ => null, lateNode: 0);
 
-        await using var newcomer = await scene.JoinAsync();
+        await using var newcomer = await scene.LaunchNodeAsync();
 
         await scene.GetAsync("/status/report?node=newcomer", StatusJson.Default.NodeReport, own => own.Customers is [{ Name: "cora" }]);
         Assert.Empty((await scene.GetAsync("/status/report?node=newcomer", StatusJson.Default.NodeReport)).Outages);

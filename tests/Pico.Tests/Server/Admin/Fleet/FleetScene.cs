@@ -50,8 +50,8 @@ internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    /// <summary>Starts one more node, which the caller owns.</summary>
-    public Task<TestServer> JoinAsync() => TestServer.StartAsync(options =>
+    /// <summary>Starts one more node, which the caller owns, and does not wait until it has joined.</summary>
+    public Task<TestServer> LaunchNodeAsync() => TestServer.LaunchAsync(options =>
     {
         (options.NodeId, options.Upstream.Auth.CustomerSource) = ("newcomer", this);
         (options.Cluster.BindAddress, options.Cluster.Join, options.Cluster.Key) = ("127.0.0.1:0", [$"{Cluster[0].Server.ClusterAddress}"], _key);
@@ -77,7 +77,7 @@ internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
     {
         var hello = new TunnelHello { Id = $"{customer}-id", Name = $"{customer}-host", Software = "pico-agent/1.2.3" };
         var agent = await TestAgent.ConnectAsync(
-            Cluster[node].Server.UpstreamAddress, hello, serve: TestService.Answering(customer), token: _secrets[customer]);
+            Cluster[node], hello, serve: TestService.Answering(customer), token: _secrets[customer]);
         _agents.Add(agent);
         foreach (var entry in entries)
             Assert.Null(await agent.RegisterAsync($"{customer}-{entry}", entry == "web" ? EndpointProtocol.Http : EndpointProtocol.Tcp));

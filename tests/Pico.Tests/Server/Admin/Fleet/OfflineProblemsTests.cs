@@ -8,7 +8,6 @@ using Pico.Tests.Agent.Controls;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Auth.Issuers;
 using Pico.Tests.Server.Customers;
-using Pico.Tests.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
@@ -65,7 +64,7 @@ public sealed class OfflineProblemsTests
         var date = new HeldDate();
         await using var server = await TestServer.StartAsync(
             options => (options.Upstream.Auth.CustomerSource, options.Upstream.ResumeTimeout) = (records, TimeSpan.FromSeconds(2)), time: date);
-        using var balancer = new TestBalancer(server.Server.UpstreamAddress);
+        using var balancer = new TcpRelay(server.Server.UpstreamAddress);
         var agents = secrets.Select(customer => new RunningAgent(new()
         {
             Servers = [balancer.Url],

@@ -23,8 +23,8 @@ public sealed class OwnershipOnPortsTests : IDisposable
     public async Task Claim_ThatAppears_EndsTheRegistrationsOfOthers_WithTheReason()
     {
         await using var server = await StartAsync();
-        await using var shop = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: _home.Token(Now, "shop"));
-        await using var other = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: _home.Token(Now, "other"));
+        await using var shop = await TestAgent.ConnectAsync(server, token: _home.Token(Now, "shop"));
+        await using var other = await TestAgent.ConnectAsync(server, token: _home.Token(Now, "other"));
         Assert.Null(await shop.RegisterAsync("orders"));
         Assert.Null(await other.RegisterAsync("orders"));
         Assert.Null(await other.RegisterAsync("free"));
@@ -70,7 +70,7 @@ public sealed class OwnershipOnPortsTests : IDisposable
     {
         using var log = new RecordingLogger();
         await using var server = await StartAsync(log);
-        await using var other = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: _home.Token(Now, "other"));
+        await using var other = await TestAgent.ConnectAsync(server, token: _home.Token(Now, "other"));
         Assert.Null(await other.RegisterAsync("orders"));
 
         _claims.IsBroken = true;

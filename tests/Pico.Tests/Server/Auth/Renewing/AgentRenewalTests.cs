@@ -7,9 +7,7 @@ using Pico.Server.Hosting;
 using Pico.Server.Tls;
 using Pico.Server.Tunnels;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 using Pico.Tests.Server.Hosting.Tls;
-using Pico.Tests.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Auth.Renewing.RenewalScene;
 using static Pico.Tests.Server.Hosting.Ports.PortClients;
@@ -23,7 +21,7 @@ public sealed class AgentRenewalTests : IAsyncDisposable
 
     private readonly Agent.TestService _service = new() { Serve = Agent.TestService.EchoAsync };
     private RenewalScene _scene = null!;
-    private TestBalancer _balancer = null!;
+    private TcpRelay _balancer = null!;
     private RunningAgent _agent = null!;
 
     private TunnelSession[] Sessions => _agent.Agent.Tunnels.Sessions;

@@ -79,7 +79,7 @@ internal sealed class RenewalScene : IAsyncDisposable
     /// <summary>Opens a tunnel that serves <paramref name="endpoint"/> with an echo.</summary>
     public async Task<TestAgent> ServeAsync(string token, string endpoint = "db")
     {
-        var agent = await TestAgent.ConnectAsync(Node.Server.UpstreamAddress, token: token, serve: TestAgent.EchoAsync);
+        var agent = await TestAgent.ConnectAsync(Node, token: token, serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync(endpoint));
         return agent;
     }

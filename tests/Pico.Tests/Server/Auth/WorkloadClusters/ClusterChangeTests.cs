@@ -199,8 +199,7 @@ public sealed class ClusterChangeTests
     {
         await using var scene = await StoreScene.StartAsync();
         await using var first = await scene.UpgradeAsync();
-        await using var tunnel = await SayHelloAsync(first);
-        await Eventually.TrueAsync(() => scene.Server.Get<AgentTunnels>().Count == 1); // the server sends its HELLO before it records the tunnel
+        await using var tunnel = await OpenTunnelAsync(scene, first);
         await using var second = await scene.UpgradeAsync();
         first.Abort();
         await Eventually.TrueAsync(() => tunnel.IsResuming);
@@ -266,6 +265,14 @@ public sealed class ClusterChangeTests
             scene.Clusters.IsPaused = false;
             Make(scene, "other key");
         }
+    }
+
+    // The server sends its HELLO before it records the tunnel.
+    private static async Task<TunnelConnection> OpenTunnelAsync(StoreScene scene, FrameworkWebSocketTransport transport)
+    {
+        var tunnel = await SayHelloAsync(transport);
+        await Eventually.TrueAsync(() => scene.Server.Get<AgentTunnels>().Count == 1);
+        return tunnel;
     }
 
     private static async Task<TunnelConnection> SayHelloAsync(FrameworkWebSocketTransport transport)

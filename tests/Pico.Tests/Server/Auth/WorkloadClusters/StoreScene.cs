@@ -61,7 +61,7 @@ internal sealed class StoreScene : IAsyncDisposable
     public async Task<TestAgent> ServeAsync(string? token = null)
     {
         var hello = new TunnelHello { Id = $"{Guid.NewGuid():N}" };
-        var agent = await TestAgent.ConnectAsync(Server.Server.UpstreamAddress, hello, token: token ?? Token(), serve: TestAgent.EchoAsync);
+        var agent = await TestAgent.ConnectAsync(Server, hello, token: token ?? Token(), serve: TestAgent.EchoAsync);
         Assert.Null(await agent.RegisterAsync("db"));
         Assert.Null(await agent.RegisterAsync("cache"));
         return agent;

@@ -12,9 +12,9 @@ public sealed class NodeSeekerTests
     public async Task Nodes_WithNobodyToJoin_FindEachOtherByDiscoveryAlone()
     {
         var (one, two) = (new TestDiscovery("uid-0"), new TestDiscovery("uid-1"));
-        await using var first = await StartAsync("node-0", one, "127.0.0.1:0");
+        await using var first = await LaunchAsync("node-0", one, "127.0.0.1:0");
         Assert.Equal("starting", (await first.StatusAsync()).Nodes.Single().State);
-        await using var second = await StartAsync("node-1", two, $"127.0.0.2:{first.Server.ClusterAddress.Port}");
+        await using var second = await LaunchAsync("node-1", two, $"127.0.0.2:{first.Server.ClusterAddress.Port}");
 
         await two.SeeAsync("node-0", "uid-0", IPAddress.Loopback);
 
@@ -73,7 +73,7 @@ public sealed class NodeSeekerTests
         Assert.Equal([("node-0", "a"), ("node-1", "given")], status.Nodes.Select(n => (n.Id, n.Zone)).Order());
     }
 
-    private static Task<TestServer> StartAsync(string id, TestDiscovery discovery, string bind) => TestServer.StartAsync(options =>
+    private static Task<TestServer> LaunchAsync(string id, TestDiscovery discovery, string bind) => TestServer.LaunchAsync(options =>
     {
         options.NodeId = id;
         options.Cluster.BindAddress = bind;

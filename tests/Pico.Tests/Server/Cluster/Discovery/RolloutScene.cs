@@ -57,7 +57,7 @@ internal sealed class RolloutScene : IAsyncDisposable
     /// <summary>Starts the server of a listed pod. Unless it is <paramref name="alone"/>, its join timeout outlasts the test's patience.</summary>
     public async Task<TestServer> StartAsync(string name, bool alone = false, Action<ServerOptions>? configure = null)
     {
-        var server = await TestServer.StartAsync(
+        var server = await TestServer.LaunchAsync(
             options =>
             {
                 options.NodeId = name;

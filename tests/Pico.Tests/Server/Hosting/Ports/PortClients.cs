@@ -43,7 +43,7 @@ internal static class PortClients
     /// <summary>An agent whose TCP service says the endpoint's ID first, and then echoes.</summary>
     public static async Task<TestAgent> ServeTcpAsync(this TestServer server, string endpoint, string? token = null)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: token, serve: async stream =>
+        var agent = await TestAgent.ConnectAsync(server, token: token, serve: async stream =>
         {
             await stream.WriteAsync(Encoding.ASCII.GetBytes(endpoint));
             await TestAgent.EchoAsync(stream);
@@ -55,7 +55,7 @@ internal static class PortClients
     /// <summary>An agent whose HTTP service answers with the endpoint's ID.</summary>
     public static async Task<TestAgent> ServeHttpAsync(this TestServer server, string endpoint)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: TestService.Answering(endpoint));
+        var agent = await TestAgent.ConnectAsync(server, serve: TestService.Answering(endpoint));
         Assert.Null(await agent.RegisterAsync(endpoint, EndpointProtocol.Http));
         return agent;
     }

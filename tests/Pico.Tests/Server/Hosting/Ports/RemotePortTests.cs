@@ -46,7 +46,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         using var reserved = Reserve(out var number);
         Put("pico", "db");
         Put("shop", "elsewhere", number);
-        await using var server = await StartAsync(hasAccounts, claimNamespaces);
+        await using var server = await LaunchAsync(hasAccounts, claimNamespaces);
         await using var agent = await server.ServeTcpAsync("db", Token("db"));
         var port = Assert.Single((await server.PortsAsync(p => p.ServicePorts == Range)).Items);
         Assert.Equal(("db", "none", 1), (port.Endpoint, port.State, port.Upstreams));
@@ -68,7 +68,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         Put("pico", "a", number);
         Put("pico", "b", number);
         Put("pico", "low", 1023);
-        await using var server = await StartAsync();
+        await using var server = await LaunchAsync();
 
         Assert.Equal("the endpoint b (PicoEndpoint) uses the same port.", (await server.PortAsync("a", "failed")).Error);
         await server.PortAsync("b", "failed");
@@ -82,7 +82,7 @@ public sealed class RemotePortTests : IAsyncDisposable
     public async Task RemoteId_IsOnlyForTokensThatNameIt_AlsoIfOthersHadIt()
     {
         Put("shop", "elsewhere");
-        await using var server = await StartAsync();
+        await using var server = await LaunchAsync();
         await server.PortsAsync(p => p.ServicePorts == Range);
         await using var account = await server.ServeTcpAsync("acme-db", _accounts.Token(Now, "pico"));
         await using var prefix = await server.ServeTcpAsync("acme-db", Token("acme-*"));
@@ -112,7 +112,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         using var reserved = Reserve(out var number);
         Put("pico", "db", number);
         _answer = HttpStatusCode.InternalServerError;
-        await using var server = await StartAsync(hasAccounts: false);
+        await using var server = await LaunchAsync(hasAccounts: false);
         using var early = await server.AdminAsync("/ready");
         Assert.Contains("cannot read the Kubernetes API", await early.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
         Assert.Null((await server.PortsAsync()).ServicePorts);
@@ -128,9 +128,9 @@ public sealed class RemotePortTests : IAsyncDisposable
     {
         _answer = HttpStatusCode.Forbidden;
         var time = new TestClock();
-        await using var server = await StartAsync(hasAccounts: false, time: time);
+        await using var server = await LaunchAsync(hasAccounts: false, time: time);
         await _log.WaitForAsync("permissions are required", TimeSpan.FromMinutes(1));
-        await using (var early = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Token("*")))
+        await using (var early = await TestAgent.ConnectAsync(server, token: Token("*")))
             Assert.Contains("has not been able to read PicoEndpoints yet", await early.RegisterAsync("db"), StringComparison.Ordinal);
         Assert.NotEqual("ready", (await server.StatusAsync()).Nodes[0].State);
 
@@ -138,7 +138,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         await server.StatusAsync(s => s.Nodes[0].State == "ready");
 
         // A new tunnel: the clock has run faster than an agent answers pings.
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: Token("*"));
+        await using var agent = await TestAgent.ConnectAsync(server, token: Token("*"));
         await Eventually.TrueAsync(async () => await agent.RegisterAsync("db") is null);
         Assert.Null((await server.PortsAsync()).ServicePorts);
     }
@@ -146,7 +146,7 @@ public sealed class RemotePortTests : IAsyncDisposable
     [Fact(Timeout = 120_000)]
     public async Task ControllersToken_ReadsThePorts_AndNothingElse()
     {
-        await using var server = await StartAsync(admin: a => a.Auth.Secret = TokenMint.Secret);
+        await using var server = await LaunchAsync(admin: a => a.Auth.Secret = TokenMint.Secret);
         using var http = new HttpClient();
         var controller = _accounts.Token(Now, "pico", "pico-admin");
 
@@ -170,8 +170,8 @@ public sealed class RemotePortTests : IAsyncDisposable
     public async Task ControllersToken_WhereOperatorsNeedACertificate_TakesItsPlaceForThePorts()
     {
         using var certificate = TestCertificate.Create("localhost");
-        var (file, key) = TestCertificate.Write(certificate, _folder.Path);
-        await using var server = await StartAsync(admin: a => (a.Tls.CertificateFile, a.Tls.KeyFile, a.Tls.ClientCaFile) = (file, key, file));
+        var (file, key) = certificate.WriteTo(_folder);
+        await using var server = await LaunchAsync(admin: a => (a.Tls.CertificateFile, a.Tls.KeyFile, a.Tls.ClientCaFile) = (file, key, file));
         using var http = new HttpClient(new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, shown, _, _) => certificate.Equals(shown) });
         var status = $"https://{server.Server.AdminAddress}/status";
 
@@ -191,12 +191,12 @@ public sealed class RemotePortTests : IAsyncDisposable
         PathOf(@namespace, id),
         $$"""{"metadata": {}, "spec": {"endpointId": "{{id}}", "protocol": "TCP", "remote": {}, "service": {"port": 5432} }, "status": {"targetPort": {{port?.ToString() ?? "null"}} } }""");
 
-    private async Task<TestServer> StartAsync(bool hasAccounts = true, string claimNamespaces = "", Action<AdminOptions>? admin = null, TimeProvider? time = null)
+    private async Task<TestServer> LaunchAsync(bool hasAccounts = true, string claimNamespaces = "", Action<AdminOptions>? admin = null, TimeProvider? time = null)
     {
         _api.Intercept = request => request.RequestUri!.AbsolutePath == "/openid/v1/jwks" ? FakeApiServer.Json(JsonNode.Parse(_accounts.Jwks)!.AsObject())
             : _answer is not HttpStatusCode.OK and var refusal ? FakeApiServer.Fail(refusal, "not now") : null;
         _port = await FakeApiPort.StartAsync(_api);
-        return await TestServer.StartAsync(o =>
+        return await TestServer.LaunchAsync(o =>
         {
             (o.Proxy.ServicePorts, o.Proxy.Auth.Secret, o.Upstream.Auth.Secret) = (Range, TokenMint.Secret, TokenMint.Secret);
             o.Admin.ControllerAccount = "pico/app";

@@ -22,7 +22,7 @@ public sealed class TcpPortTests
         using var certificate = TestCertificate.Create("localhost");
         await using var server = await TestServer.StartAsync(o =>
         {
-            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
             o.Proxy.ProxyProtocol = !hasHeader;
             o.Proxy.Ports = [Port("db") with { Tls = hasTls, ProxyProtocol = hasHeader }];
         });
@@ -58,7 +58,7 @@ public sealed class TcpPortTests
         using var certificate = TestCertificate.Create("localhost");
         await using var server = await TestServer.StartAsync(o =>
         {
-            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = TestCertificate.Write(certificate, folder.Path);
+            (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
             o.Proxy.Ports = [Port("db") with { Tls = true }];
         });
         await using var agent = await server.ServeTcpAsync("db");
@@ -78,7 +78,7 @@ public sealed class TcpPortTests
     public async Task Port_OneSideHalfClosesOrResets_TheOtherSeesWhich()
     {
         await using var server = await TestServer.StartAsync(o => o.Proxy.Ports = [Port("db")]);
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("db"));
         var port = (await server.PortAsync("db")).Port;
 
@@ -164,7 +164,7 @@ public sealed class TcpPortTests
     public async Task Connection_ThatALeavingAgentAcceptsLate_IsServedThoughThePortRefuses()
     {
         await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.Proxy.RestartWait) = ([Port("db")], TimeSpan.Zero));
-        await using var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress);
+        await using var agent = await TestAgent.ConnectAsync(server);
         agent.Handler.AutoAccept = false;
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await ConnectAsync((await server.PortAsync("db")).Port);

@@ -6,7 +6,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Pico.Server.Hosting;
 using Pico.Server.Tls;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Server.Hosting.Tls;
 

@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Tls;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Server.Hosting.Tls;
 
@@ -45,8 +44,8 @@ public sealed class PortTlsTests : IDisposable
         foreach (var certificate in new[] { before, after })
         {
             var version = Directory.CreateDirectory(Path.Combine(_folder.Path, certificate.Subject)).FullName;
-            TestAuthority.WriteChain(version, "tls.crt", certificate);
-            TestAuthority.WriteKey(version, "tls.key", certificate);
+            CertificateFiles.WriteChain(version, "tls.crt", certificate);
+            CertificateFiles.WriteKey(version, "tls.key", certificate);
         }
 
         var data = Path.Combine(_folder.Path, "..data");
@@ -70,7 +69,7 @@ public sealed class PortTlsTests : IDisposable
         _folder.Write(before);
         using var tls = Start();
 
-        TestAuthority.WriteChain(_folder.Path, "tls.crt", after);
+        CertificateFiles.WriteChain(_folder.Path, "tls.crt", after);
         Look();
         Look();
         Assert.Equal("CN=before", tls.Current.Certificate.TargetCertificate.Subject);
@@ -80,7 +79,7 @@ public sealed class PortTlsTests : IDisposable
         Look();
         Assert.Equal("CN=before", tls.Current.Certificate.TargetCertificate.Subject);
 
-        TestAuthority.WriteKey(_folder.Path, "tls.key", after);
+        CertificateFiles.WriteKey(_folder.Path, "tls.key", after);
         Look();
         Assert.Equal("CN=after", tls.Current.Certificate.TargetCertificate.Subject);
     }

@@ -7,7 +7,6 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Server.Tls;
 using Pico.Tests.Agent;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Server.Hosting.Tls;
 
@@ -47,7 +46,7 @@ public sealed class SentChainTests : IDisposable
         _folder.Write(_named["own"], Named(chain));
         _folder.WriteClientCa([_old.Certificate, .. Named(alsoForClients)]);
         using var port = Start();
-        var caFile = TestAuthority.WriteChain(_folder.Path, "old.crt", _old.Certificate);
+        var caFile = CertificateFiles.WriteChain(_folder.Path, "old.crt", _old.Certificate);
         var settings = new TlsSettings { CaFile = caFile, CertificateFile = _folder.CertificateFile, KeyFile = _folder.KeyFile };
         using var service = new Agent.TestService();
         using var client = new TcpClient();

@@ -1,6 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
 using Pico.Server.Tls;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Server.Hosting.Tls;
 
@@ -20,12 +19,12 @@ internal sealed class TlsFolder : IDisposable
     /// <summary>Writes the port's certificate and its key, and intermediate ones.</summary>
     public void Write(X509Certificate2 certificate, params X509Certificate2[] intermediates)
     {
-        TestAuthority.WriteChain(Path, "tls.crt", [certificate, .. intermediates]);
-        TestAuthority.WriteKey(Path, "tls.key", certificate);
+        CertificateFiles.WriteChain(Path, "tls.crt", [certificate, .. intermediates]);
+        CertificateFiles.WriteKey(Path, "tls.key", certificate);
     }
 
     /// <summary>Writes the authorities of clients.</summary>
-    public void WriteClientCa(params X509Certificate2[] authorities) => TestAuthority.WriteChain(Path, "ca.crt", authorities);
+    public void WriteClientCa(params X509Certificate2[] authorities) => CertificateFiles.WriteChain(Path, "ca.crt", authorities);
 
     /// <summary>Sets the files that exist.</summary>
     public void Set(TlsOptions options)

@@ -2,7 +2,6 @@ using Pico.Options.Definitions;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
 using Pico.Server.Tls;
-using Pico.Tests.Certificates;
 
 namespace Pico.Tests.Server.Hosting.Tls;
 
@@ -18,7 +17,7 @@ public sealed class TlsRulesTests : IDisposable
         using var certificate = _authority.Issue("server");
         using var other = _authority.Issue("other");
         _folder.Write(certificate);
-        var otherKey = TestAuthority.WriteKey(_folder.Path, "other.key", other);
+        var otherKey = CertificateFiles.WriteKey(_folder.Path, "other.key", other);
         var nothing = Path.Combine(_folder.Path, "nothing.pem");
         File.WriteAllText(nothing, "nothing");
         var options = TestServer.Options();

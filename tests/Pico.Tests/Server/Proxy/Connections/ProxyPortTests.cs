@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
@@ -38,7 +37,7 @@ public sealed class ProxyPortTests
     [Fact]
     public async Task TlsPort_AlpnDecides()
     {
-        using var certificate = MakeCertificate();
+        using var certificate = TestCertificate.Create("localhost");
         await using var server = await StartAsync(new ProxyOptions(), certificate);
         using var handler = new SocketsHttpHandler();
         handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => shown!.GetCertHashString() == certificate.Thumbprint;
@@ -233,15 +232,6 @@ public sealed class ProxyPortTests
         server.Url = server.App.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses
             .Single(a => a.Contains("127.0.0.1", StringComparison.Ordinal)) + "/";
         return server;
-    }
-
-    private static X509Certificate2 MakeCertificate()
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256);
-        var now = PacedClock.Shared.GetUtcNow();
-        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
-        return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
     }
 
     private sealed class NotForMe : IHttp1Path

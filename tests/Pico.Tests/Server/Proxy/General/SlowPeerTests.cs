@@ -179,7 +179,7 @@ public sealed class SlowPeerTests : IDisposable
 
     private static async Task<TestAgent> AddAgentAsync(TestServer server, string endpoint, EndpointProtocol protocol, Func<TunnelStream, Task> serve)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: serve);
+        var agent = await TestAgent.ConnectAsync(server, serve: serve);
         Assert.Null(await agent.RegisterAsync(endpoint, protocol));
         return agent;
     }

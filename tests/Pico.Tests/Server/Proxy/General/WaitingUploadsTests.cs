@@ -63,7 +63,7 @@ public sealed class WaitingUploadsTests
 
     private async Task<TestAgent> AddAgentAsync(TestServer server)
     {
-        var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, serve: ServeAsync);
+        var agent = await TestAgent.ConnectAsync(server, serve: ServeAsync);
         Assert.Null(await agent.RegisterAsync("files", EndpointProtocol.Http));
         Assert.Null(await agent.RegisterAsync("chat", EndpointProtocol.Http));
         return agent;

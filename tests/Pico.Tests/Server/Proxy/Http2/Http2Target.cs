@@ -26,7 +26,7 @@ public sealed class Http2Target : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _server = await TestServer.StartAsync();
-        _agent = await TestAgent.ConnectAsync(_server.Server.UpstreamAddress, serve: ServeAsync);
+        _agent = await TestAgent.ConnectAsync(_server, serve: ServeAsync);
         Assert.Null(await _agent.RegisterAsync("orders", EndpointProtocol.Http));
         Assert.Null(await _agent.RegisterAsync("slow", EndpointProtocol.Http));
     }

@@ -57,7 +57,7 @@ public sealed class DirectConnectionTests
             client.Close(timeout: 0);
         }
 
-        await using (var agent = await TestAgent.ConnectAsync(server.Server.UpstreamAddress))
+        await using (var agent = await TestAgent.ConnectAsync(server))
             Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
         await server.Server.StopAsync(Cancel);
 
@@ -71,7 +71,7 @@ public sealed class DirectConnectionTests
         using var log = new RecordingLogger();
         using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("pico");
-        var files = TestCertificate.Write(certificate, folder.Path);
+        var files = certificate.WriteTo(folder);
         await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files, log);
         using var client = await SendAsync(server, "");
         await using var tls = new SslStream(new NetworkStream(client), false, (_, shown, _, _) => certificate.Equals(shown));

@@ -19,7 +19,7 @@ public sealed class ResetMemoryTests
         using var log = new RecordingLogger();
         using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("pico");
-        var files = TestCertificate.Write(certificate, folder.Path);
+        var files = certificate.WriteTo(folder);
         await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files, log);
         BlockPool.Large.Clear();
         BlockPool.Medium.Clear();
@@ -52,7 +52,7 @@ public sealed class ResetMemoryTests
     {
         using var folder = new TempFolder();
         using var certificate = TestCertificate.Create("pico");
-        var files = TestCertificate.Write(certificate, folder.Path);
+        var files = certificate.WriteTo(folder);
         await using var server = await TestServer.StartAsync(o => (o.Upstream.Tls.CertificateFile, o.Upstream.Tls.KeyFile) = files);
 
         await LostBlocks.AssertNoneAsync(async cancel =>

@@ -1,11 +1,11 @@
-namespace Pico.Benchmarks.Lines;
+namespace Pico.TestSupport.Lines;
 
 /// <summary>What a line does to packets. Both directions are alike.</summary>
 /// <param name="RoundTripMilliseconds">The round trip of the empty line.</param>
 /// <param name="Megabits">The rate in Mbit/s, of whole IP packets.</param>
 /// <param name="LossPercent">The share of packets that are lost at random.</param>
 /// <param name="QueueMilliseconds">The line drops a packet that it could not send within this time.</param>
-internal sealed record LineShape(int RoundTripMilliseconds, double Megabits, double LossPercent = 0, int QueueMilliseconds = LineShape.UsualQueue)
+public sealed record LineShape(int RoundTripMilliseconds, double Megabits, double LossPercent = 0, int QueueMilliseconds = LineShape.UsualQueue)
 {
     private const int UsualQueue = 100;
 

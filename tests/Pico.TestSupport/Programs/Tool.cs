@@ -1,7 +1,7 @@
-namespace Pico.IntegrationTests.Fixtures;
+namespace Pico.TestSupport.Programs;
 
-/// <summary>A program of the distribution that a test uses as a peer.</summary>
-internal sealed record Tool(string Program, string Package)
+/// <summary>A program of the distribution that a test or a benchmark runs.</summary>
+public sealed record Tool(string Program, string Package)
 {
     public static Tool Apache { get; } = new("apache2", "apache2-bin");
     public static Tool Bash { get; } = new("bash", "bash");
@@ -10,6 +10,7 @@ internal sealed record Tool(string Program, string Package)
     public static Tool Alertmanager { get; } = new("prometheus-alertmanager", "prometheus-alertmanager");
     public static Tool Curl { get; } = new("curl", "curl");
     public static Tool Docker { get; } = new("docker", "docker.io");
+    public static Tool Env { get; } = new("env", "coreutils");
     public static Tool Fish { get; } = new("fish", "fish");
     public static Tool Git { get; } = new("git", "git");
     public static Tool H2Load { get; } = new("h2load", "nghttp2-client");
@@ -25,12 +26,17 @@ internal sealed record Tool(string Program, string Package)
     public static Tool Promtool { get; } = new("promtool", "prometheus");
     public static Tool Psql { get; } = new("psql", "postgresql-client");
     public static Tool RedisBenchmark { get; } = new("redis-benchmark", "redis-tools");
+    public static Tool RedisCli { get; } = new("redis-cli", "redis-tools");
     public static Tool RedisServer { get; } = new("redis-server", "redis-server");
     public static Tool TinyProxy { get; } = new("tinyproxy", "tinyproxy-bin");
     public static Tool SetPriv { get; } = new("setpriv", "util-linux");
+    public static Tool Ss { get; } = new("ss", "iproute2");
     public static Tool Ssh { get; } = new("ssh", "openssh-client");
     public static Tool Sshd { get; } = new("sshd", "openssh-server");
     public static Tool SshKeygen { get; } = new("ssh-keygen", "openssh-client");
+    public static Tool Taskset { get; } = new("taskset", "util-linux");
+    public static Tool Timeout { get; } = new("timeout", "coreutils");
+    public static Tool Wrk { get; } = new("wrk", "wrk");
     public static Tool Zsh { get; } = new("zsh", "zsh");
 
     /// <summary>Debian's own Python, the one that has the packages named python3-….</summary>
@@ -48,15 +54,18 @@ internal sealed record Tool(string Program, string Package)
     /// <summary>Skips the test (fails it where CI=true), for something else that it needs.</summary>
     public static Exception Lacking(string message)
     {
-        if (Environment.GetEnvironmentVariable("CI") == "true")
-            Assert.Fail(message);
-        Assert.Skip(message);
-        return new InvalidOperationException(message);
+        var isBenchmark = TestContext.Current.PipelineStage == TestPipelineStage.Unknown;
+        Assert.SkipUnless(isBenchmark || Environment.GetEnvironmentVariable("CI") == "true", message);
+        return new ProgramException(message);
     }
+
+    /// <summary>Runs it to its end, for as long as the caller allows.</summary>
+    public Task<CommandResult> RunAsync(IEnumerable<string> arguments, CancellationToken cancellationToken) =>
+        new Command(this, [.. arguments]) { Timeout = System.Threading.Timeout.InfiniteTimeSpan }.RunAsync(cancellationToken);
 
     private string? Find()
     {
-        if (Path.IsPathRooted(Program))
+        if (Path.GetFileName(Program) != Program)
             return File.Exists(Program) ? Program : null;
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries);
         return folders.Concat(["/usr/sbin", "/sbin"]).Select(f => Path.Combine(f, Program)).FirstOrDefault(File.Exists);

@@ -1,9 +1,9 @@
 using System.Globalization;
 
-namespace Pico.Benchmarks.Processes;
+namespace Pico.TestSupport.Programs;
 
 /// <summary>What a process and its children have used so far: CPU in seconds, resident memory, its peak and its anonymous part in bytes.</summary>
-internal readonly record struct ProcessUsage(double CpuSeconds, long ResidentBytes, long PeakResidentBytes, long AnonymousBytes)
+public readonly record struct ProcessUsage(double CpuSeconds, long ResidentBytes, long PeakResidentBytes, long AnonymousBytes)
 {
     /// <summary>The unit of the times in /proc (proc(5), USER_HZ): 100 on every Linux that .NET runs on.</summary>
     private const double TicksPerSecond = 100;
@@ -29,7 +29,8 @@ internal readonly record struct ProcessUsage(double CpuSeconds, long ResidentByt
     /// <summary>The size of the process's address space.</summary>
     public static long ReadReservedBytes(int processId) => StatusBytes(File.ReadAllLines($"/proc/{processId}/status"), "VmSize:");
 
-    private static ProcessUsage ReadOne(int processId)
+    /// <summary>Reads the process without its children.</summary>
+    public static ProcessUsage ReadOne(int processId)
     {
         var fields = StatFields(processId);
         // Fields 14 and 15 of /proc/<pid>/stat, counted from field 3, the first after the name.

@@ -1,7 +1,7 @@
-namespace Pico.Benchmarks.Lines;
+namespace Pico.TestSupport.Lines;
 
 /// <summary>The rules of one direction of a line, without packets or clock: a queue, then the rate, then loss and delay.</summary>
-internal sealed class Bottleneck(LineShape shape, Random random)
+public sealed class Bottleneck(LineShape shape, Random random)
 {
     private readonly TimeSpan _delay = TimeSpan.FromMilliseconds(shape.RoundTripMilliseconds / 2.0);
     private readonly TimeSpan _queue = TimeSpan.FromMilliseconds(shape.QueueMilliseconds);

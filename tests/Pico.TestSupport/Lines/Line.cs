@@ -1,4 +1,4 @@
-namespace Pico.Benchmarks.Lines;
+namespace Pico.TestSupport.Lines;
 
 /// <summary>
 /// A customer's site behind NAT, at the end of a long line, in three network namespaces. It needs root, <c>ip</c>, <c>iptables</c> and <c>conntrack</c>.
@@ -8,7 +8,7 @@ namespace Pico.Benchmarks.Lines;
 /// </code>
 /// The router forwards the ports below 10000 to the site, for direct connections. TCP uses CUBIC unless a program chooses otherwise.
 /// </summary>
-internal sealed class Line : IAsyncDisposable
+public sealed class Line : IAsyncDisposable
 {
     /// <summary>Where the site reaches the cloud.</summary>
     public const string CloudHost = "198.18.0.1";

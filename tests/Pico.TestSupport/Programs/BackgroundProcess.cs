@@ -1,22 +1,48 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace Pico.TestSupport;
+namespace Pico.TestSupport.Programs;
 
-/// <summary>A program that runs beside the tests until it is stopped. What it says is kept, the last lines of it.</summary>
+/// <summary>A program that runs beside a test or a benchmark until it is stopped. What it says is kept, the last lines of it.</summary>
 public sealed class BackgroundProcess : IAsyncDisposable
 {
     private const int MaxLines = 5_000;
-    private const int Sigstop = 19;
+    private const int LinesInComplaints = 40;
+    private const int Sighup = 1, Sigterm = 15, Sigstop = 19;
+
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Process _process;
     private readonly Queue<string> _lines = [];
+    private readonly Action<string>? _onLine;
+    private readonly int? _stopSignal;
     private bool _disposed;
 
-    private BackgroundProcess(Process process) => _process = process;
+    private BackgroundProcess(string name, string[] command, IReadOnlyDictionary<string, string>? environment, Action<string>? onLine, int? stopSignal)
+    {
+        (Name, _onLine, _stopSignal) = (name, onLine, stopSignal);
+        var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
+        foreach (var (variable, value) in environment ?? new Dictionary<string, string>())
+            start.Environment[variable] = value;
+
+        _process = new() { StartInfo = start };
+        _process.OutputDataReceived += (_, line) => Keep(line.Data);
+        _process.ErrorDataReceived += (_, line) => Keep(line.Data);
+        _process.Start();
+        _process.StandardInput.Close();
+        _process.BeginOutputReadLine();
+        _process.BeginErrorReadLine();
+        AppDomain.CurrentDomain.ProcessExit += OnTestsEnd;
+    }
 
     /// <summary>How long a start may take. Managed programs compile themselves first, and many tests start theirs at once.</summary>
     public static TimeSpan StartPatience { get; } = TimeSpan.FromSeconds(90);
+
+    /// <summary>What errors call it.</summary>
+    public string Name { get; }
+
+    /// <summary>The process ID.</summary>
+    public int Id => _process.Id;
 
     /// <summary>True once the program has ended.</summary>
     public bool HasExited => _process.HasExited;
@@ -35,33 +61,60 @@ public sealed class BackgroundProcess : IAsyncDisposable
     }
 
     /// <summary>Resident memory without what is mapped from files, in bytes.</summary>
-    public long ResidentBytes => ReadStatus("RssAnon:");
+    public long ResidentBytes => ProcessUsage.ReadOne(Id).AnonymousBytes;
 
-    private string CommandLine => string.Join(' ', _process.StartInfo.ArgumentList.Prepend(_process.StartInfo.FileName));
-
-    /// <summary>Starts a program.</summary>
+    /// <summary>Starts a program that is killed when it is disposed of.</summary>
     public static BackgroundProcess Start(string program, IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null)
     {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
-        foreach (var (name, value) in environment ?? new Dictionary<string, string>())
-            start.Environment[name] = value;
-
-        var started = new BackgroundProcess(new() { StartInfo = start });
-        started._process.OutputDataReceived += (_, line) => started.Keep(line.Data);
-        started._process.ErrorDataReceived += (_, line) => started.Keep(line.Data);
-        started._process.Start();
-        started._process.StandardInput.Close();
-        started._process.BeginOutputReadLine();
-        started._process.BeginErrorReadLine();
-        AppDomain.CurrentDomain.ProcessExit += started.OnTestsEnd;
-        return started;
+        string[] command = [program, .. arguments];
+        return new($"`{string.Join(' ', command)}`", command, environment, onLine: null, stopSignal: null);
     }
 
-    /// <summary>Sends a signal, such as SIGTERM (15).</summary>
+    /// <summary>Starts a program that gets a signal, and a few seconds to end, when it is disposed of.</summary>
+    /// <param name="name">What errors call it.</param>
+    /// <param name="command">The program and its arguments.</param>
+    /// <param name="environment">Variables that are added to its environment.</param>
+    /// <param name="onLine">Receives each line that it writes.</param>
+    /// <param name="stopSignal">The signal that ends it.</param>
+    public static BackgroundProcess StartDaemon(
+        string name, string[] command, IReadOnlyDictionary<string, string>? environment = null, Action<string>? onLine = null, int stopSignal = Sigterm) =>
+        new(name, command, environment, onLine, stopSignal);
+
+    /// <summary>The end of <see cref="Log"/>.</summary>
+    public string LastLines() => string.Join('\n', Log.Split('\n').TakeLast(LinesInComplaints));
+
+    /// <summary>Throws, with the end of its log, if the program has ended.</summary>
+    public void ThrowIfExited()
+    {
+        if (HasExited)
+            throw new ProgramException($"{Name} has ended with exit code {ExitCode}:\n{LastLines()}");
+    }
+
+    /// <summary>Sends a signal, such as SIGTERM (15), unless the program has ended.</summary>
     public void Signal(int signal)
     {
-        if (!_process.HasExited && Kill(_process.Id, signal) != 0)
-            throw new InvalidOperationException($"kill({_process.Id}, {signal}): error {Marshal.GetLastPInvokeError()}");
+        if (!HasExited)
+            _ = Kill(Id, signal); // it fails only if the program has just ended
+    }
+
+    /// <summary>Sends SIGHUP, on which Pico's programs read their files again.</summary>
+    public void Reload() => Signal(Sighup);
+
+    /// <summary>Sends SIGTERM, and returns the exit code.</summary>
+    public async Task<int> StopAsync(CancellationToken cancellationToken)
+    {
+        Signal(Sigterm);
+        await _process.WaitForExitAsync(cancellationToken);
+        return ExitCode;
+    }
+
+    /// <summary>Ends the program and its children as a crash does.</summary>
+    public async ValueTask KillAsync()
+    {
+        if (!HasExited)
+            _process.Kill(entireProcessTree: HasChildren());
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1), TimeProvider.System);
+        await _process.WaitForExitAsync(deadline.Token);
     }
 
     /// <summary>Sends SIGSTOP and waits until every thread has stopped. Threads can run on for a moment after the signal.</summary>
@@ -87,13 +140,13 @@ public sealed class BackgroundProcess : IAsyncDisposable
             await Eventually.TrueAsync(what, patience ?? TimeSpan.FromSeconds(30), async token =>
             {
                 if (HasExited)
-                    throw new InvalidOperationException($"`{CommandLine}` has ended with {ExitCode}.");
+                    throw new InvalidOperationException($"{Name} has ended with exit code {ExitCode}.");
                 return await condition(token);
             });
         }
         catch (Exception e) when (e is InvalidOperationException or TimeoutException)
         {
-            throw new InvalidOperationException($"{e.Message}\n{Log}", e);
+            throw new ProgramException($"{e.Message}\n{Log}", e);
         }
     }
 
@@ -107,7 +160,7 @@ public sealed class BackgroundProcess : IAsyncDisposable
         {
             await WaitUntilAsync($"the log says '{text}'", HasText);
         }
-        catch (InvalidOperationException) when (HasExited)
+        catch (ProgramException) when (HasExited)
         {
             // This waits for the end of its output.
             await ((Task)WaitForExitAsync(TimeSpan.FromSeconds(10))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -118,27 +171,31 @@ public sealed class BackgroundProcess : IAsyncDisposable
         bool HasText() => Log.Contains(text, StringComparison.Ordinal);
     }
 
-    /// <summary>Ends the program at once. Idempotent.</summary>
+    /// <summary>Ends the program. Idempotent.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_disposed)
             return;
         _disposed = true;
         AppDomain.CurrentDomain.ProcessExit -= OnTestsEnd;
-        if (!_process.HasExited)
-            _process.Kill(entireProcessTree: HasChildren());
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(10), TimeProvider.System);
-        await _process.WaitForExitAsync(deadline.Token);
+        if (_stopSignal is { } signal)
+        {
+            Signal(signal);
+            await ((Task)WaitForExitAsync(StopTimeout)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await KillAsync();
         _process.Dispose();
     }
 
-    [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
+    [DllImport("libc", EntryPoint = "kill")]
     private static extern int Kill(int process, int signal);
 
     private void Keep(string? line)
     {
         if (line is null)
             return;
+        _onLine?.Invoke(line);
         lock (_lines)
         {
             _lines.Enqueue(line);
@@ -170,12 +227,6 @@ public sealed class BackgroundProcess : IAsyncDisposable
         {
             return false; // a thread has just ended
         }
-    }
-
-    private long ReadStatus(string name)
-    {
-        var line = File.ReadLines($"/proc/{_process.Id}/status").First(l => l.StartsWith(name, StringComparison.Ordinal));
-        return long.Parse(line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)[1]) * 1024;
     }
 
     private void OnTestsEnd(object? sender, EventArgs e) => _process.Kill(entireProcessTree: true);

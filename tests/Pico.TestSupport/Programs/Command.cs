@@ -2,24 +2,23 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 
-namespace Pico.IntegrationTests.Fixtures;
+namespace Pico.TestSupport.Programs;
 
 /// <summary>What a program that ended has said.</summary>
-internal sealed record CommandResult(int ExitCode, byte[] Output, string Error)
+public sealed record CommandResult(string Program, int ExitCode, byte[] Output, string Error)
 {
     /// <summary>Standard output as text.</summary>
     public string Text => Encoding.UTF8.GetString(Output);
 
+    /// <summary>Standard output, and then standard error.</summary>
+    public string AllText => Text + Error;
+
     /// <summary>This result, if the program ended with exit code 0.</summary>
-    public CommandResult Succeeded()
-    {
-        Assert.True(ExitCode == 0, $"Exit code {ExitCode}.\n{Error}\n{Text}");
-        return this;
-    }
+    public CommandResult Succeeded() => ExitCode == 0 ? this : throw new ProgramException($"{Program} ended with exit code {ExitCode}.\n{Error}\n{Text}");
 }
 
 /// <summary>Runs a program to its end, within a time, and captures what it says.</summary>
-internal sealed class Command(Tool tool, params string[] arguments)
+public sealed class Command(Tool tool, params string[] arguments)
 {
     /// <summary>After this time the program is killed and the test fails.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(60);
@@ -40,7 +39,7 @@ internal sealed class Command(Tool tool, params string[] arguments)
     public static Task<CommandResult> RunAsync(Tool tool, params string[] arguments) => new Command(tool, arguments).RunAsync();
 
     /// <summary>Runs the program to its end.</summary>
-    public async Task<CommandResult> RunAsync()
+    public async Task<CommandResult> RunAsync(CancellationToken cancellationToken = default)
     {
         var start = new ProcessStartInfo(tool.Require(), arguments)
         {
@@ -59,17 +58,18 @@ internal sealed class Command(Tool tool, params string[] arguments)
         var stdin = FeedAsync(process.StandardInput);
         try
         {
-            using var deadline = Deadline.After(Timeout);
+            using var deadline = Deadline.After(Timeout, cancellationToken: cancellationToken);
             await process.WaitForExitAsync(deadline.Token);
             await Task.WhenAll(stdout, stdin, error).WaitAsync(deadline.Token);
         }
         catch (OperationCanceledException)
         {
             Kill(process);
+            cancellationToken.ThrowIfCancellationRequested();
             throw new TimeoutException($"{tool.Program} {string.Join(' ', arguments)}: not done after {Timeout}.");
         }
 
-        return new(process.ExitCode, output.ToArray(), await error);
+        return new(tool.Program, process.ExitCode, output.ToArray(), await error);
     }
 
     private async Task TakeOutputAsync(Process process, MemoryStream output)

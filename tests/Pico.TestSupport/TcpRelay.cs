@@ -2,10 +2,13 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.TestSupport;
 
-/// <summary>A TCP proxy on loopback in front of nodes. It cuts or silences its connections when told to.</summary>
-internal sealed class TestBalancer : IDisposable
+/// <summary>
+/// A TCP proxy on loopback, in place of a balancer or a network. It cuts, silences or holds its connections when told to.
+/// It passes no half-close: the end of either direction closes both.
+/// </summary>
+public sealed class TcpRelay : IDisposable, IAsyncDisposable
 {
     private readonly TcpListener _listener;
     private readonly ConcurrentDictionary<Socket, bool> _isSilent = new();
@@ -14,7 +17,14 @@ internal sealed class TestBalancer : IDisposable
     private volatile TaskCompletionSource? _held;
     private int _passed;
 
-    public TestBalancer(IPEndPoint target, IPAddress? address = null)
+    /// <summary>Relays to a port of 127.0.0.1.</summary>
+    public TcpRelay(int targetPort)
+        : this(new IPEndPoint(IPAddress.Loopback, targetPort))
+    {
+    }
+
+    /// <summary>Relays from a free port of <paramref name="address"/>, or of 127.0.0.1.</summary>
+    public TcpRelay(IPEndPoint target, IPAddress? address = null)
     {
         _target = target;
         _listener = new(address ?? IPAddress.Loopback, 0);
@@ -26,6 +36,14 @@ internal sealed class TestBalancer : IDisposable
     public static IPAddress Secluded { get; } = OperatingSystem.IsLinux() ? IPAddress.Parse("127.0.97.1") : IPAddress.Loopback;
 
     public Uri Url => new($"ws://{_listener.LocalEndpoint}");
+
+    public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
+
+    /// <summary>What the target gets first on each connection, such as a PROXY protocol header.</summary>
+    public byte[] Preamble { get; init; } = [];
+
+    /// <summary>The delay and the rate of each direction; null for none.</summary>
+    public DelayedPath? Path { get; init; }
 
     /// <summary>Where new connections go; null closes them.</summary>
     public IPEndPoint? Target { get => _target; set => _target = value; }
@@ -64,6 +82,12 @@ internal sealed class TestBalancer : IDisposable
         Cut();
     }
 
+    public ValueTask DisposeAsync()
+    {
+        Dispose();
+        return ValueTask.CompletedTask;
+    }
+
     private async Task AcceptAsync()
     {
         try
@@ -84,7 +108,7 @@ internal sealed class TestBalancer : IDisposable
         if (_target is { } target)
         {
             Interlocked.Increment(ref _passed);
-            await far.ConnectAsync(target).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ConnectAsync(far, target).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.WhenAny(PassAsync(near, far), PassAsync(far, near));
         }
 
@@ -94,14 +118,29 @@ internal sealed class TestBalancer : IDisposable
         far.Dispose();
     }
 
-    private async Task PassAsync(Socket from, Socket to)
+    private async Task ConnectAsync(Socket far, IPEndPoint target)
     {
-        var buffer = new byte[16 * 1024];
-        while (await from.ReceiveAsync(buffer.AsMemory()) is > 0 and var count)
+        await far.ConnectAsync(target);
+        if (Preamble.Length > 0)
+            await far.SendAsync(Preamble.AsMemory());
+    }
+
+    private Task PassAsync(Socket from, Socket to)
+    {
+        return Path?.CarryAsync(from, DeliverAsync) ?? CopyAsync();
+
+        async Task CopyAsync()
+        {
+            var buffer = new byte[16 * 1024];
+            while (await from.ReceiveAsync(buffer.AsMemory()) is > 0 and var count)
+                await DeliverAsync(buffer.AsMemory(0, count));
+        }
+
+        async Task DeliverAsync(ReadOnlyMemory<byte> data)
         {
             await _waitsFor.GetValueOrDefault(from, Task.CompletedTask);
             if (!_isSilent[from])
-                await to.SendAsync(buffer.AsMemory(0, count));
+                await to.SendAsync(data);
         }
     }
 }

@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 
-namespace Pico.Benchmarks.Lines;
+namespace Pico.TestSupport.Lines;
 
-/// <summary>The system calls that the benchmarks need and .NET lacks. The numbers are those of Linux on x64 and arm64.</summary>
-internal static class Libc
+/// <summary>The system calls that lines and benchmarks need and .NET lacks. The numbers are those of Linux on x64 and arm64.</summary>
+public static class Libc
 {
     private const int NetworkNamespace = 0x40000000; // CLONE_NEWNET
     private const int TunFileFlags = 0x2 | 0x800 | 0x80000; // O_RDWR, O_NONBLOCK, O_CLOEXEC
@@ -54,10 +54,6 @@ internal static class Libc
         return TimeSpan.FromSeconds(time.Seconds) + TimeSpan.FromTicks(time.Nanoseconds / TimeSpan.NanosecondsPerTick);
     }
 
-    /// <summary>Sends a signal to a process; -1 if that has ended.</summary>
-    [DllImport("libc", EntryPoint = "kill")]
-    public static extern int Signal(int processId, int signal);
-
     /// <summary>Takes one packet, and gives its size; -1 if none waits.</summary>
     [DllImport("libc", EntryPoint = "read")]
     public static extern nint Read(SafeFileHandle device, [Out] byte[] packet, nint capacity);
@@ -91,7 +87,7 @@ internal static class Libc
     private static extern int Poll([In, Out] Watch[] watched, nuint count, in TimeSpec timeout, nint signals);
 
     /// <summary>A <c>struct pollfd</c>.</summary>
-    internal readonly record struct Watch(int Descriptor, short Events, short Happened)
+    public readonly record struct Watch(int Descriptor, short Events, short Happened)
     {
         /// <summary>Watches for something to read. The device must outlive the watch.</summary>
         public static Watch Of(SafeFileHandle device) => new((int)device.DangerousGetHandle(), Readable, 0);

@@ -4,17 +4,17 @@ namespace Pico.IntegrationTests.Load;
 
 /// <summary>The yardstick itself: a delay relay that is not what it says would make every figure of a long path worthless.</summary>
 [Collection(nameof(Alone))]
-public sealed class DelayRelayTests
+public sealed class DelayedPathTests
 {
     private const long Gigabit = 1_000_000_000;
 
     private static readonly TimeSpan RoundTrip = TimeSpan.FromMilliseconds(100);
 
     [Fact(Timeout = 60_000)]
-    public async Task DelayRelay_Echo_TakesTheRoundTrip()
+    public async Task DelayedPath_Echo_TakesTheRoundTrip()
     {
         await using var service = RawService.Start(async connection => await connection.SendAsync(await connection.ReadTextAsync(4)));
-        await using var relay = DelayRelay.Start(service.Port, RoundTrip, Gigabit);
+        await using var relay = new TcpRelay(service.Port) { Path = new(RoundTrip, Gigabit) };
         await using var client = await RawConnection.ConnectAsync(new($"http://127.0.0.1:{relay.Port}"));
 
         var start = TimeProvider.System.GetTimestamp();
@@ -25,7 +25,7 @@ public sealed class DelayRelayTests
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task DelayRelay_OneConnection_HasTheRateAndNoMore()
+    public async Task DelayedPath_OneConnection_HasTheRateAndNoMore()
     {
         const long Length = 256 << 20;
         await using var service = RawService.Start(async connection =>
@@ -33,7 +33,7 @@ public sealed class DelayRelayTests
             for (var pattern = new Pattern(); pattern.Position < Length;)
                 await connection.SendAsync(pattern.Next(Length - pattern.Position));
         });
-        await using var relay = DelayRelay.Start(service.Port, RoundTrip, Gigabit);
+        await using var relay = new TcpRelay(service.Port) { Path = new(RoundTrip, Gigabit) };
         await using var client = await RawConnection.ConnectAsync(new($"http://127.0.0.1:{relay.Port}"));
 
         var start = TimeProvider.System.GetTimestamp();

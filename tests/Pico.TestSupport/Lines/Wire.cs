@@ -1,9 +1,9 @@
 using Microsoft.Win32.SafeHandles;
 
-namespace Pico.Benchmarks.Lines;
+namespace Pico.TestSupport.Lines;
 
 /// <summary>Carries IP packets between two TUN devices, as a <see cref="LineShape"/> says. It needs no netem, which many kernels lack.</summary>
-internal sealed class Wire : IDisposable
+public sealed class Wire : IDisposable
 {
     private const int MaxPacketSize = 1500;
 

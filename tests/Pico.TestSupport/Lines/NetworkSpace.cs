@@ -1,24 +1,32 @@
 using System.Net.Sockets;
-using Pico.Benchmarks.Processes;
+using Pico.TestSupport.Programs;
 
-namespace Pico.Benchmarks.Lines;
+namespace Pico.TestSupport.Lines;
 
 /// <summary>A network namespace, by the name that <c>ip netns</c> knows.</summary>
-internal sealed record NetworkSpace(string Name)
+public sealed record NetworkSpace(string Name)
 {
     /// <summary>The folder in which <c>ip netns</c> keeps the names.</summary>
     public const string Folder = "/run/netns";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     /// <summary>The arguments of <c>ip</c> that make it become <paramref name="command"/> in this namespace.</summary>
     public string[] Exec(params IEnumerable<string> command) => ["netns", "exec", Name, .. command];
+
+    /// <summary>Put this before a command to run it in this namespace.</summary>
+    public string[] Launcher => [Tool.Ip.Require(), .. Exec()];
 
     /// <summary>Makes the namespace.</summary>
     public Task AddAsync() => IpAsync("netns", "add", Name);
 
     /// <summary>Removes the namespace, if it is there. Its devices go when its last process and socket have gone.</summary>
-    public Task RemoveAsync() => File.Exists($"{Folder}/{Name}") ? IpAsync("netns", "delete", Name) : Task.CompletedTask;
+    public Task RemoveAsync()
+    {
+        if (!File.Exists($"{Folder}/{Name}"))
+            return Task.CompletedTask;
+        // Outside the test's context, so that this also runs after the test's time-out.
+        using (ExecutionContext.SuppressFlow())
+            return Task.Run(() => IpAsync("netns", "delete", Name));
+    }
 
     /// <summary>Runs a shell script in the namespace, up to its first error.</summary>
     public Task RunAsync(string script) => IpAsync(Exec("sh", "-ec", $"PATH=$PATH:/usr/sbin:/sbin\n{script}"));
@@ -42,11 +50,5 @@ internal sealed record NetworkSpace(string Name)
         }
     }
 
-    private static async Task IpAsync(params string[] arguments)
-    {
-        using var deadline = new CancellationTokenSource(Patience, TimeProvider.System);
-        var (output, exitCode) = await Tool.RunAsync(Tool.Find("ip"), arguments, deadline.Token);
-        if (exitCode != 0)
-            throw new BenchmarkException($"ip {string.Join(' ', arguments)}\nended with exit code {exitCode}: {output}");
-    }
+    private static async Task IpAsync(params string[] arguments) => (await Command.RunAsync(Tool.Ip, arguments)).Succeeded();
 }

@@ -1,9 +1,9 @@
 using System.Net.NetworkInformation;
 
-namespace Pico.IntegrationTests.Fixtures;
+namespace Pico.TestSupport.Programs;
 
 /// <summary>Finds out whether somebody listens, without a connection that the listener would take for a client's.</summary>
-internal static class TcpProbe
+public static class TcpProbe
 {
     /// <summary>True if somebody listens on <paramref name="port"/>.</summary>
     public static bool Listens(int port) =>
