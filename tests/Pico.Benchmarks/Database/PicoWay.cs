@@ -49,8 +49,10 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         string[] forward = [Programs.Agent, "forward", $"127.0.0.1:{local}={Endpoint}", "--probe-addr", $"127.0.0.1:{probe}", .. server];
         return new(Name, local,
         [
-            BackgroundProcess.StartDaemon("forward", [.. context.Line?.Cloud.Launcher ?? [], .. forward], IsAsChart ? ContainerMemory.LimitTo(SidecarMemory) : null),
-            BackgroundProcess.StartDaemon("agent", [.. context.Line?.Site.Launcher ?? [], .. agent], LimitsAgent ? ContainerMemory.LimitTo(SidecarMemory) : null),
+            BackgroundProcess.StartDaemon("forward", [.. context.Line?.Cloud.Launcher ?? [], .. forward],
+                IsAsChart ? ContainerMemory.LimitTo(SidecarMemory) : null),
+            BackgroundProcess.StartDaemon("agent", [.. context.Line?.Site.Launcher ?? [], .. agent],
+                LimitsAgent ? ContainerMemory.LimitTo(SidecarMemory) : null),
             .. nodes,
         ]);
     }

@@ -21,7 +21,8 @@ internal sealed class SoakBalancer(SoakContext context)
         _nodes = [.. nodes];
         string[] retries = ["retries 3", "option redispatch 1"];
         var clients = HAProxy.Listen("clients", ForClients, nodes.Select(node => $"{node.Proxy}"), retries);
-        var agents = HAProxy.Listen("agents", $"{ForAgents} ssl crt {_certificate}", nodes.Select(node => $"{node.Upstream} ssl ca-file {authorityFile}"), retries);
+        var agents = HAProxy.Listen(
+            "agents", $"{ForAgents} ssl crt {_certificate}", nodes.Select(node => $"{node.Upstream} ssl ca-file {authorityFile}"), retries);
         _haproxy = context.Own(await HAProxy.StartAsync(clients + agents));
     }
 

@@ -49,7 +49,8 @@ internal sealed class ServerProcess : IAsyncDisposable
         {
             await node.WaitUntilReadyAsync();
             await node.Process.WaitUntilAsync(
-                "it sees all nodes", async _ => (await node.ReadNodeStatesAsync()).Count(state => state == "ready") == nodes.Count, BackgroundProcess.StartPatience);
+                "it sees all nodes", async _ => (await node.ReadNodeStatesAsync()).Count(state => state == "ready") == nodes.Count,
+                BackgroundProcess.StartPatience);
         }
     }
 

@@ -21,7 +21,12 @@ public sealed class BackgroundProcess : IAsyncDisposable
     private BackgroundProcess(string name, string[] command, IReadOnlyDictionary<string, string>? environment, Action<string>? onLine, int? stopSignal)
     {
         (Name, _onLine, _stopSignal) = (name, onLine, stopSignal);
-        var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(command[0], command[1..])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         foreach (var (variable, value) in environment ?? new Dictionary<string, string>())
             start.Environment[variable] = value;
 

@@ -20,16 +20,20 @@ public sealed class TestAuthority(string name, TestAuthority? issuer = null, int
     public X509Certificate2 Certificate { get; } = new TestCertificate(name)
     {
         IsAuthority = true,
-        Extensions = [SignsCertificates],
+        Extensions = issuer is null ? [SignsCertificates] : [SignsCertificates, issuer.KeyIdentifier],
         Issuer = issuer?.Certificate,
         NotBefore = Start,
         NotAfter = Start.AddDays(10 + days),
     }.Sign();
 
-    /// <summary>Makes a certificate for a server and client called <paramref name="name"/>, also at 127.0.0.1; it ends in 25 days unless said otherwise.</summary>
+    private X509Extension KeyIdentifier =>
+        X509AuthorityKeyIdentifierExtension.CreateFromCertificate(Certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false);
+
+    /// <summary>Makes a certificate for a server and client called <paramref name="name"/>, also at 127.0.0.1. By default it ends in 25 days.</summary>
     public X509Certificate2 Issue(string name, DateTimeOffset? notAfter = null, bool forClients = true, string? issuerAddress = null)
     {
         var uses = new X509EnhancedKeyUsageExtension(forClients ? [new(ServerUse), new(ClientUse)] : [new(ServerUse)], critical: true);
+        X509Extension[] download = issuerAddress is null ? [] : [new X509AuthorityInformationAccessExtension(null, [issuerAddress])];
         return new TestCertificate(name)
         {
             Hosts = [name, "127.0.0.1"],
@@ -37,7 +41,7 @@ public sealed class TestAuthority(string name, TestAuthority? issuer = null, int
             Issuer = Certificate,
             NotBefore = Start,
             NotAfter = notAfter ?? Start.AddDays(35),
-            Extensions = issuerAddress is null ? [uses] : [uses, new X509AuthorityInformationAccessExtension(null, [issuerAddress])],
+            Extensions = [uses, KeyIdentifier, .. download],
         }.Sign();
     }
 
@@ -48,7 +52,7 @@ public sealed class TestAuthority(string name, TestAuthority? issuer = null, int
         return new TestCertificate(other.Certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false))
         {
             IsAuthority = true,
-            Extensions = [SignsCertificates],
+            Extensions = [SignsCertificates, KeyIdentifier],
             Key = key,
             Issuer = Certificate,
             NotBefore = Start.AddDays(1),

@@ -59,8 +59,6 @@ public sealed record TestCertificate(string Name)
     private IEnumerable<X509Extension> ListExtensions(PublicKey key)
     {
         yield return new X509SubjectKeyIdentifierExtension(key, critical: false);
-        if (Issuer is not null)
-            yield return X509AuthorityKeyIdentifierExtension.CreateFromCertificate(Issuer, includeKeyIdentifier: true, includeIssuerAndSerial: false);
         if (IsAuthority is { } isAuthority)
             yield return new X509BasicConstraintsExtension(isAuthority, hasPathLengthConstraint: false, 0, critical: true);
         foreach (var extension in Extensions)

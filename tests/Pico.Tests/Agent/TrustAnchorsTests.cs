@@ -50,7 +50,7 @@ public sealed class TrustAnchorsTests : IDisposable
     {
         using var namesake = new TestAuthority("issuing");
 
-        await AssertAsync(CertificateFault.Invalid, _issuing.Certificate, namesake.Issue(Name));
+        await AssertAsync(CertificateFault.Invalid, _issuing.Certificate, Sign(namesake.Certificate, Name, isAuthority: false, Now.AddDays(5)));
     }
 
     [Fact]

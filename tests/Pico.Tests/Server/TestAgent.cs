@@ -26,7 +26,8 @@ internal sealed class TestAgent : IAsyncDisposable
 
     /// <summary>Connects as an agent, and waits until the server has recorded the tunnel or ended it. The server sends its HELLO before either.</summary>
     public static async Task<TestAgent> ConnectAsync(
-        TestServer server, TunnelHello? hello = null, Func<TunnelStream, Task>? serve = null, string? token = null, Action<ClientWebSocketOptions>? configure = null)
+        TestServer server, TunnelHello? hello = null, Func<TunnelStream, Task>? serve = null, string? token = null,
+        Action<ClientWebSocketOptions>? configure = null)
     {
         var tunnels = server.Get<AgentTunnels>();
         var opened = tunnels.Opened;

@@ -141,11 +141,8 @@ public sealed class QuietAgentsTests : IDisposable
 
     private static Uri UrlOf(TestServer node) => new($"ws://{node.Server.UpstreamAddress}");
 
-    private static async Task<RunningAgent> StartAgentAsync(Uri server, string endpoint, int connections = 1, TimeProvider? time = null)
-    {
-        var agent = await RunningAgent.StartAsync(new() { Endpoints = EndpointSpecParser.Parse([endpoint], []), Servers = [server], Connections = connections }, time: time);
-        return agent;
-    }
+    private static Task<RunningAgent> StartAgentAsync(Uri server, string endpoint, int connections = 1, TimeProvider? time = null) =>
+        RunningAgent.StartAsync(new() { Endpoints = EndpointSpecParser.Parse([endpoint], []), Servers = [server], Connections = connections }, time: time);
 
     private async Task<string> GetAsync(TestServer node)
     {
