@@ -34,11 +34,13 @@ internal sealed class HandMadeSession(LegScene scene) : IAsyncDisposable
         return _clients[^1].Tunnel;
     }
 
-    /// <summary>Ends the leg but not the session, and waits until no node has it any more.</summary>
+    /// <summary>Ends the leg but not the session, and waits until the agent and all nodes know that.</summary>
     public async Task LoseLegAsync()
     {
         Leg.Abort(StreamError.Cancelled);
         await Eventually.TrueAsync(async () => (await scene.ConnectionsAsync(0)).Count == 0);
+        // That list is of the client's node. The agent's node may still carry the leg, and would end the session if access changed now.
+        await Eventually.TrueAsync(() => scene.Agent.Tunnels.SessionTable.Waiting > 0);
     }
 
     /// <summary>Asks for a leg, and gives the refusal.</summary>
