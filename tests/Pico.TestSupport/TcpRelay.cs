@@ -6,7 +6,7 @@ namespace Pico.TestSupport;
 
 /// <summary>
 /// A TCP proxy on loopback, in place of a balancer or a network. It cuts, silences or holds its connections when told to.
-/// It passes no half-close: the end of either direction closes both.
+/// It passes a half-close on only over a <see cref="Path"/>. Otherwise the end of either direction closes both.
 /// </summary>
 public sealed class TcpRelay : IDisposable, IAsyncDisposable
 {
@@ -109,7 +109,10 @@ public sealed class TcpRelay : IDisposable, IAsyncDisposable
         {
             Interlocked.Increment(ref _passed);
             await ConnectAsync(far, target).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await Task.WhenAny(PassAsync(near, far), PassAsync(far, near));
+            Task[] directions = [PassAsync(near, far), PassAsync(far, near)];
+            var first = await Task.WhenAny(directions);
+            if (Path is not null && first.IsCompletedSuccessfully)
+                await Task.WhenAll(directions).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (_isSilent[near])
@@ -127,7 +130,13 @@ public sealed class TcpRelay : IDisposable, IAsyncDisposable
 
     private Task PassAsync(Socket from, Socket to)
     {
-        return Path?.CarryAsync(from, DeliverAsync) ?? CopyAsync();
+        return Path is null ? CopyAsync() : DelayAsync(Path);
+
+        async Task DelayAsync(DelayedPath path)
+        {
+            await path.CarryAsync(from, DeliverAsync);
+            to.Shutdown(SocketShutdown.Send);
+        }
 
         async Task CopyAsync()
         {
