@@ -98,8 +98,12 @@ public sealed class BackgroundProcess : IAsyncDisposable
     /// <summary>Sends a signal, such as SIGTERM (15), unless the program has ended.</summary>
     public void Signal(int signal)
     {
-        if (!HasExited)
-            _ = Kill(Id, signal); // it fails only if the program has just ended
+        if (HasExited || Kill(Id, signal) == 0)
+            return;
+        const int noSuchProcess = 3; // it has only just ended
+        var error = Marshal.GetLastPInvokeError();
+        if (error != noSuchProcess)
+            throw new ProgramException($"Could not send signal {signal} to process {Id}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 
     /// <summary>Sends SIGHUP, on which Pico's programs read their files again.</summary>
@@ -118,7 +122,7 @@ public sealed class BackgroundProcess : IAsyncDisposable
     {
         if (!HasExited)
             _process.Kill(entireProcessTree: HasChildren());
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1), TimeProvider.System);
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(10), TimeProvider.System);
         await _process.WaitForExitAsync(deadline.Token);
     }
 
@@ -193,7 +197,7 @@ public sealed class BackgroundProcess : IAsyncDisposable
         _process.Dispose();
     }
 
-    [DllImport("libc", EntryPoint = "kill")]
+    [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
     private static extern int Kill(int process, int signal);
 
     private void Keep(string? line)

@@ -52,7 +52,7 @@ public sealed class HAProxy : IAsyncDisposable
     public async Task<string> AskAsync(string command, CancellationToken cancellationToken = default)
     {
         Process.ThrowIfExited();
-        using var deadline = Deadline.After(TimeSpan.FromSeconds(90), cancellationToken: cancellationToken);
+        using var deadline = Deadline.After(TimeSpan.FromSeconds(30), cancellationToken: cancellationToken);
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await socket.ConnectAsync(new UnixDomainSocketEndPoint(ControlSocket), deadline.Token);
         await socket.SendAsync(Encoding.ASCII.GetBytes($"{command}\n"), deadline.Token);
