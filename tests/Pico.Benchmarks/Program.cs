@@ -39,7 +39,7 @@ try
     // Ctrl-C: whatever was started is ended before.
     return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = TimeSpan.FromSeconds(30) });
 }
-catch (Exception failure) when (failure is BenchmarkException or ProgramException)
+catch (ProgramException failure)
 {
     AnsiConsole.MarkupLineInterpolated($"[red]{failure.Message}[/]");
     return 1;

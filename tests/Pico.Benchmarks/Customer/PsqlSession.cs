@@ -17,8 +17,8 @@ internal sealed class PsqlSession : IDisposable
     /// <summary>Starts psql in <paramref name="space"/>, with the connection string <paramref name="address"/>.</summary>
     public PsqlSession(NetworkSpace space, string address)
     {
-        var command = space.Exec(PostgresService.Program("psql").Require(), "-XAtqw", "--set=ON_ERROR_STOP=1", @"--command=\timing on", "--file=-", address);
-        _process = Process.Start(new ProcessStartInfo(Tool.Ip.Require(), command)
+        string[] command = [.. space.Launcher, PostgresService.Program("psql").Require(), "-XAtqw", "--set=ON_ERROR_STOP=1", @"--command=\timing on", "--file=-", address];
+        _process = Process.Start(new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -17,7 +17,7 @@ internal static class Steps
         {
             throw Explain($"did not end within {limit.TotalSeconds} s.");
         }
-        catch (Exception failure) when (failure is BenchmarkException or ProgramException)
+        catch (ProgramException failure)
         {
             throw Explain($"failed: {failure.Message}");
         }

@@ -82,7 +82,7 @@ internal sealed class DrillRun(DrillBuild build, DrillBuild? baseline, string fo
         {
             await fleet.StartAsync();
         }
-        catch (Exception failure) when (failure is BenchmarkException or ProgramException)
+        catch (ProgramException failure)
         {
             Console.WriteLine(failure.Message); // now, since the other cases go on for half an hour
             throw;

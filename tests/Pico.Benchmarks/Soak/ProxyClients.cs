@@ -33,7 +33,7 @@ internal sealed class ProxyClients(SoakContext context, SoakCluster cluster)
     public async Task<Stream> EnterDoorAsync(Stream connection, string endpoint, int job, CancellationToken cancellationToken)
     {
         var tls = new SslStream(connection);
-        await tls.AuthenticateAsClientAsync(Credentials.TrustOnly(cluster.AuthorityFile), cancellationToken);
+        await tls.AuthenticateAsClientAsync(cluster.ClientTls, cancellationToken);
         var login = $"Proxy-Authorization: Bearer {Mint(job, endpoint, isLarge: false)}\r\nx-pico-endpoint: {endpoint}";
         await tls.WriteAsync(Encoding.ASCII.GetBytes($"CONNECT {endpoint}:5432 HTTP/1.1\r\nHost: {endpoint}:5432\r\n{login}\r\n\r\n"), cancellationToken);
         var (head, next) = ("", new byte[1]);

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Security.Cryptography;
 using Pico.Benchmarks.Scale.Processes;
 
@@ -22,7 +23,8 @@ internal sealed class SoakCluster : IDisposable
         (Balancer, Losses) = (new(context), new(context));
         AuthorityFile = context.Write("ca.pem", _authority.Certificate.ExportCertificatePem());
         (ClientTokens, AgentTokens) = (new(context.Time), new(context.Time));
-        Http = new(new SocketsHttpHandler { UseProxy = false, SslOptions = Credentials.TrustOnly(AuthorityFile) });
+        ClientTls = Credentials.TrustOnly(AuthorityFile);
+        Http = new(new SocketsHttpHandler { UseProxy = false, SslOptions = ClientTls });
         Nodes = [.. NodePorts.Take(3).Select((ports, index) => new SoakNode(context, index + 1, ports, Http))];
         var certificate = context.Write(CertificateName, Issue(FirstDays));
         _options =
@@ -56,6 +58,9 @@ internal sealed class SoakCluster : IDisposable
 
     /// <summary>Signs the tokens of agents.</summary>
     public TokenSigner AgentTokens { get; }
+
+    /// <summary>The TLS options of a client that trusts the nodes.</summary>
+    public SslClientAuthenticationOptions ClientTls { get; }
 
     /// <summary>A client that trusts the nodes.</summary>
     public HttpClient Http { get; }

@@ -10,7 +10,7 @@ internal sealed class SoakContext(TargetContext target, CancellationToken cancel
     public static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(90);
 
     private readonly CancellationTokenSource _stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-    private readonly Stack<IAsyncDisposable> _owned = [];
+    private readonly DisposableStack _owned = new();
     private Exception? _failure;
 
     /// <summary>The workspace and the port of the HTTP service.</summary>
@@ -32,18 +32,14 @@ internal sealed class SoakContext(TargetContext target, CancellationToken cancel
     public string Logs { get; } = Directory.CreateDirectory(Path.Combine(target.Workspace.Artifacts, "soak")).FullName;
 
     /// <summary>Pico's programs.</summary>
-    public IEnumerable<SoakProgram> Programs => _owned.OfType<SoakProgram>();
+    public IEnumerable<SoakProgram> Programs => _owned.Parts.OfType<SoakProgram>();
 
     /// <summary>True for a refusal or a cut. A wrong byte is a <see cref="BenchmarkException"/>, and is never tolerated.</summary>
     public static bool IsLoss(Exception failure) => failure is IOException or SocketException or HttpRequestException;
 
     /// <summary>Disposes of <paramref name="part"/> at the end of the run. Only for the set-up.</summary>
     public T Own<T>(T part)
-        where T : IAsyncDisposable
-    {
-        _owned.Push(part);
-        return part;
-    }
+        where T : IAsyncDisposable => _owned.Add(part);
 
     /// <summary>The path of a temporary file. Each has its own folder, since Pico reads some files again whenever their folder changes.</summary>
     public string PathOf(string name) => Path.Combine(Directory.CreateDirectory(Path.Combine(target.Workspace.Temporary, $"{name}.d")).FullName, name);
@@ -97,8 +93,7 @@ internal sealed class SoakContext(TargetContext target, CancellationToken cancel
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        foreach (var part in _owned)
-            await part.DisposeAsync();
+        await _owned.DisposeAsync();
         _stop.Dispose();
     }
 

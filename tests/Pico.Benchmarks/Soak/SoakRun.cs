@@ -74,7 +74,7 @@ internal sealed class SoakRun : IDisposable
         // A client can notice that a program dies before its exit is known. That exit is then the better message.
         await Task.Delay(TimeSpan.FromSeconds(1), _context.Time, CancellationToken.None);
         await CheckProgramsAsync();
-        throw new BenchmarkException(failure is BenchmarkException or ProgramException ? failure.Message : failure.ToString());
+        throw new BenchmarkException(failure is ProgramException ? failure.Message : failure.ToString());
 
         Task CheckProgramsAsync()
         {

@@ -5,7 +5,7 @@ internal sealed class CustomerNetwork : IAsyncDisposable
 {
     private static readonly string Shared = Path.Combine(Repository.Root, "tests", "Pico.IntegrationTests");
 
-    private readonly List<IAsyncDisposable> _running = [];
+    private readonly DisposableStack _running = new();
 
     public int DatabasePort { get; private set; }
 
@@ -31,11 +31,7 @@ internal sealed class CustomerNetwork : IAsyncDisposable
     public async Task<string> QueryAsync(string sql) =>
         (await Command.RunAsync(Tool.Psql, "-h", "127.0.0.1", "-p", $"{DatabasePort}", "-U", "postgres", "-Atc", sql)).Succeeded().Text.Trim();
 
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var service in _running)
-            await service.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _running.DisposeAsync();
 
     private Task StartNodeAsync(string script, params int[] ports)
     {

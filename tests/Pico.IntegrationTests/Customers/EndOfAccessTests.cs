@@ -13,7 +13,6 @@ namespace Pico.IntegrationTests.Customers;
 [Slow(OnlyWaits = true)]
 public sealed class EndOfAccessTests : IAsyncDisposable
 {
-    private const int HangUp = 1;
     private const string Elsewhere = "access: {networks: [192.0.2.0/24]}";
     private const string Here = "access: {networks: [127.0.0.0/8]}";
 
@@ -178,7 +177,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
         Replace("customers-1", string.Concat(Table.Select(row => row.OtherNode(RecordOf(row)))));
         foreach (var node in _nodes)
         {
-            node.Process.Signal(HangUp);
+            node.Process.Reload();
             await node.Process.WaitUntilAsync("it has read the change", () => Regex.Count(node.Process.Log, "Loaded PicoCustomers") == 2);
         }
 
@@ -192,7 +191,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
         {
             var (agent, before) = (_agents[row], EndpointsOf(row));
             Replace(row.Name, row.Agent(before));
-            agent.Signal(HangUp);
+            agent.Reload();
             if (row.Agent(before) != before)
                 await agent.WaitUntilAsync("it has read the change", () => Regex.Count(agent.Log, "Read [0-9]+ endpoints|Withdrew") >= 2);
             if (!row.IsRestored)

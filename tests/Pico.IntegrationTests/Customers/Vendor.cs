@@ -8,8 +8,6 @@ namespace Pico.IntegrationTests.Customers;
 /// <summary>Servers without Kubernetes, with TLS for agents, a customers file, a key for JWTs and a list of revoked ones.</summary>
 internal sealed class Vendor : IAsyncDisposable
 {
-    private const int HangUp = 1;
-
     private readonly Dictionary<(int Node, string Endpoint), int> _ports = [];
     private readonly List<ServerProcess> _nodes = [];
     private readonly List<BackgroundProcess> _agents = [];
@@ -142,7 +140,7 @@ internal sealed class Vendor : IAsyncDisposable
         foreach (var (node, server) in _nodes.Index())
         {
             if (_ports.Keys.Any(port => port.Node == node && port.Endpoint.Length > 0))
-                server.Process.Signal(HangUp);
+                server.Process.Reload();
         }
     }
 }

@@ -5,7 +5,6 @@ namespace Pico.IntegrationTests.Operation;
 /// <summary>SIGHUP, as logrotate and <c>systemctl reload</c> send it, ends nothing.</summary>
 public sealed class HangUpTests
 {
-    private const int HangUp = 1;
     private const int Terminate = 15;
     private const string Reading = "SIGHUP: reloading the watched files";
 
@@ -74,7 +73,7 @@ public sealed class HangUpTests
         File.Move(log, log + ".1");
         folder.Write("access.log", new string('#', 4096) + "\n");
         folder.Write("keys.pem", TokenIssuer.Pem(first, second));
-        server.Process.Signal(HangUp);
+        server.Process.Reload();
 
         await server.Process.WaitForLogAsync(Reading);
         await server.Process.WaitForLogAsync("2 keys are in use");
@@ -95,7 +94,7 @@ public sealed class HangUpTests
         await using var process = PicoProgram.Start(verb, [.. arguments, "--server", $"ws://127.0.0.1:{Ports.Free()}"]);
         await process.WaitForLogAsync(running);
 
-        process.Signal(HangUp);
+        process.Reload();
         await process.WaitForLogAsync(Reading);
 
         process.Signal(Terminate);

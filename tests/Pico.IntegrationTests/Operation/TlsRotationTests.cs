@@ -12,7 +12,6 @@ namespace Pico.IntegrationTests.Operation;
 [Collection(nameof(Alone))]
 public sealed class TlsRotationTests
 {
-    private const int Sighup = 1;
     private const int Connections = 16;
 
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(40); // the files are looked at every 10 s
@@ -50,11 +49,11 @@ public sealed class TlsRotationTests
         Volatile.Write(ref http, latter);
         Replace(agent, client2);
         Replace(server, server2);
-        pico.Server.Process.Signal(Sighup); // the first step has shown that it reads the files by itself
+        pico.Server.Process.Reload(); // the first step has shown that it reads the files by itself
         foreach (var port in ports)
             await Eventually.TrueAsync($"{port} shows the new certificate", Look, async _ => await SeenAsync(port, client2) == "CN=server-2");
         File.Copy(after.WriteTo(folder), clientCa, overwrite: true);
-        pico.Server.Process.Signal(Sighup);
+        pico.Server.Process.Reload();
         foreach (var port in ports)
             await Eventually.TrueAsync($"{port} lets the old clients in no more", Look, async _ => await SeenAsync(port, client1) is null);
         await using var second = await AgentProcess.StartAsync(pico.Server.Upstream, $"again/http://127.0.0.1:{nginx.Port}", agentOptions);

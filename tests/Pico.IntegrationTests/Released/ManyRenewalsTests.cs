@@ -16,7 +16,7 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
 
     private readonly TempFolder _folder = new();
     private readonly TokenIssuer _issuer = new("clients");
-    private readonly Stack<IAsyncDisposable> _owned = [];
+    private readonly DisposableStack _owned = new();
     private readonly List<RawConnection> _pool = [];
     private readonly RawService _service = RawService.Start(ServeAsync);
     private ServerProcess _server = null!;
@@ -94,8 +94,7 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var part in _owned)
-            await part.DisposeAsync();
+        await _owned.DisposeAsync();
         await _service.DisposeAsync();
         _issuer.Dispose();
         _folder.Dispose();
@@ -123,11 +122,11 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
     private async Task StartAsync(string settings, string? serverRelease, string? agentRelease)
     {
         string[] options = ["--cluster.bind-addr", "127.0.0.1:0", "--proxy.auth.public-key-files", _folder.Write("clients.pub", TokenIssuer.Pem(_issuer))];
-        _owned.Push(_server = ServerProcess.Launch(ServerAddresses.Free([]), await SurroundingsOfAsync(serverRelease), options));
+        _owned.Add(_server = ServerProcess.Launch(ServerAddresses.Free([]), await SurroundingsOfAsync(serverRelease), options));
         await _server.WaitUntilReadyAsync();
-        _owned.Push(AgentProcess.Launch(_server.Upstream, $"db/tcp://127.0.0.1:{_service.Port}{settings}", await SurroundingsOfAsync(agentRelease)));
+        _owned.Add(AgentProcess.Launch(_server.Upstream, $"db/tcp://127.0.0.1:{_service.Port}{settings}", await SurroundingsOfAsync(agentRelease)));
         await _server.Process.WaitForLogAsync("registered db");
-        _owned.Push(_forward = await ForwardProcess.StartAsync(_server.Proxy, "db", "--token-file", WriteToken()));
+        _owned.Add(_forward = await ForwardProcess.StartAsync(_server.Proxy, "db", "--token-file", WriteToken()));
     }
 
     private string WriteToken()
@@ -141,7 +140,7 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
     {
         WriteToken();
         var connection = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{_forward.Port}"));
-        _owned.Push(connection);
+        _owned.Add(connection);
         await EchoAsync(connection);
         return connection;
     }

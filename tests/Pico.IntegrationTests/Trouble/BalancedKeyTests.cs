@@ -5,8 +5,6 @@ namespace Pico.IntegrationTests.Trouble;
 [Collection(nameof(Alone))]
 public sealed class BalancedKeyTests(ITestOutputHelper output)
 {
-    private const int Sighup = 1;
-
     [Fact(Timeout = 400_000)]
     public async Task GossipKeys_RotatedOnAllNodesAndThenWrongOnOne_FailNoRequest()
     {
@@ -40,7 +38,7 @@ public sealed class BalancedKeyTests(ITestOutputHelper output)
             {
                 cluster.SetKeys(i, keys);
                 if (step > 0) // once is enough to show that a node reads its file by itself
-                    cluster.Nodes[i].Process.Signal(Sighup);
+                    cluster.Nodes[i].Process.Reload();
             }
 
             foreach (var node in cluster.Nodes)

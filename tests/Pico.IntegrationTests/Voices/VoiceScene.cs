@@ -20,7 +20,6 @@ internal sealed class VoiceScene : IAsyncDisposable
 
     private const string Audience = "pico-clients.pico.pico";
     private const string PortsKey = "0123456789abcdef";
-    private const int Sighup = 1;
 
     private readonly TokenIssuer _cluster = new("cluster");
     private readonly FakeApiServer _api = new();
@@ -82,7 +81,7 @@ internal sealed class VoiceScene : IAsyncDisposable
     {
         Replace(file, text);
         foreach (var node in Nodes)
-            node.Process.Signal(Sighup);
+            node.Process.Reload();
     }
 
     /// <summary>Gives the sidecar a new token of its account.</summary>

@@ -9,9 +9,6 @@ public sealed record NetworkSpace(string Name)
     /// <summary>The folder in which <c>ip netns</c> keeps the names.</summary>
     public const string Folder = "/run/netns";
 
-    /// <summary>The arguments of <c>ip</c> that make it become <paramref name="command"/> in this namespace.</summary>
-    public string[] Exec(params IEnumerable<string> command) => ["netns", "exec", Name, .. command];
-
     /// <summary>Put this before a command to run it in this namespace.</summary>
     public string[] Launcher => [Tool.Ip.Require(), .. Exec()];
 
@@ -49,6 +46,8 @@ public sealed record NetworkSpace(string Name)
             Libc.Enter(home);
         }
     }
+
+    private string[] Exec(params IEnumerable<string> command) => ["netns", "exec", Name, .. command];
 
     private static async Task IpAsync(params string[] arguments) => (await Command.RunAsync(Tool.Ip, arguments)).Succeeded();
 }

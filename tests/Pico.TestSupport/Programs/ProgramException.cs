@@ -1,4 +1,4 @@
 namespace Pico.TestSupport.Programs;
 
 /// <summary>A program is missing, has failed, or has not reached the state that its caller waited for.</summary>
-public sealed class ProgramException(string message, Exception? inner = null) : Exception(message, inner);
+public class ProgramException(string message, Exception? inner = null) : Exception(message, inner);

@@ -34,7 +34,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
     private static readonly TimeSpan ScrapeInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan LogInterval = TimeSpan.FromMilliseconds(20);
 
-    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly DisposableStack _parts = new();
     private readonly string[] _endpoints = [Pool, FarPool, FarOther, .. Enumerable.Range(0, sizes.Agents).Select(AgentsVerb.DatabaseId)];
     private int _balancerPort;
     private HAProxy? _balancer;
@@ -83,8 +83,8 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
     {
         var ports = NodePorts.Take(4);
         (_balancerPort, var web, var database) = (ports[3].Upstream, ports[3].Proxy, ports[3].Admin);
-        _parts.Push(EchoVerb.Start(web));
-        _parts.Push(DatabaseService.Start(database));
+        _parts.Add(EchoVerb.Start(web));
+        _parts.Add(DatabaseService.Start(database));
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         var join = string.Join(',', ports[..3].Select(own => $"127.0.0.1:{own.Gossip}"));
         for (var i = 0; i < Sizes.Nodes; i++)
@@ -93,7 +93,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
             string[] sessionPorts = Sizes.SessionsEach == 0 ? [] : ["--proxy.ports", string.Join(',', _endpoints.Select(id => $"{id}={AddressOf(i, id)}"))];
             string[] options = ["--cluster.bind-addr", $"127.0.0.1:{ports[i].Gossip}", .. cluster, .. sessionPorts];
             Nodes.Add(await PicoNode.StartAsync($"node-{i + 1}", context with { OnNodeLine = Log.RecordNode }, ports[i], options, cancellationToken));
-            _parts.Push(Nodes[i]);
+            _parts.Add(Nodes[i]);
         }
 
         await StartBalancerAsync();
@@ -192,8 +192,7 @@ internal sealed class StandingFleet(ScaleContext context, FleetSizes sizes) : IA
         }
 
         await KillBalancerAsync();
-        foreach (var part in _parts)
-            await part.DisposeAsync();
+        await _parts.DisposeAsync();
         Log.Dispose();
     }
 

@@ -15,7 +15,7 @@ public sealed class HttpEntranceTests : IAsyncDisposable
 
     private static readonly StreamOpen AcmeNet = new() { EndpointId = "acme-net", Protocol = EndpointProtocol.Tcp };
 
-    private readonly List<IAsyncDisposable> _clients = [];
+    private readonly DisposableStack _clients = new();
 
     public static TheoryData<string> Entrances => [Socks, Connect, Forward];
 
@@ -248,11 +248,7 @@ public sealed class HttpEntranceTests : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var client in _clients)
-            await client.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _clients.DisposeAsync();
 
     private async Task<Stream> OpenAsync(DoorScene scene, string entrance, string? token)
     {

@@ -22,7 +22,7 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
     private const string Audience = "pico-clients.pico.pico", Forward = "forward", Plain = "plain";
 
     private readonly Accounts _cluster = new("key-1");
-    private readonly List<IAsyncDisposable> _owned = [];
+    private readonly DisposableStack _owned = new();
     private DoorScene _scene = null!;
 
     public static TheoryData<string, string, bool> Withdrawals =>
@@ -245,11 +245,7 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
         Assert.Equal("proxy.client-audience", Assert.Single(ServerOptionsValidator.Validate(options)).Key);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var owned in Enumerable.Reverse(_owned))
-            await owned.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _owned.DisposeAsync();
 
     private static StreamOpen OpenOf(string endpoint) => new() { EndpointId = endpoint, Protocol = EndpointProtocol.Tcp };
 

@@ -17,7 +17,7 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
 
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly DisposableStack _parts = new();
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, UseCookies = false, AllowAutoRedirect = false }) { Timeout = PacedClock.RealPatience };
 
     /// <summary>The three forwarders.</summary>
@@ -42,7 +42,7 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
             await (before?.Invoke(context) ?? Task.CompletedTask);
             await context.Response.WriteAsync(name);
         });
-        _parts.Push(service);
+        _parts.Add(service);
         return service.Port;
     }
 
@@ -60,7 +60,7 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
         };
         Assert.Empty(errors);
         var agent = new RunningAgent(options, AgentLog, time);
-        _parts.Push(agent);
+        _parts.Add(agent);
         await cluster.KnowAsync(id, upstreams);
         return agent;
     }
@@ -107,8 +107,7 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
     {
         _http.Dispose();
         await cluster.DisposeAsync();
-        foreach (var part in _parts)
-            await part.DisposeAsync();
+        await _parts.DisposeAsync();
     }
 
     internal sealed record Answer(int Status, string Body, Dictionary<string, string> Fields)
