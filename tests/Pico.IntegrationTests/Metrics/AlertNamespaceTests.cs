@@ -50,6 +50,6 @@ public sealed class AlertNamespaceTests
                       - {labels: '{alertname="PicoClusterSplit", namespace="edge"}', value: 1}
             """);
 
-        (await new Command(Tool.Promtool, "test", "rules", tests).RunAsync()).Succeeded();
+        await Alerts.TestAsync(tests);
     }
 }

@@ -8,7 +8,7 @@ public sealed class AlertTimingTests
     {
         var tests = Path.Combine(Repository.Root, "tests", "Pico.IntegrationTests", "Metrics", "alerts.test.yaml");
 
-        (await new Command(Tool.Promtool, "test", "rules", tests).RunAsync()).Succeeded();
+        await Alerts.TestAsync(tests);
     }
 
     // SiteMetricsTests shows that a server exports these series: the last item has no name in the other metrics.
@@ -84,6 +84,6 @@ public sealed class AlertTimingTests
         using var folder = new TempFolder();
         var file = folder.Write("tests.yaml", $"rule_files: ['{Alerts.File}']\nevaluation_interval: 30s\ntests:\n{test}\n  interval: 30s\n");
 
-        (await new Command(Tool.Promtool, "test", "rules", file).RunAsync()).Succeeded();
+        await Alerts.TestAsync(file);
     }
 }
