@@ -11,11 +11,11 @@ public sealed class Browser : IAsyncDisposable
     private readonly Lazy<Task<(IPlaywright Playwright, IBrowser Browser)>> _started = new(StartAsync);
 
     /// <summary>Opens the status page of a server.</summary>
-    internal async Task<StatusPage> OpenAsync(Uri admin, ColorScheme scheme = ColorScheme.Light, int width = 1440, int height = 1000)
+    internal async Task<StatusPage> OpenAsync(Uri admin, ColorScheme scheme = ColorScheme.Light, int width = 1440, int height = 1000, string expected = "")
     {
         var context = await (await _started.Value).Browser.NewContextAsync(new() { ColorScheme = scheme, ViewportSize = new() { Width = width, Height = height } });
         context.SetDefaultTimeout(60_000); // it shares two cores with other tests
-        return await StatusPage.OpenAsync(await context.NewPageAsync(), admin);
+        return await StatusPage.OpenAsync(await context.NewPageAsync(), admin, expected);
     }
 
     /// <summary>Opens an empty tab with cookies of its own, which takes any certificate.</summary>

@@ -39,10 +39,10 @@ internal sealed class StatusPage : IAsyncDisposable
     /// <summary>What the browser logs of answers that the test means to get, such as 401.</summary>
     public string Expected { get; set; } = "";
 
-    /// <summary>Opens it.</summary>
-    public static async Task<StatusPage> OpenAsync(IPage page, Uri admin)
+    /// <summary>Opens it. <see cref="Expected"/> is set first, because the page sends its requests while it loads.</summary>
+    public static async Task<StatusPage> OpenAsync(IPage page, Uri admin, string expected)
     {
-        var opened = new StatusPage(page, admin);
+        var opened = new StatusPage(page, admin) { Expected = expected };
         await page.GotoAsync(admin.ToString());
         return opened;
     }

@@ -88,8 +88,7 @@ public sealed class StatusPageViewsTests(Browser browser, SharedServer shared)
         using var issuer = new TokenIssuer("key-1");
         var keys = folder.Write("keys.json", TokenIssuer.Jwks(issuer));
         await using var pico = await Deployment.StartAsync("orders/9", ["--admin.auth.jwks-file", keys]);
-        await using var page = await browser.OpenAsync(pico.Server.Admin);
-        page.Expected = "401";
+        await using var page = await browser.OpenAsync(pico.Server.Admin, expected: "401");
 
         await page.ShowsAsync("#sign-in[open]", Patience);
         await page.AssertIsAccessibleAsync("sign in");
