@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Runtime.Versioning;
-using Pico.Benchmarks;
 using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Verbs;
