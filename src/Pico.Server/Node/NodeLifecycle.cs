@@ -3,6 +3,9 @@ namespace Pico.Server.Node;
 /// <summary>Whether this node is ready, and whether it drains. Changed by the server's start and stop, and by its joining of a cluster.</summary>
 internal sealed class NodeLifecycle : IDisposable
 {
+    /// <summary>The <see cref="Reason"/> of a server that is still making contact with the others.</summary>
+    public const string JoiningReason = "The server is joining the cluster.";
+
     private readonly CancellationTokenSource _stopped = new();
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _drainRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -74,7 +77,7 @@ internal sealed class NodeLifecycle : IDisposable
         IsDraining ? "The server is draining."
         : !_listening ? "The server is starting."
         : Obstacle is { } obstacle ? obstacle
-        : !_joined ? "The server is joining the cluster."
+        : !_joined ? JoiningReason
         : !HasPorts() ? "The server has not opened its endpoint ports yet."
         : Hold?.Reason ?? "";
 

@@ -13,13 +13,19 @@ public sealed class PausedRolloutTests(PicoRelease pico)
     private const int Servers = 2;
     private const int RequestsPerSecond = 10;
 
-    private const string WithoutGossip = """
+    // Between Kubernetes nodes, UDP passes all the same: each node takes the other server's packets for replies to those of its own.
+    private const string WithoutGossipIngress = """
         apiVersion: networking.k8s.io/v1
         kind: NetworkPolicy
         metadata: {name: no-gossip}
         spec:
           podSelector: {matchLabels: {pico.dev/component: server}}
           ingress: [{ports: [{port: 8000}, {port: 8001}, {port: 8003}]}]
+        """;
+
+    private const string WithoutGossip = $$"""
+        {{WithoutGossipIngress}}
+          egress: [{ports: [{protocol: TCP}, {protocol: UDP, port: 53}]}]
         """;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
@@ -51,8 +57,8 @@ public sealed class PausedRolloutTests(PicoRelease pico)
             await scene.DeployAsync(Manifests.Service("web", $"pico.dev/endpoints: {scene.Endpoint("web")}/8080"), "web");
             await using var load = await client.BeginAsync(scene.Endpoint("web"), RequestsPerSecond);
 
-            await kubectl.ApplyAsync(Home, WithoutGossip);
-            await RollAsync(load, "has not joined a ready server.*gossip port.*delete all old server pods", UnblockAsync);
+            await kubectl.ApplyAsync(Home, WithoutGossipIngress);
+            await RollAsync(load, "(has not joined a ready server|cannot connect to it over TCP).*gossip port.*delete all old server pods", UnblockAsync);
         }
         finally
         {

@@ -15,6 +15,9 @@ internal sealed record GossipMember(string NodeId, string Place, IPAddress? Addr
     /// <inheritdoc cref="NodeFacts.HasIssuerKeys"/>
     public bool HasIssuerKeys { get; init; }
 
+    /// <inheritdoc cref="TcpProbeResult"/>
+    public TcpProbeResult TcpProbe { get; init; }
+
     /// <summary>Describes <paramref name="peer"/>, whose metadata may not have arrived yet.</summary>
     public static GossipMember Of(PeerNode peer)
     {
@@ -23,6 +26,7 @@ internal sealed record GossipMember(string NodeId, string Place, IPAddress? Addr
         {
             IsReady = facts?.Ready ?? facts is { Obstacle: null, Draining: false },
             HasIssuerKeys = facts is { HasIssuerKeys: true },
+            TcpProbe = peer.TcpProbe,
         };
     }
 

@@ -19,6 +19,7 @@ internal sealed partial class RolloutGate(
     internal static readonly TimeSpan MaxListAge = TimeSpan.FromMinutes(2);
 
     private static readonly RolloutHold AwaitsPods = new("The server is reading the list of server pods.", IsObstacle: false);
+    private static readonly RolloutHold AwaitsProbe = new(NodeLifecycle.JoiningReason, IsObstacle: false);
 
     private readonly Lock _lock = new();
     private volatile bool _isOpen;
@@ -53,9 +54,12 @@ internal sealed partial class RolloutGate(
                 return mayBeListedSoon && !RolloutRule.IsMetWithoutPods(members, missingKeys) ? AwaitsPods : Open();
             }
 
+            var listed = pods.All;
             var isStale = watch.DownSince is { } since && time.GetElapsedTime(since) >= MaxListAge;
-            if (isStale || RolloutRule.FindHold(self, pods.All, members, missingKeys) is not { } reason)
+            if (isStale || RolloutRule.FindHold(self, listed, members, missingKeys) is not { } reason)
                 return Open();
+            if (RolloutRule.AwaitsProbe(listed, members))
+                return AwaitsProbe;
             if (!isEarly && reason != _logged)
                 LogPaused(_logged = reason);
             return new(reason, IsObstacle: !isEarly);

@@ -1,12 +1,15 @@
+using Pico.Server.Cluster.Members;
+
 namespace Pico.Server.Cluster.Discovery;
 
 /// <summary>
 /// A rollout does not replace better servers. While a ready, non-terminating pod of another revision is listed, a new server waits until
-/// (1) it has joined a ready server, and (2) it has its issuer's keys, if a ready server has them.
+/// (1) it has joined a ready server and reaches it over TCP, and (2) it has its issuer's keys, if a ready server has them.
 /// Pods of the same revision hold up nobody, because after a power cut, dead pods can count as ready for a long time.
 /// </summary>
 internal static class RolloutRule
 {
+    private const string OpenPort = "Allow TCP and UDP on the gossip port between the server pods.";
     private const string Override = "To override this check, delete all old server pods.";
 
     /// <summary>Returns why the server must stay unready, or null.</summary>
@@ -23,11 +26,18 @@ internal static class RolloutRule
         if (old is null)
             return null;
 
-        var ready = members.Where(member => pods.Any(pod => pod.IsReady && member.RunsIn(pod))).ToList();
+        var ready = FindReady(pods, members);
         if (ready.Count == 0) // 1
         {
             return $"The rollout is paused: this server has not joined a ready server, such as {old.NodeId} ({string.Join(", ", old.Addresses)}). "
-                + $"Allow TCP and UDP on the gossip port between the server pods. {Override}";
+                + $"{OpenPort} {Override}";
+        }
+
+        // Gossip alone proves too little. A policy that blocks only ingress takes the packets of two servers that greet each other for replies.
+        if (!ready.Exists(IsConnected)) // 1
+        {
+            var name = ready.Select(static member => member.NodeId).Min(StringComparer.Ordinal);
+            return $"The rollout is paused: this server gossips with server {name} over UDP, but cannot connect to it over TCP. {OpenPort} {Override}";
         }
 
         var better = ready.Where(static member => member.HasIssuerKeys).MinBy(static member => member.NodeId, StringComparer.Ordinal);
@@ -40,5 +50,17 @@ internal static class RolloutRule
 
     /// <summary>True if the members' own announcements meet both conditions, so that a slow list of pods is not worth waiting for.</summary>
     public static bool IsMetWithoutPods(IReadOnlyList<GossipMember> members, string? missingKeys) =>
-        members.Any(static member => member.IsReady) && (missingKeys is null || !members.Any(static member => member.HasIssuerKeys));
+        members.Any(static member => member.IsReady && IsConnected(member)) && (missingKeys is null || !members.Any(static member => member.HasIssuerKeys));
+
+    /// <summary>True while the first condition depends on a TCP probe that has not ended.</summary>
+    public static bool AwaitsProbe(IReadOnlyList<DiscoveredNode> pods, IReadOnlyList<GossipMember> members)
+    {
+        var ready = FindReady(pods, members);
+        return !ready.Exists(IsConnected) && ready.Exists(static member => member.TcpProbe == TcpProbeResult.Pending);
+    }
+
+    private static List<GossipMember> FindReady(IReadOnlyList<DiscoveredNode> pods, IReadOnlyList<GossipMember> members) =>
+        [.. members.Where(member => pods.Any(pod => pod.IsReady && member.RunsIn(pod)))];
+
+    private static bool IsConnected(GossipMember member) => member.TcpProbe == TcpProbeResult.Connected;
 }

@@ -62,6 +62,7 @@ internal sealed partial class PeerPortCheck(PeerDirectory peers, TimeProvider ti
         {
             while (peer.Link.Current is not { IsOpen: true } && await ProbeAsync(peer.Member.Address, peer.Link.Left) is { } cause)
             {
+                peer.TcpProbe = TcpProbeResult.Failed;
                 if (FindProblem(peer) is null && time.GetElapsedTime(began) >= ReportAfter && IsStaying(peer, gossip))
                 {
                     var problem = Explain(peer, cause);
@@ -72,6 +73,7 @@ internal sealed partial class PeerPortCheck(PeerDirectory peers, TimeProvider ti
                 await Task.Delay(Pause, time, peer.Link.Left);
             }
 
+            peer.TcpProbe = TcpProbeResult.Connected;
             if (FindProblem(peer) is not null)
                 LogOpen(peer.Life.NodeId, peer.Member.Address);
         }

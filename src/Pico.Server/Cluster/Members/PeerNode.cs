@@ -13,6 +13,7 @@ internal sealed class PeerNode(Member member)
 
     private volatile NodeFacts? _facts;
     private volatile Proximity _proximity = Proximity.Elsewhere;
+    private volatile TcpProbeResult _tcpProbe;
     private volatile bool _gone;
     private volatile int _tunnels = Unknown;
 
@@ -40,6 +41,13 @@ internal sealed class PeerNode(Member member)
 
     /// <summary>The link by which streams are opened there.</summary>
     public required PeerLink Link { get; init; }
+
+    /// <summary>What <see cref="PeerPortCheck"/> has found last. Only that check writes it.</summary>
+    public TcpProbeResult TcpProbe
+    {
+        get => _tcpProbe;
+        internal set => _tcpProbe = value;
+    }
 
     /// <summary>How far it is.</summary>
     public Proximity Proximity => _proximity;

@@ -1,5 +1,6 @@
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Discovery;
+using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 
 namespace Pico.Tests.Server.Cluster.Discovery;
@@ -23,6 +24,8 @@ public sealed class RolloutGateTests : IAsyncDisposable
     private NodeLifecycle Lifecycle => _node.Get<NodeLifecycle>();
 
     private DiscoveredNodes Pods => _node.Get<DiscoveredNodes>();
+
+    private PeerNode Peer => Assert.Single(_node.Get<PeerDirectory>().All);
 
     public ValueTask DisposeAsync() => _node.DisposeAsync();
 
@@ -57,9 +60,27 @@ public sealed class RolloutGateTests : IAsyncDisposable
     {
         await using var other = new LinkedNode("old");
         _node.Meet(other, place: "uid-old");
+        Peer.TcpProbe = TcpProbeResult.Connected;
 
         Lifecycle.EndJoining();
 
+        Assert.True(Lifecycle.IsReady);
+    }
+
+    [Fact]
+    public async Task PendingProbe_IsPartOfJoining_AndOnlyItsFailureIsAnObstacle()
+    {
+        await using var other = new LinkedNode("old");
+        _node.Meet(other, place: "uid-old");
+        List();
+        Lifecycle.EndJoining();
+        Assert.False(Lifecycle.IsReady);
+
+        _clock.Advance(JoinTimeout);
+        Assert.True(Lifecycle is { IsReady: false, Obstacle: null, Reason: NodeLifecycle.JoiningReason });
+        Peer.TcpProbe = TcpProbeResult.Failed;
+        Assert.Contains("cannot connect to it over TCP", Lifecycle.Obstacle, StringComparison.Ordinal);
+        Peer.TcpProbe = TcpProbeResult.Connected;
         Assert.True(Lifecycle.IsReady);
     }
 

@@ -1,6 +1,8 @@
 using System.IO.Pipelines;
 using System.Net;
+using Pico.Server.Cluster;
 using Pico.Server.Cluster.Discovery;
+using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 using Pico.Tests.Kubernetes;
@@ -34,6 +36,23 @@ public sealed class RolloutTests : IAsyncDisposable
         _scene.List("old1", ready: true);
         await server.StatusAsync(status => status.Nodes is [{ State: "ready" }, { State: "ready" }]);
         Assert.Contains("The rollout continues", $"{_scene.Log}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Rollout_WithOnlyTcpBlocked_StallsAndSaysWhy_UntilThePortOpens()
+    {
+        var old = await _scene.RunAsync("old1");
+        var (port, address) = (old.Get<ClusterPort>(), old.Server.ClusterAddress);
+        port.Release();
+        _scene.List("new2");
+        var server = await _scene.StartAsync("new2", alone: true);
+
+        await _scene.Log.WaitForAsync("this server gossips with server old1 over UDP, but cannot connect to it over TCP", TimeSpan.FromSeconds(30));
+        Assert.False(server.Get<NodeLifecycle>().IsReady);
+
+        port.Bind(address);
+        port.Start(old.Get<ICluster>().Gossip!);
+        await Eventually.TrueAsync(() => server.Get<NodeLifecycle>().IsReady);
     }
 
     [Theory]
