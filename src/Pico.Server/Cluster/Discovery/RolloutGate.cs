@@ -59,7 +59,7 @@ internal sealed partial class RolloutGate(
             if (isStale || RolloutRule.FindHold(self, listed, members, missingKeys) is not { } reason)
                 return Open();
             if (RolloutRule.AwaitsProbe(listed, members))
-                return AwaitsProbe;
+                return _logged is null ? AwaitsProbe : new(_logged, IsObstacle: true); // a reported cause stands until the probe has ended
             if (!isEarly && reason != _logged)
                 LogPaused(_logged = reason);
             return new(reason, IsObstacle: !isEarly);

@@ -85,6 +85,21 @@ public sealed class RolloutGateTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task PausedServer_KeepsItsCause_WhileANewMemberIsProbed()
+    {
+        List();
+        Lifecycle.EndJoining();
+        Assert.False(Lifecycle.IsReady);
+        _clock.Advance(JoinTimeout);
+        Assert.Contains("has not joined", Lifecycle.Obstacle, StringComparison.Ordinal);
+
+        await using var other = new LinkedNode("old");
+        _node.Meet(other, place: "uid-old");
+
+        Assert.Contains("has not joined", Lifecycle.Obstacle, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void List_ThatFails_IsNotWaitedFor()
     {
         Lifecycle.EndJoining();
