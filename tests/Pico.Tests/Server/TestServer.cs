@@ -65,6 +65,17 @@ internal sealed class TestServer : IAsyncDisposable
         return status;
     }
 
+    /// <summary>
+    /// Completes when a drain has closed the ports of clients and sends the agents away. Call it before the drain gets that far.
+    /// A GO_AWAY does not prove this, because a tunnel that is still starting gets one as soon as the drain begins.
+    /// </summary>
+    public Task WhenAgentsSentAwayAsync()
+    {
+        var sentAway = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Get<NodeLifecycle>().AgentsSentAway += () => sentAway.TrySetResult();
+        return sentAway.Task;
+    }
+
     /// <summary>Ends a node of a cluster, with its links first. Other nodes then get no reset of a stream, just as from a node that is killed.</summary>
     public async Task KillAsync()
     {

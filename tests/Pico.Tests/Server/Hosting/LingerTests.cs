@@ -150,13 +150,14 @@ public sealed class LingerTests : IDisposable
         await using var session = await OpenSessionAsync(server);
         var deadline = _time.GetUtcNow() + gracePeriod;
         await discovery.DeleteAsync("another", "other", _time.GetUtcNow(), TimeSpan.Zero);
+        var sentAway = server.WhenAgentsSentAwayAsync();
         var stopping = server.Server.StopAsync(Stop);
 
         await discovery.DeleteAsync("node-1", "own", deadline, gracePeriod); // the signal can come first
         await _time.WhenTimerAsync(new(typeof(Drain), "WhileStillChosenAsync"));
         _time.Advance((gracePeriod - DrainDeadline.TimeToExit) / 2);
         Assert.True(server.Get<NodeLifecycle>().Deadline.HalfOver.IsCancellationRequested);
-        await _time.RunUntilAsync(database.Handler.GoneAway.Task);
+        await _time.RunUntilAsync(Task.WhenAll(sentAway, database.Handler.GoneAway.Task));
         await session.EchoAsync();
         if (lingers)
             await server.StatusAsync(status => status.Nodes[0].Lingering?.Until == deadline);

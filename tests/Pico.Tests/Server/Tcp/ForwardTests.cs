@@ -186,11 +186,12 @@ public sealed class ForwardTests
         Assert.Null(await agent.RegisterAsync("db"));
         await using var client = await Forward(server);
         var stream = await Open(client, "db");
+        var sentAway = server.WhenAgentsSentAwayAsync();
 
         var stopping = server.Server.StopAsync(TestContext.Current.CancellationToken);
         await clock.WhenTimerAsync(new(typeof(LoneDrain), "ServeOnAsync"), count: 2); // its own limit, and the grace for long streams
         Assert.Equal(DrainTimes.LongStreamGrace, await clock.ElapseAsync(typeof(LoneDrain)));
-        await clock.RunUntilAsync(client.Handler.GoneAway.Task); // the port closes
+        await clock.RunUntilAsync(sentAway);
         Assert.Equal(TunnelError.Draining, (await client.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken)).Reason);
         Assert.Equal(TunnelError.Draining, (await agent.Handler.GoneAway.Task.WaitAsync(TimeSpan.FromSeconds(60), PacedClock.Shared, TestContext.Current.CancellationToken)).Reason);
         Assert.False(stopping.IsCompleted);
