@@ -10,6 +10,12 @@ public sealed class GrpcBalancerTests
 {
     private static readonly Marshaller<byte[]> Bytes = Marshallers.Create<byte[]>(bytes => bytes, bytes => bytes);
 
+    /// <summary>
+    /// The server resets a stream 250 ms after its status, less a timer's inaccuracy, and HAProxy passes that on as CANCEL.
+    /// A starved client reads both at once and loses the status, so a call that is cancelled this late is made again.
+    /// </summary>
+    private static readonly TimeSpan TooLate = TimeSpan.FromMilliseconds(230);
+
     [Fact(Timeout = 300_000)]
     public async Task RefusedCall_BehindHAProxy_IsUnavailable()
     {
@@ -21,18 +27,36 @@ public sealed class GrpcBalancerTests
 
         for (var i = 0; i < 20; i++)
         {
+            await AssertUnavailableAsync(StreamAsync);
+            await AssertUnavailableAsync(UploadAsync);
+        }
+
+        async Task StreamAsync()
+        {
             using var open = channel.CreateCallInvoker().AsyncClientStreamingCall(MethodOf(MethodType.ClientStreaming), null, options);
-            await AssertUnavailableAsync(open.ResponseAsync);
+            await open.ResponseAsync;
+        }
+
+        async Task UploadAsync()
+        {
             using var large = channel.CreateCallInvoker().AsyncUnaryCall(MethodOf(MethodType.Unary), null, options, new byte[3 << 20]);
-            await AssertUnavailableAsync(large.ResponseAsync);
+            await large.ResponseAsync;
         }
     }
 
     private static Method<byte[], byte[]> MethodOf(MethodType type) => new(type, "t", "Call", Bytes, Bytes);
 
-    private static async Task AssertUnavailableAsync(Task call)
+    private static async Task AssertUnavailableAsync(Func<Task> call)
     {
-        var status = (await Assert.ThrowsAsync<RpcException>(() => call)).Status;
+        Status status;
+        long began;
+        do
+        {
+            began = TimeProvider.System.GetTimestamp();
+            status = (await Assert.ThrowsAsync<RpcException>(call)).Status;
+        }
+        while (status.StatusCode == StatusCode.Cancelled && TimeProvider.System.GetElapsedTime(began) >= TooLate);
+
         Assert.Equal((StatusCode.Unavailable, "no_available_upstreams"), (status.StatusCode, status.Detail.Split(':')[0]));
     }
 }
