@@ -30,6 +30,7 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
     [InlineData(ReleasedPrograms.Tenth, null)]
     [InlineData(ReleasedPrograms.Eleventh, null)]
     [InlineData(ReleasedPrograms.Twelfth, null)]
+    [InlineData(ReleasedPrograms.Thirteenth, null)]
     [InlineData(null, ReleasedPrograms.Fifth)]
     public async Task Renewals_UnderAPoolAndADump_CutNothing(string? serverRelease, string? agentRelease)
     {

@@ -10,10 +10,12 @@ public sealed class MixedItemTests
 {
     private const int Terminate = 15;
 
-    [Fact(Timeout = 900_000)]
-    public async Task Items_BesideAServerOfTheTwelfthRelease_HaveTheSameAccessAtBoth()
+    [Theory(Timeout = 900_000)]
+    [InlineData(ReleasedPrograms.Twelfth)]
+    [InlineData(ReleasedPrograms.Thirteenth)]
+    public async Task Items_BesideAServerOfAReleaseWithItems_HaveTheSameAccessAtBoth(string commit)
     {
-        var release = await ReleasedPrograms.GetAsync(ReleasedPrograms.Twelfth);
+        var release = await ReleasedPrograms.GetAsync(commit);
         await using var scene = await ChainScene.StartAsync();
         using var issuer = new TokenIssuer("clients");
         var signer = new ClusterSigner();

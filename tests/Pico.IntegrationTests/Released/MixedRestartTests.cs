@@ -22,12 +22,14 @@ public sealed class MixedRestartTests
     [InlineData(ReleasedPrograms.Tenth, true)]
     [InlineData(ReleasedPrograms.Eleventh, true)]
     [InlineData(ReleasedPrograms.Twelfth, true)]
+    [InlineData(ReleasedPrograms.Thirteenth, true)]
     [InlineData(ReleasedPrograms.Seventh, false)]
     [InlineData(ReleasedPrograms.Eighth, false)]
     [InlineData(ReleasedPrograms.Ninth, false)]
     [InlineData(ReleasedPrograms.Tenth, false)]
     [InlineData(ReleasedPrograms.Eleventh, false)]
     [InlineData(ReleasedPrograms.Twelfth, false)]
+    [InlineData(ReleasedPrograms.Thirteenth, false)]
     public async Task Server_ThatIsKilledAndStarted_GetsBothTunnelsBack_WithARelease(string release, bool isServerOld)
     {
         var old = await ReleasedPrograms.GetAsync(release);

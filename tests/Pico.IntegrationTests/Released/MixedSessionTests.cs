@@ -46,6 +46,7 @@ public sealed class MixedSessionTests
     [InlineData(ReleasedPrograms.Tenth)]
     [InlineData(ReleasedPrograms.Eleventh)]
     [InlineData(ReleasedPrograms.Twelfth)]
+    [InlineData(ReleasedPrograms.Thirteenth)]
     public async Task Connection_OfARelease_GoesOnWhileItsClusterIsUpgraded(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

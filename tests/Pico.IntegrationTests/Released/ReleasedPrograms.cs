@@ -44,10 +44,14 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the twelfth release, 0.11.0.</summary>
     public const string Twelfth = "600ad58";
 
+    /// <summary>The commit of the thirteenth release, 0.12.0.</summary>
+    public const string Thirteenth = "3e9b262";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth];
+    public static IReadOnlyList<string> All { get; } =
+        [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Thirteenth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

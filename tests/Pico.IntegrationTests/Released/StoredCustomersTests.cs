@@ -20,6 +20,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Tenth)]
     [InlineData(ReleasedPrograms.Eleventh)]
     [InlineData(ReleasedPrograms.Twelfth)]
+    [InlineData(ReleasedPrograms.Thirteenth)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -56,6 +57,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Tenth)]
     [InlineData(ReleasedPrograms.Eleventh)]
     [InlineData(ReleasedPrograms.Twelfth)]
+    [InlineData(ReleasedPrograms.Thirteenth)]
     public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

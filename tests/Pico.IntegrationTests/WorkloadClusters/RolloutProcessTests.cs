@@ -67,11 +67,12 @@ public sealed class RolloutProcessTests(ITestOutputHelper output) : IAsyncLifeti
     }
 
     [Theory(Timeout = 900_000)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Upgrade_AndItsRollback_AreNotHeld(bool isIssuerAway)
+    [InlineData(ReleasedPrograms.Twelfth, false)]
+    [InlineData(ReleasedPrograms.Twelfth, true)]
+    [InlineData(ReleasedPrograms.Thirteenth, false)]
+    public async Task Upgrade_AndItsRollback_AreNotHeld(string release, bool isIssuerAway)
     {
-        var released = await ReleasedPrograms.GetAsync(ReleasedPrograms.Twelfth);
+        var released = await ReleasedPrograms.GetAsync(release);
         var old = await RunAsync("old1", released, joinTimeout: "1s");
         await old.Process.WaitForLogAsync("(this cluster's issuer): 1 key is in use");
         _issuer.Jwks = isIssuerAway ? null : _jwks;
