@@ -36,7 +36,12 @@ internal sealed partial class Informer<T, TItem>(
 {
     private const int PageSize = 500;
     private const int FailuresBeforeListing = 3;
-    private static readonly TimeSpan LeastWatch = TimeSpan.FromMinutes(4);
+
+    // No ping tests a connection after a GOAWAY (dotnet/runtime#120179), or over HTTP/1.1. Only a watch's overdue end then shows that it is dead.
+    // With the half minute that the client allows for that end, this takes at most 110 s.
+    private static readonly TimeSpan LeastWatch = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WatchJitter = TimeSpan.FromSeconds(20);
+
     private static readonly TimeSpan ShortWatch = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -114,7 +119,7 @@ internal sealed partial class Informer<T, TItem>(
         var isBrief = guarded.IsCancellationRequested;
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, isBrief ? CancellationToken.None : guarded);
         // Not all at once, when many began at once.
-        var duration = isBrief ? WatchGuard.BriefWatch : LeastWatch * (1 + Random.Shared.NextDouble());
+        var duration = isBrief ? WatchGuard.BriefWatch : LeastWatch + (WatchJitter * Random.Shared.NextDouble());
         var start = time.GetTimestamp();
         try
         {

@@ -6,8 +6,8 @@ namespace Pico.Kubernetes.Watching;
 
 /// <summary>
 /// Tells a lingering server when the Kubernetes watches that deliver revocations have stopped working.
-/// The API server checks permissions only when a watch begins, so a normal watch would hide lost permissions for up to eight minutes.
-/// Once the guard is on, watches are short, and each completed watch proves that its informer still works.
+/// The API server checks permissions only when a watch begins, so each completed watch proves that its informer still works.
+/// Once the guard is on, watches are brief, which leaves most of <see cref="Limit"/> for an outage.
 /// </summary>
 internal sealed class WatchGuard : IDisposable
 {

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Extensions;
 
 namespace Pico.Tests.Kubernetes;
@@ -31,7 +32,7 @@ internal sealed class FakeApiPort : IAsyncDisposable
             using var response = await invoker.SendAsync(request, context.RequestAborted);
             context.Response.StatusCode = (int)response.StatusCode;
             await context.Response.StartAsync();
-            await (await response.Content.ReadAsStreamAsync(context.RequestAborted)).CopyToAsync(context.Response.Body, context.RequestAborted);
+            await CopyUntilTimeoutAsync(await response.Content.ReadAsStreamAsync(context.RequestAborted), context);
         });
         await web.StartAsync(TestContext.Current.CancellationToken);
         return new FakeApiPort(web, $$$"""
@@ -43,4 +44,22 @@ internal sealed class FakeApiPort : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _web.DisposeAsync();
+
+    // A client takes a watch that outlasts its timeoutSeconds for a dead connection.
+    private static async Task CopyUntilTimeoutAsync(Stream body, HttpContext context)
+    {
+        var duration = int.TryParse(context.Request.Query["timeoutSeconds"], out var seconds) ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan;
+        using var timeout = new CancellationTokenSource(duration, TimeProvider.System);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.RequestAborted);
+        var buffer = new byte[16 * 1024];
+        try
+        {
+            while (await body.ReadAsync(buffer, end.Token) is > 0 and var count)
+                await context.Response.Body.WriteAsync(buffer.AsMemory(0, count), context.RequestAborted);
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            // The watch ends in order.
+        }
+    }
 }

@@ -285,6 +285,9 @@ internal sealed class FakeApiServer : HttpMessageHandler
     public static HttpResponseMessage Json(JsonObject body, HttpStatusCode status = HttpStatusCode.OK) =>
         new(status) { Content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json") };
 
+    /// <summary>A response whose body never arrives, as from a machine that has stopped.</summary>
+    public static HttpResponseMessage Hang() => new() { Content = new StreamContent(new LineStream(Channel.CreateUnbounded<byte[]>().Reader)) };
+
     public static HttpResponseMessage Fail(HttpStatusCode status, string reason) =>
         Json(new JsonObject { ["kind"] = "Status", ["code"] = (int)status, ["reason"] = reason, ["message"] = reason }, status);
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
 using k8s.Models;
@@ -10,6 +11,8 @@ namespace Pico.Tests.Kubernetes;
 
 public sealed class InformerTests : IDisposable
 {
+    private const string Watch = "GET /api/v1/services?watch=true";
+
     private readonly FakeApiServer _api = new();
     private readonly ObjectStore<V1Service> _store = new();
     private readonly CancellationTokenSource _stop = new();
@@ -79,6 +82,47 @@ public sealed class InformerTests : IDisposable
         Put("b");
         await WaitAsync(() => _store.Count == 2);
 
+        Assert.Equal(1, _api.Count("GET /api/v1/services?limit="));
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task SilentWatch_IsNoticedWithinTwoMinutes_AndResumedWithoutListing()
+    {
+        var time = new TestClock();
+        var failure = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _api.Intercept = static request => request.RequestUri!.Query.Contains("watch=true", StringComparison.Ordinal) ? FakeApiServer.Hang() : null;
+        Start(time, e => failure.TrySetResult(e));
+        await _api.WaitAsync(static api => api.Count(Watch) == 1, "it watches");
+        _api.Intercept = static _ => null;
+        Put("a");
+
+        time.Advance(TimeSpan.FromSeconds(110));
+
+        Assert.IsType<TimeoutException>(await failure.Task);
+        await time.ElapseAsync(typeof(Informer<,>));
+        await WaitAsync(() => _store.Count == 1);
+        Assert.InRange(time.GetUtcNow() - time.Start, TimeSpan.Zero, TimeSpan.FromMinutes(2));
+        Assert.Equal(1, _api.Count("GET /api/v1/services?limit="));
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task QuietWatches_ThatEndALittleLate_CauseNoFailureAndNoList()
+    {
+        var time = new TestClock();
+        var failures = 0;
+        Start(time, _ => Interlocked.Increment(ref failures));
+
+        for (var count = 1; count <= 10; count++)
+        {
+            await _api.WaitAsync(api => api.Count(Watch) == count, $"it has begun {count} watches");
+            var seconds = int.Parse(_api.Requests[^1].Split("timeoutSeconds=")[1], CultureInfo.InvariantCulture);
+            Assert.InRange(seconds, 60, 80);
+            time.Advance(TimeSpan.FromSeconds(seconds + 20));
+            _api.CutWatches();
+        }
+
+        await _api.WaitAsync(static api => api.Count(Watch) == 11, "it watches again");
+        Assert.Equal(0, failures);
         Assert.Equal(1, _api.Count("GET /api/v1/services?limit="));
     }
 
@@ -197,6 +241,9 @@ public sealed class InformerTests : IDisposable
         _ = informer.RunAsync(_stop.Token);
         return informer;
     }
+
+    private void Start(TestClock time, Action<Exception> onFailure) => _ = new Informer<V1Service, V1Service>(
+        _api.Connect(time), ResourceTypes.Services, new(null), static s => s, _store, time, NullLogger.Instance, onFailure).RunAsync(_stop.Token);
 
     private async Task WaitAsync(Func<bool> condition)
     {

@@ -21,7 +21,7 @@ public sealed class WatchGuardTests : IDisposable
     {
         Start();
         await UntilWatchesAsync(1);
-        _time.Advance(TimeSpan.FromMinutes(3));
+        _time.Advance(TimeSpan.FromMinutes(1));
         _api.Intercept = _ => new(HttpStatusCode.Forbidden);
 
         var failing = _guard.WhenFailingAsync(_time, TestContext.Current.CancellationToken);

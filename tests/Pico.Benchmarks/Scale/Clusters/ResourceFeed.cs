@@ -72,7 +72,17 @@ internal sealed class ResourceFeed : IAsyncDisposable
 
         await context.Response.Body.FlushAsync(aborted);
         var events = $"{context.Request.Path}".EndsWith("/picoworkloadclusters", StringComparison.Ordinal) ? _events : Channel.CreateUnbounded<string>();
-        await foreach (var line in events.Reader.ReadAllAsync(aborted))
-            await context.Response.WriteAsync($"{line}\n", aborted);
+        _ = int.TryParse(context.Request.Query["timeoutSeconds"], out var seconds);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(seconds), TimeProvider.System);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, aborted);
+        try
+        {
+            await foreach (var line in events.Reader.ReadAllAsync(end.Token))
+                await context.Response.WriteAsync($"{line}\n", aborted);
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            // A server takes a watch that does not end in time for a dead connection.
+        }
     }
 }
