@@ -2,6 +2,7 @@ using k8s.Models;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Resilience;
 
 namespace Pico.Kubernetes.Leading;
 
@@ -14,6 +15,9 @@ namespace Pico.Kubernetes.Leading;
 internal sealed partial class LeaderElector(
     KubeClient client, string @namespace, string identity, LeadershipOptions options, TimeProvider time, ILogger logger)
 {
+    // As in client-go: a request that hangs must leave time for another attempt.
+    private readonly TimeLimit _requestLimit = new(options.RenewDeadline / 2, time);
+
     private V1Lease? _observed;
     private long _observedAt;
     private volatile bool _isLeader;
@@ -93,10 +97,10 @@ internal sealed partial class LeaderElector(
     {
         try
         {
-            var lease = await client.GetAsync(ResourceTypes.Leases, @namespace, options.LeaseName, cancellationToken);
+            var lease = await RequestAsync(token => client.GetAsync(ResourceTypes.Leases, @namespace, options.LeaseName, token), cancellationToken);
             if (lease is null)
             {
-                Observe(await client.CreateAsync(ResourceTypes.Leases, NewLease(), cancellationToken));
+                Observe(await RequestAsync(token => client.CreateAsync(ResourceTypes.Leases, NewLease(), token), cancellationToken));
                 return true;
             }
 
@@ -109,7 +113,7 @@ internal sealed partial class LeaderElector(
                 return false;
             }
 
-            Observe(await client.ReplaceAsync(ResourceTypes.Leases, Renewed(lease), cancellationToken));
+            Observe(await RequestAsync(token => client.ReplaceAsync(ResourceTypes.Leases, Renewed(lease), token), cancellationToken));
             return true;
         }
         catch (KubeApiException e) when (e.IsConflict)
@@ -126,6 +130,9 @@ internal sealed partial class LeaderElector(
             return false;
         }
     }
+
+    private Task<T> RequestAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellationToken) =>
+        _requestLimit.RunAsync(request, "The API server did not respond within half of leadership.renew-deadline.", cancellationToken);
 
     private async Task GiveBackAsync()
     {

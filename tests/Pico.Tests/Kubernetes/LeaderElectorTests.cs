@@ -58,6 +58,27 @@ public sealed class LeaderElectorTests : IDisposable
         Assert.Equal(["first begins", "first ends", "second begins"], Story());
     }
 
+    [Theory]
+    [InlineData("GET")]
+    [InlineData("PUT")]
+    public async Task Leader_WithOneRequestThatHangs_KeepsLeading(string method)
+    {
+        _ = Start("first", renewSeconds: 6);
+        await WaitAsync("first begins");
+
+        var writes = int.MaxValue;
+        _api.Intercept = request =>
+        {
+            if (request.Method.Method != method || writes != int.MaxValue)
+                return null;
+            writes = _api.Count("PUT");
+            return FakeApiServer.Hang();
+        };
+        await _api.WaitAsync(api => api.Count("PUT") - 3 >= writes, "the lease is renewed again");
+
+        Assert.Equal(["first begins"], Story());
+    }
+
     [Fact]
     public async Task Leader_WhoseLeaseIsTaken_Stops()
     {
