@@ -48,6 +48,7 @@ internal sealed class KubernetesNodes(KubeAccess access, KubernetesSettings sett
             Removal = pod.Deletion,
             IsReady = pod.IsReady,
             Revision = pod.Revision,
+            Workload = pod.Workload,
         };
     }
 }

@@ -21,6 +21,9 @@ public sealed record ServerPod(string Name, string Uid, IReadOnlyList<IPAddress>
     /// <summary>Its label <c>pod-template-hash</c>; empty unless a Deployment has made it.</summary>
     public string Revision { get; init; } = "";
 
+    /// <summary>The name of its Deployment. For another kind of pod, its <c>generateName</c>, or empty.</summary>
+    public string Workload { get; init; } = "";
+
     /// <summary>Null if the pod's life is over: it has come to its end, and never comes back under this UID.</summary>
     internal static ServerPod? Of(V1Pod pod) => HasEnded(pod) && !MayRun(pod) ? null : new ServerPod(
         pod.Metadata.Name,
@@ -34,13 +37,24 @@ public sealed record ServerPod(string Name, string Uid, IReadOnlyList<IPAddress>
             ? (deadline.ToUniversalTime(), TimeSpan.FromSeconds(pod.Metadata.DeletionGracePeriodSeconds ?? 0))
             : null,
         IsReady = pod.Status?.Conditions?.Any(static condition => condition is { Type: "Ready", Status: "True" }) == true,
-        Revision = pod.Metadata.Labels is { } labels && labels.TryGetValue("pod-template-hash", out var hash) ? hash : "",
+        Revision = RevisionOf(pod),
+        Workload = WorkloadOf(pod),
     };
 
     /// <summary>True if nothing that an observer is told differs.</summary>
     internal bool IsSameAs(ServerPod other) =>
         Uid == other.Uid && NodeName == other.NodeName && Zone == other.Zone && IsTerminating == other.IsTerminating && Deletion == other.Deletion
-        && IsReady == other.IsReady && Revision == other.Revision && Addresses.SequenceEqual(other.Addresses);
+        && IsReady == other.IsReady && Revision == other.Revision && Workload == other.Workload && Addresses.SequenceEqual(other.Addresses);
+
+    private static string RevisionOf(V1Pod pod) => pod.GetLabel("pod-template-hash") ?? "";
+
+    // A pod names only its ReplicaSet, whose name is that of the Deployment and the hash. Reading the ReplicaSet would need another permission.
+    private static string WorkloadOf(V1Pod pod)
+    {
+        var prefix = pod.Metadata.GenerateName ?? "";
+        var revision = $"-{RevisionOf(pod)}-";
+        return prefix.EndsWith(revision, StringComparison.Ordinal) ? prefix[..^revision.Length] : prefix;
+    }
 
     private static bool HasEnded(V1Pod pod) => pod.Status?.Phase is "Succeeded" or "Failed";
 

@@ -55,4 +55,7 @@ public sealed record DiscoveredNode(string NodeId, string Instance, IReadOnlyLis
 
     /// <summary>What the nodes of one rollout share: in Kubernetes the <c>pod-template-hash</c>. Empty if there is none.</summary>
     public string Revision { get; init; } = "";
+
+    /// <summary>What all revisions share: in Kubernetes the Deployment's name. A selector can also match workloads that are no servers.</summary>
+    public string Workload { get; init; } = "";
 }

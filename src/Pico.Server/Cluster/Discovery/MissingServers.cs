@@ -5,7 +5,8 @@ namespace Pico.Server.Cluster.Discovery;
 
 /// <summary>
 /// Finds the servers that get traffic but are no members: their pods are ready and not terminating, but gossip has not reached them for a minute.
-/// That is measured by this server's clock, since a pod's timestamps come from another machine's. Thread-safe.
+/// That is measured by this server's clock, since a pod's timestamps come from another machine's.
+/// Only pods of this server's own Deployment count, because the selector may match other programs too. Thread-safe.
 /// </summary>
 internal sealed class MissingServers(DiscoveredNodes pods, PeerDirectory peers)
 {
@@ -31,12 +32,12 @@ internal sealed class MissingServers(DiscoveredNodes pods, PeerDirectory peers)
     {
         var all = pods.All;
         // A server that does not recognize its own pod would not recognize those of its peers either.
-        if (_self is not { } self || pods.Watch is not { HasListed: true, DownSince: null } || !all.Any(self.RunsIn))
+        if (_self is not { } self || pods.Watch is not { HasListed: true, DownSince: null } || all.FirstOrDefault(self.RunsIn) is not { } own)
             return [];
         List<GossipMember> members = [self, .. peers.All.Select(GossipMember.Of)];
         return
         [
-            .. all.Where(pod => !members.Exists(member => member.RunsIn(pod)))
+            .. all.Where(pod => pod.Workload == own.Workload && !members.Exists(member => member.RunsIn(pod)))
                 .Select(pod => new MissingServer(pod.NodeId, pod.Addresses, pods.ReadyTimeOf(pod.Instance)))
                 .Where(static server => server.MissingFor >= Grace)
                 .OrderBy(static server => server.Name, StringComparer.Ordinal),

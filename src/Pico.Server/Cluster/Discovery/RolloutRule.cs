@@ -3,7 +3,7 @@ using Pico.Server.Cluster.Members;
 namespace Pico.Server.Cluster.Discovery;
 
 /// <summary>
-/// A rollout does not replace better servers. While a ready, non-terminating pod of another revision is listed, a new server waits until
+/// A rollout does not replace better servers. While its Deployment has a ready, non-terminating pod of another revision, a new server waits until
 /// (1) it has joined a ready server and reaches it over TCP, and (2) it has its issuer's keys, if a ready server has them.
 /// Pods of the same revision hold up nobody, because after a power cut, dead pods can count as ready for a long time.
 /// </summary>
@@ -14,14 +14,15 @@ internal static class RolloutRule
 
     /// <summary>Returns why the server must stay unready, or null.</summary>
     /// <param name="self">This server.</param>
-    /// <param name="pods">All server pods.</param>
+    /// <param name="pods">All pods that the selector matches.</param>
     /// <param name="members">The servers that it has joined.</param>
     /// <param name="missingKeys">Why it lacks its issuer's keys; null if it has them, or needs none.</param>
     public static string? FindHold(GossipMember self, IReadOnlyList<DiscoveredNode> pods, IReadOnlyList<GossipMember> members, string? missingKeys)
     {
         if (pods.FirstOrDefault(self.RunsIn) is not { Revision.Length: > 0 } own)
             return null;
-        var old = pods.Where(pod => pod is { IsReady: true, IsLeaving: false, Revision.Length: > 0 } && pod.Revision != own.Revision)
+        var old = pods.Where(pod => pod.Workload == own.Workload && pod.Revision != own.Revision)
+            .Where(static pod => pod is { IsReady: true, IsLeaving: false, Revision.Length: > 0 })
             .MinBy(static pod => pod.NodeId, StringComparer.Ordinal);
         if (old is null)
             return null;

@@ -77,6 +77,14 @@ public sealed class MissingServersTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Pod_OfAnotherDeployment_IsNotMissing()
+    {
+        Pods.Set(new("agent", "uid-agent", [], "", IsLeaving: false) { IsReady = true, Workload = "pico-agent" });
+
+        AssertMissingAfterAMinute();
+    }
+
+    [Fact]
     public void Server_ThatFindsNoPodOfItsOwn_MissesNobody()
     {
         Pods.Remove("uid-a");

@@ -40,19 +40,22 @@ internal sealed class RolloutScene : IAsyncDisposable
     }
 
     /// <summary>Lists a pod. While it is <paramref name="blocked"/>, its address leads nowhere.</summary>
-    public void List(string name, bool ready = false, bool blocked = false, bool terminating = false, string release = "pico") => Api.Put(
-        $"{Pods}/{name}",
-        JsonSerializer.Serialize(new
+    public void List(string name, bool ready = false, bool blocked = false, bool terminating = false, string release = "pico", string deployment = "pico")
+    {
+        var pod = new
         {
             metadata = new
             {
                 uid = $"uid-{name}",
+                generateName = $"{deployment}-{name[..^1]}-",
                 labels = new Dictionary<string, string> { ["release"] = release, ["pod-template-hash"] = name[..^1] },
                 deletionTimestamp = terminating ? "2100-01-01T00:00:00Z" : null,
             },
             spec = new { nodeName = $"node-of-{name}" },
             status = new { podIP = AddressOf(name, blocked), conditions = new[] { new { type = "Ready", status = ready ? "True" : "False" } } },
-        }));
+        };
+        Api.Put($"{Pods}/{name}", JsonSerializer.Serialize(pod));
+    }
 
     /// <summary>Starts the server of a listed pod. Unless it is <paramref name="alone"/>, its join timeout outlasts the test's patience.</summary>
     public async Task<TestServer> StartAsync(string name, bool alone = false, Action<ServerOptions>? configure = null)

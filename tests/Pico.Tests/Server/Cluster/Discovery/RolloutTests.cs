@@ -38,6 +38,18 @@ public sealed class RolloutTests : IAsyncDisposable
         Assert.Contains("The rollout continues", $"{_scene.Log}", StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("pico-agent")]
+    [InlineData("pico-new")]
+    [InlineData("pico-zone-b")]
+    public async Task FirstServer_BesideAReadyPodOfAnotherDeployment_IsNotHeld(string deployment)
+    {
+        _scene.List("other1", ready: true, blocked: true, deployment: deployment);
+        _scene.List("new2");
+
+        Assert.Equal("", await SettleAsync(await _scene.StartAsync("new2", alone: true)));
+    }
+
     [Fact]
     public async Task Rollout_WithOnlyTcpBlocked_StallsAndSaysWhy_UntilThePortOpens()
     {
