@@ -111,7 +111,7 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
 
     /// <summary>True while a key set that lies elsewhere cannot be fetched. It may have a key for a token with this <c>iss</c>.</summary>
     public bool MayLackKeys(string issuer) => Array.Exists(
-        _sources, source => source is RemoteKeySource { IsUnread: true } and not DiscoveredKeySource { HasFallback: true } && source.Serves(issuer));
+        _sources, source => source is RemoteKeySource { IsUnread: true } and not DiscoveredKeySource { UsesFallback: true } && source.Serves(issuer));
 
     /// <summary>The keys that may verify a token with this <c>alg</c>, <c>kid</c> and <c>iss</c>.</summary>
     public IReadOnlyList<SecurityKey> Find(string algorithm, string? keyId, string? issuer = null)

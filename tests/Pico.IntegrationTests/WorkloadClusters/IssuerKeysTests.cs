@@ -89,6 +89,31 @@ public sealed class IssuerKeysTests(ITestOutputHelper output)
         async Task<string> StatusAsync() => (await PicoProgram.RunAsync("status", "--server", $"{server.Admin}")).Text;
     }
 
+    [Fact(Timeout = 400_000)]
+    public async Task LocalIssuersRetiredKey_AdmitsClients_OnlyUntilDiscoveryHasKeys()
+    {
+        await using var scene = await StartAsync();
+        var (issuer, signer, _) = await StartIssuerAsync(scene);
+        var retired = new ClusterSigner { Issuer = issuer.Url };
+        var keys = scene.Folder.Write("mirror.jwks", ClusterSigner.SetOf(signer.CreateJwk(), retired.CreateJwk()));
+        var mirror = $$"""{"name": "mirror", "local": true, "jwks-file": "{{keys}}"}""";
+        var (server, _) = await scene.StartServerAsync([.. Options, "--upstream.auth.issuers", mirror]);
+        await server.Process.WaitUntilAsync("the fallback serves", async _ => await AskAsClientAsync(retired) == HttpStatusCode.UpgradeRequired, Patience);
+
+        issuer.Jwks = signer.Jwks;
+
+        await server.Process.WaitUntilAsync("discovery serves", async _ => await AskAsClientAsync(retired) == HttpStatusCode.Unauthorized, Patience);
+        Assert.Equal(HttpStatusCode.UpgradeRequired, await AskAsClientAsync(signer));
+
+        // The discovered keys stay in force through a failure, so the fallback does not return, and the refusal names the failure.
+        issuer.Jwks = null;
+        await server.Process.WaitUntilAsync("discovery fails", async _ => await AskAsClientAsync(retired) != HttpStatusCode.Unauthorized, Patience);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await AskAsClientAsync(retired));
+        Assert.Equal(HttpStatusCode.UpgradeRequired, await AskAsClientAsync(signer));
+
+        Task<HttpStatusCode> AskAsClientAsync(ClusterSigner key) => AskAsync(new(server.Proxy, "/pico/v1/forward"), key, "pico-clients", issuer.Url);
+    }
+
     private static async Task<(TestIssuer Issuer, ClusterSigner Signer, ClusterSigner Listed)> StartIssuerAsync(ChainScene scene)
     {
         var issuer = scene.Own(await TestIssuer.StartAsync(scene.Trusted));

@@ -9,7 +9,8 @@ namespace Pico.Server.Auth.Platform;
 /// It sends no request until <see cref="Activate"/> is called.
 /// </summary>
 /// <remarks>
-/// A <c>local</c> issuer whose keys verify the server's own token is a <i>fallback</i>: its keys count too, and a failed discovery is then no problem.
+/// A <c>local</c> issuer whose keys verify the server's own token is a <i>fallback</i>: while discovery has no keys, its keys serve instead, and that is no problem.
+/// They never add to discovered keys, because the set may hold a key that the issuer has retired.
 /// An equal <c>iss</c> would prove nothing, because clusters share it.
 /// </remarks>
 internal sealed class DiscoveredKeySource : RemoteKeySource, IDisposable
@@ -31,11 +32,11 @@ internal sealed class DiscoveredKeySource : RemoteKeySource, IDisposable
     /// <summary>The issuers that may be fallbacks. Set it before the start.</summary>
     public IReadOnlyList<ConfiguredIssuer> LocalIssuers { get; set; } = [];
 
-    /// <summary>True if a fallback has this cluster's keys.</summary>
-    public bool HasFallback => Fallbacks.Any();
+    /// <summary>True if discovery has no keys, and a fallback has this cluster's.</summary>
+    public bool UsesFallback => Keys.Count == 0 && Fallbacks.Any();
 
     /// <summary>True if it has keys, even if the latest reading has failed, or if a fallback has them.</summary>
-    public bool HasKeys => Keys.Count > 0 || HasFallback;
+    public bool HasKeys => Keys.Count > 0 || UsesFallback;
 
     /// <summary>True once the server needs these keys.</summary>
     public bool IsActive => _issuer is not null;
@@ -43,10 +44,10 @@ internal sealed class DiscoveredKeySource : RemoteKeySource, IDisposable
     /// <summary>True from its activation until its first reading begins.</summary>
     public bool IsUntried => IsActive && _url.Length == 0;
 
-    /// <summary>Names the URL and the cause if the latest reading has failed, or has found no key; otherwise, or with a fallback, null.</summary>
+    /// <summary>Names the URL and the cause if the latest reading has failed, or has found no key; otherwise, or if a fallback serves, null.</summary>
     public string? Problem => (Failure, IsUnread, Keys.Count) switch
     {
-        _ when HasFallback => null,
+        _ when UsesFallback => null,
         ({ } failure, _, _) => Describe(failure),
         (_, false, 0) => Describe(Locate($"there is no usable key: {string.Join("; ", Skipped.DefaultIfEmpty("the set is empty"))}")),
         _ => null,
@@ -54,9 +55,10 @@ internal sealed class DiscoveredKeySource : RemoteKeySource, IDisposable
 
     public override bool CanChange => IsActive;
 
+    public override IEnumerable<SecurityKey> UsableKeys => Keys is { Count: > 0 } discovered ? discovered : FallbackKeys;
+
     // A cluster never signs with a shared secret.
-    public override IEnumerable<SecurityKey> UsableKeys =>
-        Keys.Concat(Fallbacks.SelectMany(static local => local.Keys.Configured).OfType<AsymmetricSecurityKey>());
+    private IEnumerable<SecurityKey> FallbackKeys => Fallbacks.SelectMany(static local => local.Keys.Configured).OfType<AsymmetricSecurityKey>();
 
     private IEnumerable<ConfiguredIssuer> Fallbacks => _ownToken is { } own
         ? LocalIssuers.Where(local => local.Rules.AcceptsIssuer(own.Issuer) && local.Keys.Configured.Any(own.IsSignedBy))
@@ -75,7 +77,7 @@ internal sealed class DiscoveredKeySource : RemoteKeySource, IDisposable
     public override bool Serves(string? issuer) => IsActive && issuer == _issuer;
 
     /// <summary>Why a token that this source serves cannot be verified; null if the issuer's keys are at hand.</summary>
-    public string? ExplainLack() => Problem ?? (IsUnread && !HasFallback ? Describe(Locate("no response yet")) : null);
+    public string? ExplainLack() => Problem ?? (IsUnread && !UsesFallback ? Describe(Locate("no response yet")) : null);
 
     /// <inheritdoc/>
     public void Dispose() => _fetcher.Dispose();
