@@ -104,7 +104,7 @@ public sealed partial class PicoAgent : IAsyncDisposable
         {
             source.Examiner = new TokenExaminer(dialer, options.Name, () => FindEndpointsAtStake(source.Current), time)
             {
-                WouldRenewAsync = _tunnels.WouldRenewAsync,
+                OpenTunnels = new OpenTunnels(_tunnels),
             };
         }
 

@@ -1,3 +1,4 @@
+using Pico.Agent.Net;
 using Pico.Tunnel;
 
 namespace Pico.Agent.Dialing;
@@ -30,6 +31,16 @@ internal static class CredentialPolicy
 
     /// <summary>True if <paramref name="failure"/> means that the token file's content is not a token.</summary>
     public static bool IsMalformed(Exception failure) => DialRefusalException.Of(failure) == DialCause.MalformedToken;
+
+    /// <summary>True if a gateway, a proxy or a check of client certificates has denied the dial. Any other failure but a rejection judges nobody.</summary>
+    /// <remarks>They see no token that is renewed inside a tunnel, so such a renewal would bypass them.</remarks>
+    public static bool IsDenial(Exception failure)
+    {
+        var cause = DialRefusalException.Of(failure);
+        return cause is DialCause.GatewayDenied or DialCause.Redirect or DialCause.ClientCertificate
+            || cause is DialCause.ProxyDenied or DialCause.ProxyLogin or DialCause.ProxyLoginScheme
+            || failure.GetBaseException() is TlsException { Fault: TlsFault.ClientCertificate };
+    }
 
     /// <summary>The credential with which the open sessions of <c>forward</c> dial; null if there is none.</summary>
     /// <param name="newest">The file's token; null if it is malformed.</param>

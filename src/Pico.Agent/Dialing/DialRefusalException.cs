@@ -27,7 +27,7 @@ internal enum DialCause
     /// <summary>The token file's content is not a token.</summary>
     MalformedToken,
 
-    /// <summary>The proxy is unreachable or unusable, or refuses for another reason than the login.</summary>
+    /// <summary>The proxy is unreachable or unusable, or refuses for a reason that has no cause of its own.</summary>
     Proxy,
 
     /// <summary>Something in front of the server redirects.</summary>
@@ -41,6 +41,12 @@ internal enum DialCause
 
     /// <summary>The token lacks the audience that the server expects.</summary>
     TokenAudience,
+
+    /// <summary>Something in front of the server answers 401, 403 or 407.</summary>
+    GatewayDenied,
+
+    /// <summary>The proxy answers 403, or redirects to a block page.</summary>
+    ProxyDenied,
 }
 
 /// <summary>The inner exception of a failed dial, so that nobody has to search its message for the cause.</summary>

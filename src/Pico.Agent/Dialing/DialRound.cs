@@ -90,8 +90,8 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
             catch (TunnelException e) when (!e.IsRejection) // a rejected credential ends the round, since every address would reject it
             {
                 var isSilence = e.InnerException is TimeoutException;
-                // An error from an address that answered is more informative than a time-out or a failed connect.
-                told = told is null || (attempt!.IsConnected && !isSilence) ? e : told;
+                // An error from an address that answered is more informative than a time-out or a failed connect. No other error hides a denial.
+                told = told is null || (attempt!.IsConnected && !isSilence && !CredentialPolicy.IsDenial(told)) ? e : told;
                 if (!attempt!.IsConnected)
                     _tried = Math.Max(_tried, ways);
                 // Retry soon. The failure was not a time-out in a busy node's queue, and the address may be back at any moment.

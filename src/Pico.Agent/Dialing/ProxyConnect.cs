@@ -30,6 +30,7 @@ internal static class ProxyConnect
     {
         "407" when Schemes(answer) is [_, ..] schemes && !schemes.Contains("Basic", StringComparer.OrdinalIgnoreCase) => DialCause.ProxyLoginScheme,
         "407" or "401" => DialCause.ProxyLogin,
+        "403" or ['3', ..] => DialCause.ProxyDenied,
         ['5', ..] => null, // the proxy works, but cannot reach the server
         _ => DialCause.Proxy,
     };

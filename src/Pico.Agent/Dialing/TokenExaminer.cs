@@ -1,6 +1,5 @@
 using Pico.Agent.Endpoints;
 using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Dialing;
 
@@ -11,29 +10,14 @@ namespace Pico.Agent.Dialing;
 /// <param name="time">The clock.</param>
 internal sealed class TokenExaminer(ITunnelDialer dialer, string name, Func<EndpointSpec[]> endpointsAtStake, TimeProvider time)
 {
-    /// <summary>Asks the nodes of the open tunnels whether one of those would adopt a token.</summary>
-    public Func<Credential, CancellationToken, Task<bool>>? WouldRenewAsync { get; init; }
+    /// <summary>The tunnels that can judge a token when no new connection does.</summary>
+    public IOpenTunnels? OpenTunnels { get; init; }
 
     /// <summary>
     /// Returns why the token is unsuitable. Returns null if it may register at least one endpoint, none is at stake, or the node is too old to tell.
     /// Throws <see cref="TunnelException"/> if the token is invalid, or no node answers or has capacity.
     /// </summary>
     public async Task<string?> FindObjectionAsync(Credential candidate, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await AskOnDryTunnelAsync(candidate, cancellationToken);
-        }
-        catch (TunnelException e) when (e.Error == TunnelError.TooManyTunnels && WouldRenewAsync is { } wouldRenew)
-        {
-            // The agent's own tunnels may fill the limit. A renewal needs no further place, and its token has the same rights.
-            if (await wouldRenew(candidate, cancellationToken))
-                return null;
-            throw;
-        }
-    }
-
-    private async Task<string?> AskOnDryTunnelAsync(Credential candidate, CancellationToken cancellationToken)
     {
         var dialed = await dialer.DialAsync(candidate, DialMode.Patient, among: null, cancellationToken);
         var endpoints = endpointsAtStake();

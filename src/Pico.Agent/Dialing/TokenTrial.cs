@@ -6,7 +6,13 @@ namespace Pico.Agent.Dialing;
 
 /// <summary>
 /// Retries a changed token until it passes <see cref="TokenExaminer"/>. Each attempt uses its own connection, which carries no traffic.
-/// So the agent's tunnels change nodes and resume as usual, even if the token is refused for weeks.
+/// So the agent's tunnels change nodes and resume as usual, even if the token is refused for weeks. If an attempt fails:
+/// <code>
+///   1 a server rejects the token         it is offered on the open tunnels, so that the servers know whose it is
+///   2 a gateway or proxy denies it       no tunnel is asked
+///   3 no server has room for a tunnel    it passes if an open tunnel would adopt it
+///   4 there is no verdict                the same, unless an earlier attempt was rejected or denied
+/// </code>
 /// </summary>
 /// <param name="candidate">The changed token.</param>
 /// <param name="file">The token file's path.</param>
@@ -22,6 +28,7 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
     private readonly RepeatedMessage _refusal = new(time);
     private volatile string? _problem;
     private volatile bool _hasPassed;
+    private bool _wasRefused; // by a 401 or 403, which no dry run overrides
 
     /// <summary>The changed token.</summary>
     public Credential Candidate => candidate;
@@ -65,18 +72,42 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
         }
         catch (Exception failure) when (!over.IsCancellationRequested)
         {
-            // An unreachable server is not logged here, because the tunnels already report it.
-            var rejection = DialRule.FindRejection(failure, candidate);
-            if (rejection is not null)
-                Report(failure.Message.TrimEnd('.'));
-            else if (failure is TunnelException { Error: TunnelError.TooManyTunnels } && _refusal.ShouldSay(failure.Message))
-                LogNoRoom(file, failure.Message);
-            return rejection ?? Setback.Spare;
+            if (DialRule.FindRejection(failure, candidate) is not { } rejection)
+                return await PassesOnOpenTunnelAsync(failure, over) ? null : Setback.Spare;
+            _wasRefused = true;
+            Report(failure.Message.TrimEnd('.'));
+            examiner.OpenTunnels?.OfferRejected(candidate, over); // 1
+            return rejection;
         }
         catch (TunnelException)
         {
             throw new OperationCanceledException(over); // the attempt has failed just as the trial ended
         }
+    }
+
+    private async Task<bool> PassesOnOpenTunnelAsync(Exception failure, CancellationToken over)
+    {
+        var tunnels = examiner.OpenTunnels;
+        if (failure is TunnelException { Error: TunnelError.TooManyTunnels }) // 3
+        {
+            // The agent's own tunnels may fill the limit. A renewal needs no further place, and its token has the same rights.
+            if (tunnels is not null && await tunnels.WouldRenewAsync(candidate, isValid: true, over))
+                return true;
+            if (_refusal.ShouldSay(failure.Message))
+                LogNoRoom(file, failure.Message);
+            return false;
+        }
+
+        _wasRefused |= CredentialPolicy.IsDenial(failure); // 2
+        // Without a tunnel, the attempts to open one report the failure.
+        if (tunnels is not { Exist: true })
+            return false;
+        var passes = !_wasRefused && await tunnels.WouldRenewAsync(candidate, isValid: false, over); // 4
+        if (passes)
+            LogRenewedWithoutConnection(file, failure.Message);
+        else if (_refusal.ShouldSay(failure.Message))
+            LogNoConnection(file, failure.Message);
+        return passes;
     }
 
     private void Report(string reason)
@@ -91,4 +122,12 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
 
     [LoggerMessage(3119, LogLevel.Warning, "Cannot use the new token in {File} until a server has capacity for its tunnels: {Reason}")]
     private partial void LogNoRoom(string file, string reason);
+
+    [LoggerMessage(3120, LogLevel.Warning,
+        "Cannot open a new connection to the server. The open tunnels switch to the new token in {File}, but a lost tunnel cannot be replaced: {Reason}")]
+    private partial void LogRenewedWithoutConnection(string file, string reason);
+
+    [LoggerMessage(3121, LogLevel.Warning,
+        "Cannot open a new connection to test the new token in {File}. The tunnels keep the previous token, and will close when it expires: {Reason}")]
+    private partial void LogNoConnection(string file, string reason);
 }

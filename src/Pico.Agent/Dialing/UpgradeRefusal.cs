@@ -84,8 +84,9 @@ internal static class UpgradeRefusal
             _ => "it must forward WebSockets to the server",
         };
         var software = answer.Header("server") is { Length: > 0 } name ? $" ({Cut(name)})" : "";
-        return new(
+        return DialRefusalException.Create(
             answer.Status == "503" ? TunnelError.Draining : TunnelError.TransportLost,
+            answer.Status is "401" or "403" or "407" ? DialCause.GatewayDenied : null,
             $"a proxy, firewall or load balancer{software} returned HTTP {answer.Status} in place of the Pico server at {server.Authority}: {advice}");
     }
 

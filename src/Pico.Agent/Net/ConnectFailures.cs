@@ -39,7 +39,7 @@ internal static class ConnectFailures
 
     private static string CodeOf(Exception failure) => (DialRefusalException.Of(failure), failure) switch
     {
-        (DialCause.Proxy or DialCause.ProxyLogin or DialCause.ProxyLoginScheme, _) => ConnectFailure.Proxy,
+        (DialCause.Proxy or DialCause.ProxyDenied or DialCause.ProxyLogin or DialCause.ProxyLoginScheme, _) => ConnectFailure.Proxy,
         (DialCause.ClientCertificate, _) => ConnectFailure.ClientCertificate,
         (DialCause.Suspended, _) => ConnectFailure.Other,
         (DialCause.TokenNotYetValid or DialCause.TokenExpired, _) => ConnectFailure.TokenTime,

@@ -27,6 +27,8 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
     private readonly bool _hasTls = first.FindCertificateEnd(server) is not null;
     private volatile Credential _current = first;
     private volatile Task _asking = Task.CompletedTask;
+    private readonly Lock _offering = new();
+    private (string Token, Task<string?> Answer)? _dryRun; // the last one; under _offering
 
     /// <summary>The credential that the node has last accepted for this tunnel.</summary>
     public Credential Current => _current;
@@ -58,12 +60,20 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
         }
     }
 
-    /// <summary>True if the node says in time that it would adopt <paramref name="candidate"/>.</summary>
-    public async Task<bool> WouldRenewAsync(Credential candidate, CancellationToken cancellationToken)
+    /// <summary>Offers <paramref name="candidate"/> as a dry run, unless this tunnel has done so already.</summary>
+    public void OfferOnce(Credential candidate)
+    {
+        if (tunnel.Remote.TakesRenewals)
+            _ = OfferAsync(candidate, isValid: false);
+    }
+
+    /// <summary>True if the node says that it would adopt <paramref name="candidate"/>. An answer that comes too late counts for the next call.</summary>
+    /// <remarks>After a refusal, the node is asked again only if the token <paramref name="isValid"/>.</remarks>
+    public async Task<bool> WouldRenewAsync(Credential candidate, bool isValid, CancellationToken cancellationToken)
     {
         if (!tunnel.Remote.TakesRenewals)
             return false;
-        var answer = tunnel.Renewals.AskAsync(new Renewal(candidate.Token) { IsDry = true });
+        var answer = OfferAsync(candidate, isValid);
         await ((Task)answer).WaitAsync(AnswerTimeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return answer.IsCompleted && await answer is null;
     }
@@ -80,6 +90,19 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
         }
 
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
+    }
+
+    // Each invalid token doubles the node's pause before the next renewal, which may be the one that saves the tunnel.
+    private Task<string?> OfferAsync(Credential candidate, bool isValid)
+    {
+        lock (_offering)
+        {
+            if (_dryRun is var (token, known) && token == candidate.Token && !(isValid && known is { IsCompleted: true, Result: not null }))
+                return known;
+            var answer = tunnel.Renewals.AskAsync(new Renewal(candidate.Token) { IsDry = true });
+            _dryRun = (candidate.Token, answer);
+            return answer;
+        }
     }
 
     // Nodes learn only from agents that an ingress has a new certificate. A token's trial has usually seen it, but a provider's token has no trial.

@@ -166,18 +166,6 @@ internal sealed partial class TunnelSet(
         _ = FollowAsync(session).LogFaultAsync(logger, "watching a tunnel");
     }
 
-    /// <summary>True if one of the connected tunnels would adopt <paramref name="candidate"/>.</summary>
-    public async Task<bool> WouldRenewAsync(Credential candidate, CancellationToken cancellationToken)
-    {
-        foreach (var session in Connected)
-        {
-            if (await session.Credential.WouldRenewAsync(candidate, cancellationToken))
-                return true;
-        }
-
-        return false;
-    }
-
     /// <inheritdoc cref="HeldNodes.IsDuplicate"/>
     public bool IsDuplicate(TunnelSession session) => _nodes.IsDuplicate(session);
 
