@@ -14,6 +14,9 @@ public static class ClusterHealth
     /// <summary>How long before its expiry a certificate is reported as a problem.</summary>
     public static readonly TimeSpan TimeToRenew = TimeSpan.FromDays(14);
 
+    /// <summary>What the status and the metrics call the root CA in a port's certificate file.</summary>
+    public static string NameAuthority(string port) => $"{port}-ca";
+
     /// <summary>At most one finding for each cause and name.</summary>
     public static IEnumerable<HealthFinding> Assess(FleetSnapshot fleet, DateTimeOffset now)
     {
@@ -25,6 +28,7 @@ public static class ClusterHealth
         HealthFinding?[] findings =
         [
             .. certificates.Select(port => JudgePort(port, now)),
+            .. FindEndingAuthorities(fleet, now),
             seen is { } end ? JudgeIngress(end, now) : null,
             .. FindEmptyKeys(fleet),
             .. lists.Select(FindBroken),
@@ -73,6 +77,25 @@ public static class ClusterHealth
         from option in report.EmptyKeys ?? []
         group report.Node by option into nodes
         select new HealthFinding(HealthCause.EmptyKey, $"At {Names(nodes)}: {EmptyKey.Explain(nodes.Key)}") { Name = nodes.Key };
+
+    // An expired root is no finding, since its peers may trust a successor.
+    private static IEnumerable<HealthFinding> FindEndingAuthorities(FleetSnapshot fleet, DateTimeOffset now)
+    {
+        var ending =
+            from report in fleet.Reports
+            from own in report.Certificates ?? []
+            where own.Authority?.EndsAt > now && own.Authority.EndsAt - now < TimeToRenew
+            group (report.Node, Root: own.Authority!) by own.Port;
+        foreach (var port in ending)
+        {
+            var root = port.MinBy(static each => each.Root.EndsAt).Root;
+            var nodes = Names(port.Where(each => each.Root == root).Select(static each => each.Node));
+            var time = root.EndsAt.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
+            var reason = $"The CA '{root.Subject}' in the certificate file of the {port.Key} port on {nodes} expires at {time}. "
+                + "Peers that trust only this CA cannot connect afterwards. See docs/rotation.md#certificate-authorities.";
+            yield return new(HealthCause.CertificateEnding, reason) { Name = NameAuthority(port.Key) };
+        }
+    }
 
     // Many load balancers renew without closing connections, so no agent sees the new certificate. Therefore only warn, even after the expiry.
     private static HealthFinding? JudgeIngress(DateTimeOffset end, DateTimeOffset now)

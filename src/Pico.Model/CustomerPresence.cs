@@ -165,6 +165,9 @@ public sealed record Departure(DateTimeOffset At, string Reason, string Agent, s
 
     /// <summary>When the agent was last heard, if its connection was lost or fell silent. Otherwise null, and from servers before 0.12.0.</summary>
     public DateTimeOffset? SilentSince { get; init; }
+
+    /// <summary>True if a workload cluster's tunnel expired after a <see cref="RefusedRenewal"/>. Otherwise null.</summary>
+    public bool? IsRenewalRefused { get; init; }
 }
 
 /// <summary>A server refused an agent's tunnel or registration.</summary>

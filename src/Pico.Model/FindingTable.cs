@@ -43,6 +43,7 @@ public static class FindingTable
         new(HealthCause.InvalidSpec, WorkloadCluster, Error, "Invalid spec"),
         new(HealthCause.InvalidKeys, WorkloadCluster, Error, "Invalid keys"),
         new(HealthCause.KeysUnreachable, WorkloadCluster, Error, "Keys unreachable"),
+        new(HealthCause.RenewalRefused, WorkloadCluster, Warning, "Renewal refused"),
         new(HealthCause.KeyShared, WorkloadCluster, Warning, "Key shared"),
         new(HealthCause.EndpointsRefused, WorkloadCluster, Warning, "Endpoints refused"),
 
@@ -192,4 +193,7 @@ public enum HealthCause
 
     /// <summary>A workload cluster's agents are connected, and the servers refuse all of their endpoints.</summary>
     EndpointsRefused,
+
+    /// <summary>The servers refuse the next token of a workload cluster's agent. Its tunnel will close, or has closed, when the present one expires.</summary>
+    RenewalRefused,
 }

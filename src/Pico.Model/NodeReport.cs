@@ -70,7 +70,16 @@ public sealed record ListState(string Name, string? Error, string? Digest = null
 /// <summary>The certificate that a port presents.</summary>
 /// <param name="Port"><c>proxy</c>, <c>upstream</c> or <c>admin</c>.</param>
 /// <param name="EndsAt">The end of its validity.</param>
-public sealed record PortCertificate(string Port, DateTimeOffset EndsAt);
+public sealed record PortCertificate(string Port, DateTimeOffset EndsAt)
+{
+    /// <summary>Of the unexpired roots in the certificate's file that have signed its chain, the first to expire. Servers before 0.13.0 omit this.</summary>
+    public RootAuthority? Authority { get; init; }
+}
+
+/// <summary>A root CA's certificate.</summary>
+/// <param name="Subject">The CA's distinguished name.</param>
+/// <param name="EndsAt">The end of its validity.</param>
+public sealed record RootAuthority(string Subject, DateTimeOffset EndsAt);
 
 /// <summary>A certificate that agents saw when they connected.</summary>
 /// <param name="EndsAt">The end of its validity.</param>

@@ -125,7 +125,11 @@ public sealed record WorkloadClusterFacts(WorkloadClusterReport Report)
     {
         var cause = since is null ? HealthCause.NeverSeen : HealthCause.Departed;
         // A refusal from before the outage does not explain it.
-        if (Report.LastRefusal is { } refusal && !(refusal.At < since))
+        var refusal = Report.LastRefusal?.At < since ? null : Report.LastRefusal;
+        // An agent may try its expired token once more as its tunnel closes. That refusal only follows from the renewal's.
+        if (Report.LastSeen is { IsRenewalRefused: true } expiry && expiry.At >= since && !(refusal?.At > expiry.At + Outage.Slack))
+            (cause, reason) = (HealthCause.RenewalRefused, expiry.Reason);
+        else if (refusal is not null)
             (cause, reason) = (HealthCause.Refused, refusal.Reason);
         return new(WorkloadClusterState.Offline, cause, reason, since) { Connection = new(false, since, reason), IsProblem = true };
     }

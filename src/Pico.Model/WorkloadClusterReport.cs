@@ -25,15 +25,20 @@ public sealed record WorkloadClusterReport(WorkloadClusterSetup Setup)
     /// <summary>The first registration that those tunnels were refused; null if there is none, or unless <see cref="ServesNothing"/>.</summary>
     public Refusal? RefusedRegistration { get; init; }
 
+    /// <summary>The refused renewal of the responsive tunnel that closes first; null if there is none. Servers before 0.13.0 omit this.</summary>
+    public RefusedRenewal? RefusedRenewal { get; init; }
+
     /// <summary>What needs attention whatever the cluster's state is; null if nothing does.</summary>
     public WorkloadClusterFinding? FindWarning()
     {
-        if (RefusedRegistration is not { } refusal)
-            return Setup.Warning;
-        var message = $"Its agents are connected, but serve no endpoint. {refusal.Reason}";
-        return Setup.Warning is { } first
-            ? first with { Message = $"{first.Message} {message}" }
-            : WorkloadClusterFinding.Of(HealthCause.EndpointsRefused, message);
+        List<WorkloadClusterFinding> found = [];
+        if (RefusedRenewal is { } renewal)
+            found.Add(WorkloadClusterFinding.Of(HealthCause.RenewalRefused, renewal.Explain()));
+        if (Setup.Warning is { } warning)
+            found.Add(warning);
+        if (RefusedRegistration is { } refusal)
+            found.Add(WorkloadClusterFinding.Of(HealthCause.EndpointsRefused, $"Its agents are connected, but serve no endpoint. {refusal.Reason}"));
+        return found is [var first, ..] ? first with { Message = string.Join(' ', found.Select(static each => each.Message)) } : null;
     }
 
     /// <summary>Joins one or more servers' reports of one cluster. The newest configuration wins, and then the worst.</summary>
@@ -52,6 +57,7 @@ public sealed record WorkloadClusterReport(WorkloadClusterSetup Setup)
             LastRefusal = parts.Select(static part => part.LastRefusal).MaxBy(static refusal => refusal?.At),
             ServesNothing = servesNothing,
             RefusedRegistration = servesNothing ? connected.Select(static part => part.RefusedRegistration).MinBy(static refusal => refusal?.At) : null,
+            RefusedRenewal = RefusedRenewal.MostUrgent(parts.Select(static part => part.RefusedRenewal)),
         };
     }
 

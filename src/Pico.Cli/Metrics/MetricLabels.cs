@@ -30,6 +30,7 @@ internal static class MetricLabels
         ["pico.customer.connections"] = ["customer"],
         ["pico.customer.agents"] = ["customer"],
         ["pico.workload_cluster.state"] = ["workload_cluster", "state"],
+        ["pico.workload_cluster.renewal_refused"] = ["workload_cluster"],
         ["pico.expiring_credential.remaining"] = ["holder", "credential"],
         ["pico.certificate.remaining"] = ["port"],
         ["pico.list.broken"] = ["list"],
@@ -80,7 +81,8 @@ internal static class MetricLabels
         ("reason", "the cause: `ping_timeout`, `token_expired`, …"),
         ("kind", "events: the kind in `/events`, with underscores; reconciliations: `endpoint`, `remote`, `customer`, `namespace`, `pod`, "
             + "`workload_cluster`, `pull_secrets`, `leftovers` or `cluster`; the controller's problems: the kind of problem, as in the runbook"),
-        ("port", "`proxy`, `upstream` or `admin`; also `ingress`, for the certificate that agents last saw in front of the server"),
+        ("port", "`proxy`, `upstream` or `admin`; also `ingress`, for the certificate that agents last saw in front of the server, "
+            + "and `upstream-ca` or the like, for an unexpired root CA in that port's certificate file"),
         ("limit", "the option that sets the limit"),
         ("result", "`ok` or `error`; for syncs, `complete` or `failed`"),
         ("outcome", "`injected`, `skipped` (see `reason`), `not_asked` or `failed` (unreadable AdmissionReview)"),

@@ -91,6 +91,7 @@ internal static class FleetColumns
         new("TOKEN EXPIRES", a => ConsoleText.Time(a.TokenExpiresAt)) { IsWide = true },
         new("FINGERPRINT", a => string.Join(',', a.Tunnels.Select(t => t.TokenFingerprint).Distinct())) { IsWide = true },
         new("AGENT ID", a => a.Id) { IsWide = true },
+        new("HOST", a => string.Join(',', a.Tunnels.Select(t => t.Host).OfType<string>().Distinct())) { IsWide = true },
         new("ENDPOINTS", a => StatusColumns.Names(a.Endpoints, a.EndpointCount)) { Least = 12, Rank = 1 },
     ];
 

@@ -81,6 +81,7 @@ internal static class StatusColumns
         new("TOKEN OF", t => t.TokenSubject) { IsWide = true },
         new("AGENT ID", t => t.AgentId) { IsWide = true },
         new("SOFTWARE", t => t.Software) { IsWide = true },
+        new("HOST", t => t.Host ?? "") { IsWide = true },
         new("ENDPOINTS", t => Names(t.Endpoints, t.EndpointCount)) { Least = 12, Rank = 1 },
     ];
 

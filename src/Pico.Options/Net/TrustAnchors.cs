@@ -82,6 +82,8 @@ public static class TrustAnchors
         (CertificateFault.IncompleteChain, { ChainElements: [var only] }) =>
             $"its certificate chain is incomplete: it did not send the certificate of \"{only.Certificate.Issuer}\", which is not in {authorities}, "
             + $"and cannot be downloaded from {SentChain.AddressOfIssuer(only.Certificate)}",
+        (CertificateFault.Expired, { ChainElements: [var own, ..] all }) when !IsOutOfDate(own) && all.FirstOrDefault(IsOutOfDate) is { } authority =>
+            $"its CA \"{authority.Certificate.Subject}\" has expired, or is not valid yet: replace that CA, or correct the clock",
         (CertificateFault.Expired, _) => RefusedCertificateException.Expired,
         (CertificateFault.OtherName, _) => "its certificate is for a different name",
         (CertificateFault.Invalid, { ChainPolicy.ApplicationPolicy: [var usage] }) when (Flags(chain.ChainStatus) & ~NoRoot) == WrongUsage =>
@@ -118,9 +120,9 @@ public static class TrustAnchors
             HasOtherName = errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch),
             Certificate = (blamed ?? chain?.ChainElements.FirstOrDefault())?.Certificate,
         };
-
-        static bool IsOutOfDate(X509ChainElement element) => Flags(element.ChainElementStatus).HasFlag(X509ChainStatusFlags.NotTimeValid);
     }
+
+    private static bool IsOutOfDate(X509ChainElement element) => Flags(element.ChainElementStatus).HasFlag(X509ChainStatusFlags.NotTimeValid);
 
     private static CertificateFault FindFault(X509Chain? chain, SslPolicyErrors errors, Func<X509Chain, CertificateFault> verifyChain)
     {

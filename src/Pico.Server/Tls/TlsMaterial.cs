@@ -17,6 +17,9 @@ internal sealed record TlsMaterial(SslStreamCertificateContext Certificate, X509
     /// <summary>What clients make of the chain.</summary>
     public required ChainReview Review { get; init; }
 
+    /// <summary>The file's root CAs that have signed the chain, in order of expiry.</summary>
+    public required IReadOnlyList<X509Certificate2> Roots { get; init; }
+
     /// <summary>The parts of the files that have no effect, in words.</summary>
     public required IReadOnlyList<string> Unused { get; init; }
 
@@ -47,7 +50,12 @@ internal sealed record TlsMaterial(SslStreamCertificateContext Certificate, X509
         ];
         AddUnread(options.CertificateFile, files.Certificate);
         AddUnread(options.ClientCaFile, files.ClientCa);
-        return new(sent, authorities is null ? null : TrustAnchors.Policy(authorities)) { Review = ChainReview.Of(sent, chain!), Unused = unused };
+        return new(sent, authorities is null ? null : TrustAnchors.Policy(authorities))
+        {
+            Review = ChainReview.Of(sent, chain!),
+            Roots = SigningRoots.Find(sent.TargetCertificate, chain!),
+            Unused = unused,
+        };
 
         void AddUnread(string path, byte[]? file)
         {

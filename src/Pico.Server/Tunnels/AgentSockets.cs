@@ -58,10 +58,10 @@ internal sealed partial class AgentSockets(
             if (agent.Replaces.Length > 0 && agent.Replaces != acceptor.NodeId && !others.Knows(agent.Replaces))
                 await handshake.RefuseAsync(TunnelError.NodeUnreachable, $"Server {agent.Replaces} belongs to another cluster.", CancellationToken.None);
             if (agent.Resumption is null)
-                await acceptor.AdmitAsync(transport, _options, agent, offer.Token); // 1
+                await acceptor.AdmitAsync(transport, _options, agent, offer); // 1
             else if (await resumes.ResumeAsync(handshake, agent, offer.RemoteAddress, pending) is { } notResumed) // 2
                 await (agent.AcceptsNewTunnel
-                    ? acceptor.AdmitAsync(transport, _options, agent with { Resumption = null }, offer.Token, notResumed) // 3
+                    ? acceptor.AdmitAsync(transport, _options, agent with { Resumption = null }, offer, notResumed) // 3
                     : handshake.RefuseAsync(notResumed.Error, notResumed.Message, CancellationToken.None));
             pending?.Complete();
         }

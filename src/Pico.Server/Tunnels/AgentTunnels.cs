@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Pico.Model;
 using Pico.Server.Auth;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
@@ -23,6 +24,9 @@ internal sealed class AgentTunnels
 
     /// <summary>A tunnel has adopted a renewed credential. Called after the change, and before its next renewal or <see cref="Removed"/>.</summary>
     public event Action<TunnelRenewal>? Renewed;
+
+    /// <summary>A tunnel's <see cref="TunnelRecord.RefusedRenewal"/> has changed.</summary>
+    public event Action? RefusedRenewalChanged;
 
     /// <summary>How many there are.</summary>
     public int Count => Volatile.Read(ref _count);
@@ -68,6 +72,15 @@ internal sealed class AgentTunnels
 
     /// <summary>Raises <see cref="Renewed"/>.</summary>
     public void RaiseRenewed(TunnelRenewal renewal) => Renewed?.Invoke(renewal);
+
+    /// <summary>Sets or clears a tunnel's refused renewal.</summary>
+    public void SetRefusedRenewal(TunnelRecord tunnel, RefusedRenewal? refusal)
+    {
+        if (tunnel.RefusedRenewal == refusal)
+            return;
+        tunnel.RefusedRenewal = refusal;
+        RefusedRenewalChanged?.Invoke();
+    }
 
     /// <summary>Removes a tunnel that is over.</summary>
     public void Remove(TunnelRecord tunnel)

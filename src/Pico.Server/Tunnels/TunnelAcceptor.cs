@@ -38,7 +38,8 @@ internal sealed partial class TunnelAcceptor(
         context.Features.Set(token); // middleware adds warnings to the response if this is an operator's token
         if (token is null || await TunnelUpgrade.TryAcceptAsync(context) is null) // 2
             return;
-        context.Features.GetRequiredFeature<HttpPhase>().Become(new TunnelOffer(token, TunnelUpgrade.AddressOf(context))); // 3
+        var offer = new TunnelOffer(token, TunnelUpgrade.AddressOf(context)) { Host = TunnelUpgrade.HostOf(context) };
+        context.Features.GetRequiredFeature<HttpPhase>().Become(offer); // 3
     }
 
     /// <summary>Why a HELLO must be refused although <paramref name="token"/> was accepted at the upgrade; otherwise null.</summary>
@@ -48,10 +49,11 @@ internal sealed partial class TunnelAcceptor(
     /// <param name="transport">The agent's connection.</param>
     /// <param name="options">The tunnel's bounds.</param>
     /// <param name="agent">Its HELLO.</param>
-    /// <param name="token">What it may do.</param>
+    /// <param name="offer">What it may do, and what it has dialled.</param>
     /// <param name="notResumed">Why its former tunnel does not go on, if it has asked for that. The agent hears this, also in place of a refusal.</param>
-    public async Task AdmitAsync(TunnelTransport transport, TunnelOptions options, TunnelHello agent, VerifiedToken token, TunnelEnd? notResumed = null) // 4
+    public async Task AdmitAsync(TunnelTransport transport, TunnelOptions options, TunnelHello agent, TunnelOffer offer, TunnelEnd? notResumed = null) // 4
     {
+        var token = offer.Token;
         var isAlone = admission.IsAloneFor(agent);
         if (admission.Judge(isAlone ? agent with { AcceptsDuplicate = true } : agent, token) is { } refusal)
         {
@@ -66,7 +68,7 @@ internal sealed partial class TunnelAcceptor(
             var handler = newHandler();
             var hello = admission.Node.Hello() with { IsAlone = isAlone, NotResumed = notResumed, TakesRenewals = admission.TakesRenewals(agent) };
             var tunnel = await TunnelConnection.AdmitAsync(handshake, agent, hello, handler, _logger, CancellationToken.None);
-            _ = RunAsync(tunnel, token, handler, hasBuffer); // 5
+            _ = RunAsync(tunnel, token, offer.Host, handler, hasBuffer); // 5
             if (isAlone)
                 _ = AnnounceJoinedAsync(tunnel);
         }
@@ -84,9 +86,13 @@ internal sealed partial class TunnelAcceptor(
     }
 
     // An idle tunnel holds this method's state, so it calls no other asynchronous one while it waits.
-    private async Task RunAsync(TunnelConnection connection, VerifiedToken token, AgentTunnelHandler handler, bool hasBuffer)
+    private async Task RunAsync(TunnelConnection connection, VerifiedToken token, string host, AgentTunnelHandler handler, bool hasBuffer)
     {
-        var tunnel = new TunnelRecord(connection, token, time.GetTimestamp(), handler.End, TokenShare.Of(token, time)) { ConnectedAt = time.GetUtcNow() };
+        var tunnel = new TunnelRecord(connection, token, time.GetTimestamp(), handler.End, TokenShare.Of(token, time))
+        {
+            ConnectedAt = time.GetUtcNow(),
+            Host = host,
+        };
         var site = token switch
         {
             { Customer.Length: > 0 } => token.Customer,
@@ -95,7 +101,7 @@ internal sealed partial class TunnelAcceptor(
         };
         try
         {
-            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, site, connection.RemoteAddress);
+            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, site, connection.RemoteAddress, host);
             connection.Credential = token.Identity;
             using var access = new TunnelAccess(tunnel, authenticator, admission, tunnels, lifecycle.GracePeriod, time, _logger);
             handler.Attach(tunnel, access);
@@ -182,8 +188,8 @@ internal sealed partial class TunnelAcceptor(
     public Task CloseAsync(CancellationToken patience) =>
         Task.WhenAll(tunnels.All.Select(tunnel => tunnel.FinishAsync(TunnelError.Draining, admission.Draining, patience)));
 
-    [LoggerMessage(2311, LogLevel.Information, "Agent {Agent} ({AgentId}, {Software}, site: {Site}) connected from {Address}.")]
-    private partial void LogConnected(string agent, string agentId, string software, string site, string address);
+    [LoggerMessage(2311, LogLevel.Information, "Agent {Agent} ({AgentId}, {Software}, site: {Site}) connected from {Address} to {Host}.")]
+    private partial void LogConnected(string agent, string agentId, string software, string site, string address, string host);
 
     [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}, site: {Site}) from {Address} ended ({Reason}): {Message}")]
     private partial void LogEnded(string agent, string agentId, string site, string address, string reason, string message);

@@ -12,7 +12,8 @@ namespace Pico.Server.Tunnels;
 /// <code>
 ///   RENEW ─1▶ wait for its turn ─2▶ verify ─3▶ still in force, same holder, same rights? ─4▶ swap ─5▶ follow the new one ─▶ answer
 /// </code>
-/// Steps 3 to 5, the expiry and the tunnel's end exclude each other. A refusal changes nothing.
+/// Steps 3 to 5, the expiry and the tunnel's end exclude each other. A refusal changes no rights.
+/// An agent offers a token that a server has rejected as a dry run. If step 2 refuses it too, the operator learns whose it is.
 /// </summary>
 internal sealed partial class TunnelAccess(
     TunnelRecord tunnel, AgentAuthenticator authenticator, TunnelAdmission admission, AgentTunnels tunnels, TimeSpan grace, TimeProvider time, ILogger logger)
@@ -40,6 +41,7 @@ internal sealed partial class TunnelAccess(
     private CancellationTokenSource? _expiry;
     private TokenWatch? _watch;
     private ITimer? _removedKeyTimer;
+    private DateTimeOffset _removedKeyDeadline; // when that timer fires
     private bool _isOver;
 
     /// <summary>Begins to watch the credential. Call it once the tunnel runs.</summary>
@@ -105,10 +107,32 @@ internal sealed partial class TunnelAccess(
         }
 
         _doublings = result.IsValid ? 0 : Math.Min(_doublings + 1, MaxDoublings);
-        if (!result.IsValid)
-            return result.Reason;
         lock (_lock)
+        {
+            if (!result.IsValid)
+                return Refuse(result, renewal);
+            // A valid token ends the finding even if this tunnel cannot adopt it, because the agent can then open another.
+            tunnels.SetRefusedRenewal(tunnel, null);
             return FindObjection(result.Token) ?? FindLostEndpoint(mayServe) ?? Adopt(result.Token, renewal);
+        }
+    }
+
+    private string Refuse(TokenResult refusal, Renewal renewal)
+    {
+        // A token that is no dry run has passed its trial at another server, so this one only lags behind.
+        if (!renewal.IsDry || _isOver)
+            return refusal.Reason;
+        var agent = tunnel.Connection.Remote;
+        var reason = RenewalAdvice.ReasonOf(refusal, renewal.Token);
+        LogInvalid(logger, agent.Name, agent.Id, reason);
+        if (tunnel.Token.IsOfWorkloadCluster)
+        {
+            var deadline = _removedKeyTimer is null || _expires < _removedKeyDeadline ? _expires : _removedKeyDeadline;
+            var name = PrintableText.Of(TokenVerifier.Cut(agent.Name));
+            tunnels.SetRefusedRenewal(tunnel, new(time.GetUtcNow(), name, reason, RenewalAdvice.RemedyFor(refusal), deadline));
+        }
+
+        return refusal.Reason;
     }
 
     private string? FindObjection(VerifiedToken renewed) // 3
@@ -168,9 +192,10 @@ internal sealed partial class TunnelAccess(
                 _removedKeyTimer?.Dispose();
                 _removedKeyTimer = null;
             }
-            else if (!_isOver)
+            else if (!_isOver && _removedKeyTimer is null)
             {
-                _removedKeyTimer ??= time.CreateTimer(_ => EndForRemovedKey(), null, RemovedKeyGrace, Timeout.InfiniteTimeSpan);
+                _removedKeyDeadline = time.GetUtcNow() + RemovedKeyGrace;
+                _removedKeyTimer = time.CreateTimer(_ => EndForRemovedKey(), null, RemovedKeyGrace, Timeout.InfiniteTimeSpan);
             }
         }
     }
@@ -211,6 +236,9 @@ internal sealed partial class TunnelAccess(
 
     [LoggerMessage(2316, LogLevel.Debug, "The tunnel of agent {Agent} ({AgentId}) keeps its previous credential: {Reason}")]
     private static partial void LogRefused(ILogger logger, string agent, string agentId, string reason);
+
+    [LoggerMessage(2318, LogLevel.Warning, "Refused the new credential of agent {Agent} ({AgentId}). Its tunnel keeps the previous one: {Reason}")]
+    private static partial void LogInvalid(ILogger logger, string agent, string agentId, string reason);
 
     [LoggerMessage(2317, LogLevel.Error, "Internal error while renewing the credential of agent {Agent} ({AgentId}). Closing its tunnel.")]
     private static partial void LogFault(ILogger logger, Exception exception, string agent, string agentId);

@@ -2,9 +2,11 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Net.Http.Headers;
+using Pico.Options;
 using Pico.Server.Errors;
 
 namespace Pico.Server.Tunnels;
@@ -21,12 +23,26 @@ internal static class TunnelUpgrade
     /// <summary>The sub-protocol: the tunnel protocol, version 1.</summary>
     public const string SubProtocol = "pico.v1";
 
+    /// <summary>The longest name in DNS.</summary>
+    private const int MaxHostLength = 253;
+
     /// <summary>No pings by the WebSocket itself: the tunnel pings, and measures by it.</summary>
     public static WebSocketOptions Options => new() { KeepAliveInterval = Timeout.InfiniteTimeSpan };
 
     /// <summary>Where the request comes from, for people.</summary>
     public static string AddressOf(HttpContext context) =>
         context.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, context.Connection.RemotePort).ToString() : "an unknown address";
+
+    /// <summary>The name that the client says it has dialled, without the port: <c>Host</c>, or the TLS server name if that is an address.</summary>
+    public static string HostOf(HttpContext context)
+    {
+        // The raw field, since HttpRequest.Host decodes punycode, and throws if that is malformed.
+        var host = new HostString(context.Request.Headers.Host.ToString()).Host;
+        var isName = host.Length > 0 && !IPAddress.TryParse(host, out _);
+        if (!isName && context.Features.Get<ITlsHandshakeFeature>()?.HostName is { Length: > 0 } serverName)
+            host = serverName;
+        return PrintableText.Of(host[..Math.Min(host.Length, MaxHostLength)]).TrimEnd('.').ToLowerInvariant();
+    }
 
     /// <summary>Upgrades the request, and gives what it is upgraded to; null, and answered, if it is no such upgrade.</summary>
     public static async Task<Stream?> TryAcceptAsync(HttpContext context)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Pico.Model;
 using Pico.Server.Auth;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -28,6 +29,12 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
 
     /// <summary>The date and time of its handshake.</summary>
     public DateTimeOffset ConnectedAt { get; init; }
+
+    /// <summary>The host name or address that its agent has dialled; empty if unknown. The agent can claim any.</summary>
+    public string Host { get; init; } = "";
+
+    /// <summary>Why the next token of a workload cluster's agent is refused; null if none is.</summary>
+    public RefusedRenewal? RefusedRenewal { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>False once the tunnel has closed, or the agent has left it and only open streams remain.</summary>
     public bool IsInUse => Connection.IsOpen;

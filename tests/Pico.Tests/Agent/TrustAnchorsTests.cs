@@ -80,6 +80,21 @@ public sealed class TrustAnchorsTests : IDisposable
         return AssertAsync(CertificateFault.Expired, anchor, Sign(anchor, Name, isAuthority: false, Now.AddDays(1)));
     }
 
+    [Theory]
+    [InlineData(1, "its CA \"CN=old\" has expired")]
+    [InlineData(-1, "its certificate has expired")]
+    public async Task Refusal_BelowAnExpiredRoot_BlamesTheCa_UnlessTheServersCertificateHasExpiredToo(int days, string reason)
+    {
+        var root = new TestCertificate("old") { IsAuthority = true, NotBefore = Now.AddDays(-5), NotAfter = Now.AddDays(-1) }.Sign();
+        var server = new SslServerAuthenticationOptions { ServerCertificateContext = Context(Sign(root, Name, isAuthority: false, Now.AddDays(days)), []) };
+        var client = new SslClientAuthenticationOptions { TargetHost = Name, AllowTlsResume = false };
+        TrustAnchors.TrustOnly(client, [Public(root)]);
+
+        var refusal = await Assert.ThrowsAsync<RefusedCertificateException>(() => ShakeHandsAsync(client, server));
+
+        Assert.StartsWith(reason, refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Server_WithAnotherName_IsRefused() =>
         Assert.Equal(CertificateFault.OtherName, await VerifyServerAsync(_issuing.Certificate, Context(_issuing.Issue("other.test"), [])));

@@ -26,6 +26,10 @@ public sealed class WorkloadClusterFactsTests
     [InlineData("issuer left=500 old-server", Connected, HealthCause.None, null, false)]
     [InlineData("left=60 refused=10", Offline, HealthCause.Refused, 60, true)]
     [InlineData("left=60 refused=70", Offline, HealthCause.Departed, 60, true)]
+    [InlineData("left=60 unrenewed", Offline, HealthCause.RenewalRefused, 60, true)]
+    [InlineData("left=60 unrenewed refused=55", Offline, HealthCause.RenewalRefused, 60, true)] // the expired token's last try
+    [InlineData("left=600 unrenewed refused=10", Offline, HealthCause.Refused, 600, true)]
+    [InlineData("left=500 unrenewed seen=30", Offline, HealthCause.Departed, 30, true)] // it has been connected since
     [InlineData("started=29 seen=300 stored-connected=900", Connected, HealthCause.None, 900, false)]
     [InlineData("started=30 stored-connected=900", Offline, HealthCause.Departed, 30, true)]
     [InlineData("started=1 stored-offline=900", Offline, HealthCause.Departed, 900, true)]
@@ -86,11 +90,12 @@ public sealed class WorkloadClusterFactsTests
             IsSuspended = words.ContainsKey("suspended"),
             Fault = words.ContainsKey("fault") ? new("InvalidKeys", "The keys are unreadable.") : null,
         };
+        var isUnrenewed = words.ContainsKey("unrenewed");
         var report = new WorkloadClusterReport(setup)
         {
             SetupSince = Time("started") ?? Now.AddDays(-1),
             ConnectedSince = Time("tunnel"),
-            LastSeen = Time("left") is { } left ? new(left, Outage.Closed, "pod", "pico/1.0.0", "192.0.2.1") : null,
+            LastSeen = Time("left") is { } left ? new(left, Outage.Closed, "pod", "pico/1.0.0", "192.0.2.1") { IsRenewalRefused = isUnrenewed } : null,
             LossNoticedAt = Time("noticed") ?? Time("left"),
             LastRefusal = Time("refused") is { } refused ? new(refused, "The token has expired.", "192.0.2.1") : null,
         };

@@ -166,9 +166,15 @@ internal sealed class AgentHistory(
         }
     }
 
+    /// <summary>The refused renewal for which a tunnel has just ended; null if it has ended for another reason.</summary>
+    public RefusedRenewal? FindFatalRenewal(TunnelRecord tunnel) =>
+        tunnel.RefusedRenewal is { } refusal && refusal.ExplainsEnd(time.GetUtcNow()) && !tunnel.LongSilence.IsReached ? refusal : null;
+
     /// <summary>Why a tunnel has ended, as a sentence.</summary>
     public string ReasonOf(TunnelRecord tunnel)
     {
+        if (FindFatalRenewal(tunnel) is { } refusal)
+            return refusal.ExplainOutage();
         var end = tunnel.Connection.Completion.IsCompletedSuccessfully ? tunnel.Connection.Completion.Result : null;
         return end?.Error switch
         {
@@ -209,7 +215,7 @@ internal sealed class AgentHistory(
     private void OnEnded(TunnelRecord tunnel)
     {
         var wasReplaced = WasReplaced(tunnel);
-        var departure = wasReplaced
+        var departure = wasReplaced && FindFatalRenewal(tunnel) is null
             ? DepartureOf(tunnel, "The agent moved to another tunnel, which has also closed.")
             : DepartureOf(tunnel, ReasonOf(tunnel), HasEndedInOrder(tunnel));
         _ends.GetOrCreateValue(tunnel).Value = departure;

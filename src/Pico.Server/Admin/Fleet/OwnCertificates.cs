@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Pico.Model;
+using Pico.Options;
 using Pico.Server.Auth;
 using Pico.Server.Node;
 using Pico.Server.Tls;
@@ -19,10 +20,12 @@ internal sealed class OwnCertificates
 
     private readonly ConcurrentDictionary<string, PortTls> _ports = new();
     private readonly CertificateWitnesses _witnesses;
+    private readonly TimeProvider _time;
 
     public OwnCertificates(AgentTunnels tunnels, TimeProvider time)
     {
         _witnesses = new(time);
+        _time = time;
         tunnels.Added += tunnel => _witnesses.CountTunnel(tunnel.Token, +1);
         tunnels.Renewed += OnRenewed;
         tunnels.Removed += tunnel => _witnesses.CountTunnel(tunnel.Token, -1);
@@ -33,7 +36,7 @@ internal sealed class OwnCertificates
 
     /// <summary>The certificates that this node's ports present now.</summary>
     public IReadOnlyList<PortCertificate> OfPorts() =>
-        [.. _ports.Select(static port => new PortCertificate(port.Key, port.Value.Current.NotAfter)).OrderBy(static own => own.Port, StringComparer.Ordinal)];
+        [.. _ports.Select(port => Describe(port.Key, port.Value.Current)).OrderBy(static own => own.Port, StringComparer.Ordinal)];
 
     /// <summary>The certificates that agents last saw on their way to this node.</summary>
     public IReadOnlyList<SeenCertificate> Seen() => _witnesses.CountVotes();
@@ -44,6 +47,13 @@ internal sealed class OwnCertificates
         await next(context);
         if (context.Features.Get<HttpPhase>()?.Offer is { } offer)
             Record(offer.Token, offer.RemoteAddress, ParseEnd(context.Request.Headers[HeaderName]));
+    }
+
+    private PortCertificate Describe(string port, TlsMaterial material)
+    {
+        var now = _time.GetUtcNow();
+        var roots = material.Roots.Select(static root => new RootAuthority(PrintableText.Of(root.Subject), root.NotAfter.ToUniversalTime()));
+        return new(port, material.NotAfter) { Authority = roots.FirstOrDefault(root => root.EndsAt > now) };
     }
 
     private void OnRenewed(TunnelRenewal renewal)

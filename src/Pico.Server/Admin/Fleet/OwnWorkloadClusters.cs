@@ -25,6 +25,7 @@ internal sealed class OwnWorkloadClusters(
         book.Changed += Refresh;
         tunnels.Added += OnAdded;
         tunnels.Removed += OnRemoved;
+        tunnels.RefusedRenewalChanged += changes.Raise;
         admission.Refused += OnRefused;
         routes.ChangedHere += OnRouteChanged;
         Refresh();
@@ -122,16 +123,19 @@ internal sealed class OwnWorkloadClusters(
         if (!tunnel.Token.IsOfWorkloadCluster)
             return;
         var isSuspended = book.Find(tunnel.Token.Issuer) is { IsSuspended: true };
-        RecordLoss(tunnel, isSuspended ? "Its agents have not reconnected since it was suspended." : agents.ReasonOf(tunnel), hasEnded: true);
+        if (isSuspended)
+            RecordLoss(tunnel, "Its agents have not reconnected since it was suspended.", hasEnded: true);
+        else
+            RecordLoss(tunnel, agents.ReasonOf(tunnel), hasEnded: true, isRenewalRefused: agents.FindFatalRenewal(tunnel) is not null);
     }
 
-    private void RecordLoss(TunnelRecord tunnel, string reason, bool hasEnded)
+    private void RecordLoss(TunnelRecord tunnel, string reason, bool hasEnded, bool isRenewalRefused = false)
     {
         lock (_lock)
         {
             if (!_histories.TryGetValue(tunnel.Token.Issuer, out var history))
                 return;
-            var departure = agents.DepartureOf(tunnel, reason);
+            var departure = agents.DepartureOf(tunnel, reason) with { IsRenewalRefused = isRenewalRefused ? true : null };
             history.RecordLoss(tunnel, departure with { At = tunnel.LongSilence.Since ?? departure.At }, now: departure.At);
             if (hasEnded)
                 history.Remove(tunnel);

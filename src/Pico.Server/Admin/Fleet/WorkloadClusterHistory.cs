@@ -108,6 +108,7 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup, FleetCh
             ConnectedSince = since,
             ServesNothing = servesNothing,
             RefusedRegistration = servesNothing ? Responsive.Select(RefusalOf).MinBy(static refusal => refusal?.At) : null,
+            RefusedRenewal = RefusedRenewal.MostUrgent(Responsive.Select(static tunnel => tunnel.RefusedRenewal)),
         };
     }
 

@@ -23,7 +23,7 @@ public sealed record WorkloadClusterStatus
     /// <summary>A human-readable explanation of the state; null if there is nothing to add.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>What else needs attention, such as a key that another cluster also has; otherwise null.</summary>
+    /// <summary>What else needs attention, such as a refused renewal or a key that another cluster also has; otherwise null.</summary>
     public string? Warning { get; init; }
 
     /// <summary>When the state began; null if unknown.</summary>

@@ -44,7 +44,13 @@ internal sealed class HealthMetrics
     private IEnumerable<Measurement<double>> MeasureCertificates()
     {
         foreach (var own in _certificates.OfPorts())
+        {
             yield return Remaining(own.Port, own.EndsAt);
+            // Alerts take zero for an expired certificate, so a root's series ends before that.
+            if (own.Authority is { } root && Remaining(ClusterHealth.NameAuthority(own.Port), root.EndsAt) is { Value: > 0 } remaining)
+                yield return remaining;
+        }
+
         if (ClusterHealth.IngressEnd(_certificates.Seen()) is { } end)
             yield return Remaining(ClusterHealth.Ingress, end);
     }

@@ -19,6 +19,9 @@ internal static class SeriesLimits
     /// <summary>The instrument whose label names workload clusters. It has one series for each.</summary>
     public const string PerWorkloadCluster = "pico.workload_cluster.state";
 
+    /// <summary>The instrument whose label names the workload clusters with a refused renewal.</summary>
+    public const string PerRefusedRenewal = "pico.workload_cluster.renewal_refused";
+
     /// <summary>The instrument whose label names the holders of credentials that are about to expire.</summary>
     public const string PerCredential = "pico.expiring_credential.remaining";
 
@@ -38,6 +41,6 @@ internal static class SeriesLimits
     /// <summary>True if the values of its labels come and go.</summary>
     public static bool HasChangingLabels(Instrument instrument) =>
         PerEndpoint.Contains(instrument.Name)
-        || instrument.Name is PerWorkloadCluster or PerCredential
+        || instrument.Name is PerWorkloadCluster or PerRefusedRenewal or PerCredential
         || instrument.Name is TokenExpiryMetrics.Name or PerCustomer or CustomerBytes or CustomerConnections or CustomerAgents;
 }

@@ -1,7 +1,7 @@
 import { make } from "./dom.js";
 import { duration, milliseconds } from "./format.js";
 import { shortNames } from "./names.js";
-import { endpointCount, expiry, headline, lineOf, linkTo, tag, version } from "./parts.js";
+import { endpointCount, expiry, headline, hostsOf, lineOf, linkTo, refusalOf, tag, version } from "./parts.js";
 import { Table } from "./table.js";
 
 const keyOf = (agent) => `${agent.id} ${agent.customer}`;
@@ -19,7 +19,7 @@ function ownerOf(agent) {
   // This column is too narrow for labels.
   if (agent.cluster) {
     const title = ["Cluster and namespace", agent.tokenSubject, agent.tokenExpiresAt && expiry(agent.tokenExpiresAt)].filter(Boolean).join("\n");
-    return [make("div", { title, text: agent.cluster }), make("div", { class: "sub", title, text: agent.namespace })];
+    return [make("div", { title, text: agent.cluster }), make("div", { class: "sub", title, text: agent.namespace }), ...refusalOf(agent.tunnels)];
   }
 
   const owner = agent.customer ? linkTo("customers", agent.customer) : agent.tokenSubject || "–";
@@ -34,6 +34,7 @@ const name = {
   cell: (agent) => [
     headline(agent.state, make("span", { class: "mono", text: agent.name || agent.id }), ...(agent.state === "open" ? [] : [tag(agent.state)])),
     make("div", { class: "reason mono", text: agent.address }),
+    ...hostsOf(agent.tunnels),
   ],
 };
 const facts = [

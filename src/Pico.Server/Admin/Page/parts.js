@@ -76,3 +76,15 @@ export function lineOf(tunnels) {
 
 /** "pico-agent/1.2.3" is "1.2.3"; other software keeps its name. */
 export const version = (software) => software.replace(/^pico(-agent)?\//, "");
+
+/** A line with the names that the agents of these tunnels have dialled. Older servers report none. */
+export function hostsOf(tunnels) {
+  const hosts = [...new Set(tunnels.map((tunnel) => tunnel.host).filter(Boolean))].join(", ");
+  return hosts ? [make("div", { class: "sub mono", title: "The server's name or address that the agent has dialled", text: `to ${hosts}` })] : [];
+}
+
+/** A warning if the servers refuse the next token of one of these tunnels. */
+export function refusalOf(tunnels) {
+  const refusal = tunnels.find((tunnel) => tunnel.refusedRenewal)?.refusedRenewal;
+  return refusal ? [make("div", { class: "sub caution", title: `${refusal.reason}. ${refusal.remedy}`, text: "Renewal refused" })] : [];
+}

@@ -1,6 +1,6 @@
 import { make } from "./dom.js";
 import { bytes, duration, milliseconds, number } from "./format.js";
-import { endpointCount, expiry, headline, lineOf, tag } from "./parts.js";
+import { endpointCount, expiry, headline, hostsOf, lineOf, refusalOf, tag } from "./parts.js";
 import { Table } from "./table.js";
 
 const columns = [
@@ -10,6 +10,7 @@ const columns = [
     cell: (tunnel) => [
       headline(tunnel.state, make("span", { class: "mono", title: `${tunnel.agentId} ${tunnel.software}`, text: tunnel.agentName || tunnel.agentId })),
       make("div", { class: "reason mono", text: [tunnel.address, tunnel.zone].filter(Boolean).join(" · ") }),
+      ...hostsOf([tunnel]),
     ],
   },
   { name: "State", cell: (tunnel) => tag(tunnel.state) },
@@ -28,5 +29,5 @@ export const tunnelTable = () => new Table("Tunnels", columns, (tunnel) => tunne
 
 function tokenOf(tunnel) {
   const text = [tunnel.tokenSubject, tunnel.tokenExpiresAt && expiry(tunnel.tokenExpiresAt)].filter(Boolean).join(", ") || "–";
-  return make("span", { title: tunnel.tokenFingerprint, text });
+  return [make("span", { title: tunnel.tokenFingerprint, text }), ...refusalOf([tunnel])];
 }

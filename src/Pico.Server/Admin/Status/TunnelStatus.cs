@@ -1,3 +1,5 @@
+using Pico.Model;
+
 namespace Pico.Server.Admin.Status;
 
 /// <summary>One tunnel of an agent.</summary>
@@ -23,6 +25,12 @@ public sealed record TunnelStatus
 
     /// <summary>Where it connected from.</summary>
     public required string Address { get; init; }
+
+    /// <summary>
+    /// The name that the agent says it has dialled: <c>Host</c> without the port, or the TLS server name if that is an address.
+    /// Null at a server before 0.13.0.
+    /// </summary>
+    public string? Host { get; init; }
 
     /// <summary><c>open</c>, <c>resuming</c> while it waits for a new connection, or <c>leaving</c> while it lives for the streams that it has.</summary>
     public required string State { get; init; }
@@ -59,6 +67,9 @@ public sealed record TunnelStatus
 
     /// <summary>The name of its token or secret in logs and in <c>upstream.auth.revoked-file</c>; null if it has none.</summary>
     public string? TokenFingerprint { get; init; }
+
+    /// <summary>Why the next token of a workload cluster's agent is refused; null if none is.</summary>
+    public RefusedRenewal? RefusedRenewal { get; init; }
 
     /// <summary>The customer whose secret it came with; null if it came with none.</summary>
     public string? Customer { get; init; }

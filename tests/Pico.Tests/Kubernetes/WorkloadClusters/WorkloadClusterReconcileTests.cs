@@ -76,6 +76,20 @@ public sealed class WorkloadClusterReconcileTests : IAsyncLifetime
         Assert.EndsWith(refusal.Reason, await leader.EventAsync("edge", "EndpointsRefused"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Cluster_WhoseRenewalIsRefused_StaysReady_WithAWarningUntilItIsMended()
+    {
+        var refusal = new RefusedRenewal(PacedClock.Shared.GetUtcNow(), "web-1", "no key matches", "Add it.", new(2030, 1, 1, 12, 0, 0, TimeSpan.Zero));
+        _scene.WorkloadClusters = [Connected with { RefusedRenewal = refusal }];
+        await using var leader = _scene.Lead();
+
+        await UntilAsync("Warning True RenewalRefused", "Ready True Ready", "Connected True AgentsConnected");
+        Assert.Matches("agent web-1 was refused: no key matches. Its tunnel closes at 2030-01-01.*Add it", await leader.EventAsync("edge", "RenewalRefused"));
+
+        _scene.WorkloadClusters = [Connected];
+        await Eventually.TrueAsync(async () => (await UntilAsync("Ready True Ready"))["conditions"]!.AsArray().Count == 3);
+    }
+
     [Theory]
     [InlineData("KeyInUse", false)]
     [InlineData("KeyInUse", true)]

@@ -1,0 +1,32 @@
+using Pico.Options;
+using Pico.Server.Auth;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>Words the refusal of a tunnel's next token for the operator.</summary>
+internal static class RenewalAdvice
+{
+    private const int MaxReason = 300;
+
+    /// <summary>The reason of <paramref name="refusal"/>, short and printable. It names the key of a <paramref name="token"/> that no key verifies.</summary>
+    public static string ReasonOf(TokenResult refusal, string token)
+    {
+        var reason = refusal.Reason.Length > MaxReason ? $"{refusal.Reason[..MaxReason]}…" : refusal.Reason.TrimEnd('.');
+        var namesKey = refusal is { Failure: TokenFailure.UnknownKey, LacksIssuerKeys: false };
+        if (refusal.IsKeyMissing && !namesKey && TokenVerifier.TryParse(token, out var parsed, out _) && !string.IsNullOrEmpty(parsed.Kid))
+            reason += $" (kid '{TokenVerifier.Cut(parsed.Kid)}')";
+        return PrintableText.Of(reason);
+    }
+
+    /// <summary>What the operator of a workload cluster should do.</summary>
+    /// <remarks>Anybody who has a valid token can show any key, so the new one must come from the cluster's API server.</remarks>
+    public static string RemedyFor(TokenResult refusal) => refusal switch
+    {
+        { LacksKeys: true } => "The server cannot fetch all keys: check its log.",
+        { IsKeyMissing: true } =>
+            "If the cluster has a new signing key, read the keys from its API server and add them to its JWKS. See docs/rotation.md#signing-keys.",
+        { Failure: TokenFailure.Expired or TokenFailure.NotYetValid } => "Synchronize the clocks of that cluster and of the servers.",
+        { Failure: TokenFailure.Issuer or TokenFailure.Audience } => "Make the servers' issuer and audience for that cluster match its tokens.",
+        _ => "Run 'helm test' in that cluster.",
+    };
+}

@@ -1,0 +1,61 @@
+using Pico.Agent;
+using Pico.Tests.Agent;
+using Pico.Tests.Server;
+using Pico.Tests.Server.Cluster;
+using Pico.Tests.Server.Hosting.Tls;
+using Pico.Tunnel.Protocol;
+
+namespace Pico.Tests.Cli.Status;
+
+/// <summary>The status tells which name each agent has dialled.</summary>
+public sealed class DialledHostTests
+{
+    [Fact]
+    public async Task Search_ListsTheAgentsOfOneName_AtAllServers()
+    {
+        using var log = new RecordingLogger();
+        await using var servers = await TestCluster.StartAsync(2, loggers: log);
+        await using var near = await ConnectAsync(servers[0], "pod-a", "old.example.com");
+        await using var far = await ConnectAsync(servers[1], "pod-b", "OLD.example.com.:443");
+        await using var moved = await ConnectAsync(servers[1], "pod-c", "not-old.example.com");
+
+        await servers[0].ShowsAsync("agents --search host=Old.Example.com", @"\AAGENT.*\npod-a .*\npod-b .*\n\z");
+        await servers[1].ShowsAsync("tunnels --search host=old.example.com --output wide", @"\AAGENT.* HOST .*\npod-b .* old\.example\.com .*\n(?!pod)");
+        await servers[0].ShowsAsync("agents --output wide", @"\npod-c .* not-old\.example\.com ");
+        Assert.Matches(@"Agent pod-c .* connected from \S+ to not-old\.example\.com\.", $"{log}");
+    }
+
+    [Theory]
+    [InlineData("[2001:db8::1]:8001", "[2001:db8::1]")]
+    [InlineData("192.0.2.1:8001", "192.0.2.1")]
+    [InlineData("xn--0.example.com", "xn--0.example.com")]
+    public async Task Host_ThatIsAnAddressOrMalformed_IsShownAsItCame(string header, string shown)
+    {
+        await using var server = await TestServer.StartAsync();
+        await using var agent = await ConnectAsync(server, "pod", header);
+
+        Assert.Equal(shown, Assert.Single((await server.StatusAsync()).Tunnels).Host);
+    }
+
+    [Fact]
+    public async Task Agent_ThatDialsAnAddress_IsListedByItsTlsServerName()
+    {
+        using var folder = new TlsFolder();
+        folder.Write(TestCertificate.Create("agents.example.com"));
+        await using var server = await TestServer.StartAsync(options => folder.Set(options.Upstream.Tls));
+        using var service = new Agent.TestService();
+        await using var agent = await RunningAgent.StartAsync(new AgentOptions
+        {
+            Name = "pod",
+            Servers = [new($"wss://{server.Server.UpstreamAddress}")],
+            ServerTls = new() { Insecure = true, ServerName = "agents.example.com" },
+            Endpoints = [service.Spec()],
+            GracePeriod = TimeSpan.Zero,
+        });
+
+        await server.ShowsAsync("agents --search host=agents.example.com", @"\AAGENT.*\npod ");
+    }
+
+    private static Task<TestAgent> ConnectAsync(TestServer server, string name, string host) =>
+        TestAgent.ConnectAsync(server, new TunnelHello { Id = name, Name = name }, configure: options => options.SetRequestHeader("Host", host));
+}
