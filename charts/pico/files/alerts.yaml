@@ -142,6 +142,17 @@ groups:
           cause: 'Its keys are unreadable, unreachable or used by another cluster, or its PicoWorkloadCluster was not accepted.'
           remedy: 'Find the reason with `pico status clusters --state invalid`, and correct the resource or the key file.'
           runbook_url: 'runbook.md#picoworkloadclusterinvalid'
+      - alert: PicoRenewalRefused
+        expr: >-
+          max by (namespace, cluster, job, workload_cluster) (pico_workload_cluster_renewal_refused)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A workload cluster''s renewed token is refused ({{ $labels.workload_cluster }})'
+          description: 'Its tunnels close within minutes. `pico status clusters` shows when, and why.'
+          cause: 'It signs with a new key, or its clock is wrong.'
+          remedy: '[Add the key](rotation.md#signing-keys) while the tunnels still work.'
+          runbook_url: 'runbook.md#picorenewalrefused'
       - alert: PicoCustomerOffline
         expr: >-
           count by (namespace, cluster, job, customer) (pico_customer_offline)
@@ -205,6 +216,7 @@ groups:
           remedy: >-
             Replace the files. The server reloads them within 10 seconds, or logs an error. For short-lived certificates, lower the alert's threshold.
             If the port is `ingress`, renew [the ingress certificate](runbook.md#an-ingress-certificate-is-expiring).
+            If it ends in `-ca`, [replace the CA](rotation.md#certificate-authorities).
           runbook_url: 'runbook.md#picocertificateending'
       - alert: PicoCertificateEnded
         expr: >-
@@ -318,7 +330,8 @@ groups:
           max by (namespace, cluster, job, endpoint, customer, workload_cluster) (pico_endpoint_upstreams{state="open"}) == 0
           and on (namespace, cluster, job, endpoint) (pico_endpoint_upstreams{state="ejected"} > 0
           unless ignoring (state) pico_endpoint_upstreams{state="ejected"} <= ignoring (state) pico_endpoint_unresponsive_upstreams)
-        for: 2m
+        # An upstream counts as ejected for up to 100 s after its last failure, so a shorter wait would report outages that have ended.
+        for: 3m
         labels: {severity: critical}
         annotations:
           summary: 'All upstreams of {{ $labels.endpoint }} are ejected'
@@ -447,13 +460,15 @@ groups:
       - alert: PicoControllerNoLeader
         expr: >-
           max by (namespace, cluster, job) (pico_controller_leader) == 0
-          or max by (namespace, cluster, job) (max_over_time(pico_controller_leader[1d])) unless on (namespace, cluster) pico_controller_leader
+          or max by (namespace, cluster, job) (max_over_time(pico_controller_leader[1d])) unless on () pico_controller_leader
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: 'The controller has no leader'
           description: 'Changes to PicoEndpoints have no effect. Traffic continues.'
-          cause: 'No controller can write the Lease, or Prometheus reaches none but did within the last day.'
+          cause: >-
+            No controller can write the Lease, or Prometheus reaches none but did within the last day.
+            A missing controller goes unnoticed while another release's is scraped.
           remedy: 'Check the controller''s pods and log, the API server and the [permissions](permissions.md).'
           runbook_url: 'runbook.md#picocontrollernoleader'
       - alert: PicoReconcilesFail

@@ -109,12 +109,53 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="PicoEndpointUnavailable", endpoint="dead"}', value: 1}]}
 
-  - name: Controllers that are gone have no leader, unless another job scrapes them now
+  # 65 s without a service, and 100 s in which nobody asks for it, are up to six samples.
+  - name: An outage of a service that has ended raises no alert, and one that lasts does
+    interval: 30s
+    input_series:
+      - {series: 'pico_endpoint_upstreams{endpoint="brief", state="open"}', values: 2 0x5 2x10}
+      - {series: 'pico_endpoint_upstreams{endpoint="brief", state="ejected"}', values: 0 2x5 0x10}
+      - {series: 'pico_endpoint_upstreams{endpoint="lasting", state="open"}', values: 2 0x16}
+      - {series: 'pico_endpoint_upstreams{endpoint="lasting", state="ejected"}', values: 0 2x16}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 3m, exp_samples: []}
+      - {expr: *firing, eval_time: 3m30s, exp_samples: [{labels: '{alertname="PicoEndpointUnavailable", endpoint="lasting"}', value: 1}]}
+
+  - name: A refused renewal is one alert after two minutes, also while servers are replaced, and none if it is mended sooner
+    interval: 30s
+    input_series:
+      - {series: 'pico_workload_cluster_renewal_refused{instance="a", workload_cluster="store"}', values: 1x2 stale}
+      - {series: 'pico_workload_cluster_renewal_refused{instance="b", workload_cluster="store"}', values: _x2 1x8 stale}
+      - {series: 'pico_workload_cluster_renewal_refused{instance="a", workload_cluster="mended"}', values: 1x3 stale}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m30s, exp_samples: []}
+      - {expr: *firing, eval_time: 2m, exp_samples: [{labels: '{alertname="PicoRenewalRefused", workload_cluster="store"}', value: 1}]}
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
+
+  - name: A CA's last days raise a warning that names it, and its expiry raises nothing
+    interval: 30s
+    input_series:
+      - {series: 'pico_certificate_remaining_seconds{port="upstream"}', values: 31536000-30x40}
+      - {series: 'pico_certificate_remaining_seconds{port="upstream-ca"}', values: 901-30x30 stale}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="PicoCertificateEnding", port="upstream-ca"}', value: 1}]}
+      - {expr: *firing, eval_time: 18m, exp_samples: []}
+
+  - name: Controllers that are gone raise nothing while another is scraped, but one that cannot lead does
+    interval: 30s
+    input_series:
+      - {series: 'pico_controller_leader{namespace="uninstalled", job="a"}', values: 1x9 stale}
+      - {series: 'pico_controller_leader{cluster="switched-off", namespace="pico", job="a"}', values: 1x9 stale}
+      - {series: 'pico_controller_leader{namespace="pico", job="a"}', values: 1x9 stale}
+      - {series: 'pico_controller_leader{cluster="new-label", namespace="pico", job="b"}', values: _x12 1x120}
+      - {series: 'pico_controller_leader{namespace="stuck", job="a"}', values: 0x120}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1h, exp_samples: [{labels: '{alertname="PicoControllerNoLeader", namespace="stuck", job="a"}', value: 1}]}
+
+  - name: Controllers that are gone have no leader if no other is scraped
     interval: 30s
     input_series:
       - {series: 'pico_controller_leader{namespace="gone", job="a"}', values: 1x9 stale}
-      - {series: 'pico_controller_leader{namespace="renamed", job="a"}', values: 1x9 stale}
-      - {series: 'pico_controller_leader{namespace="renamed", job="b"}', values: _x12 1x120}
       - {series: 'pico_node_info{namespace="without", job="a"}', values: 1x120}
     promql_expr_test:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
