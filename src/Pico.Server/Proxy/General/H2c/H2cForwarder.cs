@@ -53,11 +53,11 @@ internal sealed class H2cForwarder(
         var policy = admitted.Policy;
         var isUpgrade = UpgradeRequest.Of(context) is not null;
         var fin = isUpgrade ? null : GeneralPath.FinOf(context); // YARP passes on the end of an upgraded connection
-        var isGrpc = context.Request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true;
+        var isRpc = RpcStreams.Includes(context.Request);
         var hasBody = !isUpgrade && context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true;
         // YARP alone sees what passes once a request is upgraded.
         var config = isUpgrade && (policy.IdleTimeout ?? options.StreamIdleTimeout) is { Ticks: > 0 } silence ? Config(silence) : Plain;
-        using var clock = new ExchangeClock(isUpgrade ? _untilUpgraded : isGrpc ? Patient : options, time, context.RequestAborted)
+        using var clock = new ExchangeClock(isUpgrade ? _untilUpgraded : isRpc ? Patient : options, time, context.RequestAborted)
         {
             Policy = isUpgrade ? policy with { IdleTimeout = null } : policy,
             OnRequestSent = fin is null ? null : CancelWhenLeft(fin, context),

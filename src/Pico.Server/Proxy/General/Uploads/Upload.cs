@@ -20,7 +20,7 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     private static readonly TimeSpan TimeToWake = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
-    private readonly bool _isStream = body is null || context.Request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true;
+    private readonly bool _isStream = body is null || RpcStreams.Includes(context.Request);
 
     // Under _lock.
     private Step _step;

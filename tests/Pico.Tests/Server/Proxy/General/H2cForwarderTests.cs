@@ -305,6 +305,45 @@ public sealed class H2cForwarderTests
         Assert.Equal("upstream_timeout", Assert.Single(response.Headers.GetValues("x-pico-error")));
     }
 
+    [Theory(Timeout = 60_000)]
+    [InlineData("application/connect+proto", true)]
+    [InlineData("Application/Connect+JSON", true)]
+    [InlineData("application/proto", false)]
+    public async Task Response_ThatIsQuietForTenMinutes_GoesOnOnlyInAStreamOfConnect(string type, bool goesOn)
+    {
+        var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var service = await TestService.StartAsync(HttpProtocols.Http2, async context =>
+        {
+            await context.Request.Body.CopyToAsync(Stream.Null);
+            await context.Response.BodyWriter.FlushAsync();
+            await resumed.Task.WaitAsync(context.RequestAborted);
+            await context.Response.WriteAsync("news");
+        });
+        var time = new TestClock();
+        await using var server = await ProxyTestServer.StartAsync(time: time);
+        await server.AddAsync("rpc", EndpointProtocol.H2C, ProxyTestServer.To(service.Port));
+        using var client = server.CreateClient("rpc", HttpVersion.Version20);
+        using var request = new HttpRequestMessage(HttpMethod.Post, "/s/m")
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new StringContent("body", Encoding.ASCII, type),
+        };
+        using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Cancel);
+        var reading = response.Content.ReadAsStringAsync(Cancel);
+
+        if (goesOn)
+        {
+            time.Advance(TimeSpan.FromMinutes(10));
+            resumed.SetResult();
+            Assert.Equal("news", await reading);
+        }
+        else
+        {
+            await Assert.ThrowsAsync<HttpRequestException>(() => time.RunUntilAsync(reading, speed: 1000));
+        }
+    }
+
     [Fact]
     public async Task Connection_ThatNamesFieldsOfAnyKind_TheyStayBehind()
     {
