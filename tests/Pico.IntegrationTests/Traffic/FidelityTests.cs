@@ -73,7 +73,7 @@ public sealed class FidelityTests(SharedServer shared)
 
         await client.SendAsync(web.Request("GET", "/"));
 
-        Assert.Equal($"HTTP/1.1 299 Own Words\r\n{Lines}\r\n", await client.ReadHeadAsync());
+        Assert.Equal($"HTTP/1.1 299 Own Words\r\n{Lines}Vary: x-pico-endpoint\r\n\r\n", await client.ReadHeadAsync());
     }
 
     [Fact(Timeout = 60_000)]

@@ -11,6 +11,7 @@ using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Ports;
+using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
@@ -58,6 +59,14 @@ internal readonly record struct ContextAdmission(
         watch.Client = Client;
         context.Features.Set(watch);
         return watch;
+    }
+
+    /// <summary>Returns those of the headers <paramref name="sent"/> that have chosen the endpoint or admitted the client.</summary>
+    public PicoVary? FindVary(HttpContext context, PicoVary sent)
+    {
+        // At the door, the header is part of a plain request's login.
+        var mayChoose = Pass is null ? context.Features.Get<PortOptions>()?.EndpointId is null : Pass.IsPlainRequest;
+        return PicoVary.Of(sent.HasEndpoint && mayChoose, sent.HasToken && Pass is null && Token.IsValid);
     }
 
     /// <summary>Tells that watch where the request goes. False if its permission has ended since admission: it is aborted, and must not be sent.</summary>

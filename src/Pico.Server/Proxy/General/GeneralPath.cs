@@ -14,6 +14,7 @@ using Pico.Server.Proxy.General.H2c;
 using Pico.Server.Proxy.General.Http1Client;
 using Pico.Server.Proxy.General.Upgrades;
 using Pico.Server.Proxy.General.Uploads;
+using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Tunnel.Protocol;
@@ -54,7 +55,10 @@ internal sealed partial class GeneralPath(
             lifecycle.NoteClient();
         }
 
+        var ownHeaders = PicoVary.Of(context.Request.Headers); // admission removes the token's
         var admission = await ContextAdmission.DecideAsync(context, access, endpoints); // 1
+        if (ownHeaders is not null)
+            context.Features.Set(admission.FindVary(context, ownHeaders));
         var (error, _, endpoint, token, _) = admission;
         var refusedLogin = admission.Problem == ProblemCase.RefusesLogin ? token.Holder : null;
         watch?.Identify(token.Token ?? admission.Pass?.Token ?? refusedLogin, admission.Pass?.Destination);

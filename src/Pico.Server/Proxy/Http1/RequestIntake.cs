@@ -85,6 +85,9 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
     /// <summary>What changes in the heads of a request that is relayed; null if nothing can.</summary>
     public HeadRewrite? Rewrite { get; private set; }
 
+    /// <summary>Pico's headers that have chosen the endpoint or admitted the client.</summary>
+    public PicoVary? Vary { get; private set; }
+
     /// <summary>What became of the client's token; neither valid nor refused if none is asked for, or if it is to be verified yet.</summary>
     public TokenResult Token { get; set; }
 
@@ -308,6 +311,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
 
         Request.HidesAuthorization = credential.IsInAuthorization;
         hasOtherAuthorization = credential.IsOtherAuthorization;
+        Vary = PicoVary.Of(Vary is { HasEndpoint: true }, hasToken: !credential.IsInAuthorization);
         if (Token.IsJudged)
             return true;
         if (takesBasic)
@@ -340,6 +344,7 @@ internal sealed class RequestIntake(ClientAccess access, EndpointFinder endpoint
             return error;
         }
 
+        Vary = PicoVary.Of(hasEndpoint: !isNamed && !name.IsEmpty, hasToken: false);
         var found = endpoints.Find(ref name, host, out endpoint);
         _isForwarded = false;
         return found == ProxyError.None && mayLoop ? FindLoop(head, endpoint!.EndpointId) : found;

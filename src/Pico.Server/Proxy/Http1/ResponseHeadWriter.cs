@@ -16,10 +16,11 @@ internal static class ResponseHeadWriter
     /// </summary>
     public static void Write(
         IBufferWriter<byte> output, in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields, bool chunked, ConnectionOptions connection,
-        HeadRewrite? rewrite = null)
+        HeadRewrite? rewrite = null, PicoVary? vary = null)
     {
         WriteStatusLine(output, response, head);
 
+        var lastVary = vary is null ? -1 : FindLastVary(response, head, fields, ref vary);
         var runStart = -1;
         var runEnd = -1;
         var hasLength = false;
@@ -28,7 +29,7 @@ internal static class ResponseHeadWriter
         {
             var passes = Passes(field, response, head, fields, ref hasLength);
             var rewritten = passes ? rewrite?.FindResponseField(field.Name(head), field.Value(head)) : null;
-            if (passes && rewritten is null)
+            if (passes && rewritten is null && field.Start != lastVary)
             {
                 if (runStart < 0)
                     runStart = field.Start;
@@ -39,7 +40,9 @@ internal static class ResponseHeadWriter
             if (runStart >= 0)
                 output.Write(head[runStart..runEnd]);
             runStart = -1;
-            if (rewritten is not null)
+            if (field.Start == lastVary)
+                WriteVary(output, field.Name(head), field.Value(head), vary!);
+            else if (rewritten is not null)
                 RewrittenField.Write(output, field.Name(head), rewrite!.ToClient(rewritten, Encoding.Latin1.GetString(field.Value(head))));
             else if (field.Known == KnownHeader.TransferEncoding && chunked)
                 output.Write("Transfer-Encoding: chunked\r\n"u8);
@@ -52,6 +55,8 @@ internal static class ResponseHeadWriter
 
         if (runStart >= 0)
             output.Write(head[runStart..runEnd]);
+        if (vary is not null && lastVary < 0)
+            WriteVary(output, "Vary"u8, default, vary);
         if (rewrite is not null)
             RewrittenField.Write(output, "Set-Cookie"u8, rewrite.NewCookie);
         var closes = (connection & ConnectionOptions.Close) != 0;
@@ -73,6 +78,31 @@ internal static class ResponseHeadWriter
         reason.CopyTo(line[13..]);
         "\r\n"u8.CopyTo(line[(13 + reason.Length)..]);
         output.Advance(13 + reason.Length + 2);
+    }
+
+    /// <summary>Reduces <paramref name="vary"/> to what the service has not listed. Returns the start of the line to extend, or -1.</summary>
+    private static int FindLastVary(in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields, ref PicoVary? vary)
+    {
+        var start = -1;
+        foreach (ref readonly var field in fields)
+        {
+            if (!Ascii.EqualsIgnoreCase(field.Name(head), "Vary"u8) || HopByHop.IsDropped(field, response.Connection, head, fields))
+                continue;
+            vary = vary?.Except(field.Value(head));
+            start = field.Start;
+        }
+
+        return vary is null ? -1 : start;
+    }
+
+    private static void WriteVary(IBufferWriter<byte> output, ReadOnlySpan<byte> name, ReadOnlySpan<byte> listed, PicoVary vary)
+    {
+        output.Write(name);
+        output.Write(": "u8);
+        output.Write(listed);
+        output.Write(listed.IsEmpty ? default : ", "u8);
+        output.Write(vary.Names);
+        output.Write("\r\n"u8);
     }
 
     private static bool Passes(in HeaderField field, in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields, ref bool hasLength)

@@ -213,7 +213,8 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
         var connection = !ClientKeepsAlive ? ConnectionOptions.Close : _request.IsHttp10 ? ConnectionOptions.KeepAlive : ConnectionOptions.None;
         if (_head.Status == 426 && !_request.IsHttp10)
             connection |= ConnectionOptions.Upgrade;
-        ResponseHeadWriter.Write(output, _head, head, fields.Fields, chunked: !_request.IsHttp10 && _head.Status != 204, connection, _request.Rewrite);
+        var chunked = !_request.IsHttp10 && _head.Status != 204;
+        ResponseHeadWriter.Write(output, _head, head, fields.Fields, chunked, connection, _request.Rewrite, _request.Vary);
     }
 
     /// <summary>
@@ -263,7 +264,7 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
 }
 
 /// <summary>What of a request decides how its response is passed on.</summary>
-internal readonly record struct RequestTraits(bool IsHead, bool IsHttp10, bool KeepsAlive, bool IsUpgrade, HeadRewrite? Rewrite = null);
+internal readonly record struct RequestTraits(bool IsHead, bool IsHttp10, bool KeepsAlive, bool IsUpgrade, HeadRewrite? Rewrite = null, PicoVary? Vary = null);
 
 /// <summary>Why the client's connection may have to be closed after a response.</summary>
 /// <param name="IsAsked">It is to be closed in any case.</param>

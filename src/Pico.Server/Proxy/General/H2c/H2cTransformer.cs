@@ -63,9 +63,12 @@ internal sealed class H2cTransformer(RequestBody? body, ExchangeClock clock, Req
         EndToEndFields.Copy(proxyResponse, httpContext.Response.Headers);
         if (!ProxyErrors.IsKept(httpContext.Response.StatusCode, Encoding.Latin1.GetBytes(httpContext.Response.Headers[ProxyErrors.HeaderName].ToString())))
             httpContext.Response.Headers.Remove(ProxyErrors.HeaderName);
+        var isUpgrade = proxyResponse.RequestMessage?.Headers.Protocol is not null;
+        if (!isUpgrade || !proxyResponse.IsSuccessStatusCode)
+            PicoVary.AddToResponse(httpContext);
         ContextObservation.Answered(httpContext, watch);
         // The body of an upgrade is a stream both ways, which YARP joins to the client's; only then does it answer.
-        if (proxyResponse.RequestMessage?.Headers.Protocol is not null)
+        if (isUpgrade)
             return true;
 
         var hasBody = HasBody(httpContext.Request.Method, proxyResponse.StatusCode);

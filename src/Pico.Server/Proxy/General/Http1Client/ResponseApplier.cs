@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Pico.Server.Errors;
+using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.General.Http1Client;
@@ -34,6 +35,7 @@ internal static class ResponseApplier
         }
 
         lines.Complete();
+        PicoVary.AddToResponse(context);
     }
 
     /// <summary>Passes a trailer section on, if the client's protocol has a place for it.</summary>

@@ -41,6 +41,18 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
         return AssertNothingAllocated(request, Ok, options, hidden: authorization.Length);
     }
 
+    [Theory]
+    [InlineData("", "Vary: x-pico-endpoint, x-pico-authorization\r\n")]
+    [InlineData("Vary: Origin\r\n", ", x-pico-endpoint, x-pico-authorization")]
+    public Task Get_WithPicosHeaders_AllocatesNothing(string vary, string added)
+    {
+        var options = new ProxyOptions { Auth = { PublicKey = TokenMint.PublicKeys } };
+        var token = $"x-pico-authorization: Bearer {TokenMint.Create("RS256", PacedClock.Shared.GetUtcNow())}\r\n";
+        var request = Wire.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.test\r\nx-pico-endpoint: orders\r\n{token}\r\n");
+        var response = Wire.Bytes.Of($"HTTP/1.1 200 OK\r\n{vary}Content-Length: 2\r\n\r\nok");
+        return AssertNothingAllocated(request, response, options, hidden: token.Length, added: added.Length);
+    }
+
     [Fact]
     public Task Get_ThatHasPassedAProxy_AllocatesNothing()
     {
@@ -56,7 +68,8 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
         await AssertNothingAllocated(Get, Ok, observer: observed.Observer);
     }
 
-    private async Task AssertNothingAllocated(byte[] request, byte[] response, ProxyOptions? options = null, int hidden = 0, RequestObserver? observer = null)
+    private async Task AssertNothingAllocated(
+        byte[] request, byte[] response, ProxyOptions? options = null, int hidden = 0, RequestObserver? observer = null, int added = 0)
     {
         var requestLength = 0;
         await using var harness = await Http1Harness.StartRawAsync(async stream =>
@@ -67,7 +80,7 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
         // What the service gets is longer by the trail of proxies and shorter by what is for Pico, so its length is counted first.
         requestLength = request.Length - hidden + Http1RelayTests.Trail("orders.test").Length;
         var client = harness.Connect();
-        var expected = response.Length - (response == Ok ? "Connection: keep-alive\r\n".Length : 0);
+        var expected = response.Length + added - (response == Ok ? "Connection: keep-alive\r\n".Length : 0);
 
         await Allocations.AssertNoneAsync(n => RunAsync(client, request, expected, n), output);
 

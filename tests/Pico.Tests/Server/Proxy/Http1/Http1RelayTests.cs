@@ -19,7 +19,8 @@ public sealed class Http1RelayTests
         await client.SendAsync(
             "GET /a%2Fb/../c/%7Ex?q=%41&|{} HTTP/1.1\r\naccept: */*\r\nHost: orders.test:8000\r\nX-A: 1\r\nx-a:2\r\nX-EMPTY:\r\nX-Spaced:   b  c\t \r\nx-a: 1\r\nx-pico-endpoint: orders\r\n\r\n");
 
-        Assert.Equal(Ok, await client.ReadAsync(Ok.Length));
+        const string Varied = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nVary: x-pico-endpoint\r\n\r\nok";
+        Assert.Equal(Varied, await client.ReadAsync(Varied.Length));
         Assert.Equal(
             "GET /a%2Fb/../c/%7Ex?q=%41&|{} HTTP/1.1\r\naccept: */*\r\nHost: orders.test:8000\r\nX-A: 1\r\nx-a:2\r\nX-EMPTY:\r\nX-Spaced:   b  c\t \r\nx-a: 1\r\nx-pico-endpoint: orders\r\n"
             + Trail("orders.test:8000") + "\r\n",
@@ -223,7 +224,7 @@ public sealed class Http1RelayTests
             _ => "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nA: b\r\n\r\n5\r\nhello\r\n6;x\r\n world\r\n0\r\nT: 1\r\n\r\n");
 
         Assert.Equal(
-            "HTTP/1.1 200 OK\r\nA: b\r\nConnection: close\r\n\r\nhello world",
+            "HTTP/1.1 200 OK\r\nA: b\r\nVary: x-pico-endpoint\r\nConnection: close\r\n\r\nhello world",
             await harness.ExchangeAsync("GET / HTTP/1.0\r\nx-pico-endpoint: orders\r\nConnection: keep-alive\r\n\r\n"));
     }
 

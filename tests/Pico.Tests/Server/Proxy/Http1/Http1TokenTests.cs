@@ -43,7 +43,8 @@ public sealed class Http1TokenTests
 
         await client.SendAsync($"GET / HTTP/1.1\r\nHost: orders.test\r\nAuthorization: Basic YTpi\r\nX-Pico-Authorization: Bearer {Good}\r\n\r\n");
 
-        Assert.Equal(Ok, await client.ReadAsync(Ok.Length));
+        const string Varied = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nVary: x-pico-authorization\r\n\r\nok";
+        Assert.Equal(Varied, await client.ReadAsync(Varied.Length));
         Assert.Equal("GET / HTTP/1.1\r\nHost: orders.test\r\nAuthorization: Basic YTpi\r\n" + Http1RelayTests.Trail("orders.test") + "\r\n", Assert.Single(_seen));
     }
 

@@ -1,0 +1,80 @@
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Routing;
+using Pico.Server.Proxy.Wire;
+
+namespace Pico.Server.Proxy.Rewriting;
+
+/// <summary>
+/// Pico's own request headers on which a response depends, for its <c>Vary</c> (RFC 9110 12.5.5). A cache knows neither of them, so it would give
+/// the response to clients of another endpoint, or without a token. Null stands for none.
+/// </summary>
+/// <remarks>
+/// They are appended to the service's last line, because some caches read only one. <c>*</c> stays alone, because caches compare the whole value with it.
+/// </remarks>
+internal sealed class PicoVary
+{
+    private static readonly PicoVary OnEndpoint = new(hasEndpoint: true, hasToken: false, EndpointResolver.HeaderName);
+    private static readonly PicoVary OnToken = new(hasEndpoint: false, hasToken: true, ClientCredential.HeaderName);
+    private static readonly PicoVary OnBoth = new(hasEndpoint: true, hasToken: true, $"{OnEndpoint._text}, {OnToken._text}");
+
+    private readonly string _text;
+    private readonly byte[] _bytes;
+
+    private PicoVary(bool hasEndpoint, bool hasToken, string text)
+    {
+        HasEndpoint = hasEndpoint;
+        HasToken = hasToken;
+        _text = text;
+        _bytes = Encoding.ASCII.GetBytes(text);
+    }
+
+    /// <summary>True if <c>x-pico-endpoint</c> is among them.</summary>
+    public bool HasEndpoint { get; }
+
+    /// <summary>True if <c>x-pico-authorization</c> is among them.</summary>
+    public bool HasToken { get; }
+
+    /// <summary>Their names, separated by a comma.</summary>
+    public ReadOnlySpan<byte> Names => _bytes;
+
+    /// <summary>Returns the shared instance for these headers.</summary>
+    public static PicoVary? Of(bool hasEndpoint, bool hasToken) => (hasEndpoint, hasToken) switch
+    {
+        (true, true) => OnBoth,
+        (true, false) => OnEndpoint,
+        (false, true) => OnToken,
+        _ => null,
+    };
+
+    /// <summary>Returns those that a request has.</summary>
+    public static PicoVary? Of(IHeaderDictionary headers) =>
+        Of(headers.ContainsKey(EndpointResolver.HeaderName), headers.ContainsKey(ClientCredential.HeaderName));
+
+    /// <summary>Adds the instance that is a feature of <paramref name="context"/> to the service's response, if there is one.</summary>
+    public static void AddToResponse(HttpContext context)
+    {
+        if (context.Features.Get<PicoVary>() is not { } missing)
+            return;
+        var lines = context.Response.Headers.Vary;
+        foreach (var line in lines)
+            missing = missing?.Except(Encoding.Latin1.GetBytes(line ?? ""));
+        if (missing is null)
+            return;
+        if (lines.Count == 0)
+        {
+            context.Response.Headers.Vary = missing._text;
+            return;
+        }
+
+        string?[] extended = [.. lines];
+        extended[^1] = string.IsNullOrEmpty(extended[^1]) ? missing._text : $"{extended[^1]}, {missing._text}";
+        context.Response.Headers.Vary = extended;
+    }
+
+    /// <summary>Returns those that <paramref name="line"/>, a value of the service's <c>Vary</c>, does not cover.</summary>
+    public PicoVary? Except(ReadOnlySpan<byte> line) => HopByHop.Lists(line, "*"u8)
+        ? null
+        : Of(HasEndpoint && !HopByHop.Lists(line, OnEndpoint.Names), HasToken && !HopByHop.Lists(line, OnToken.Names));
+}
