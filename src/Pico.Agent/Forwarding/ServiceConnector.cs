@@ -21,6 +21,9 @@ internal sealed class ServiceConnector(ServiceTarget service, EndpointSpec spec,
     /// <summary>Where it connects to.</summary>
     public ServiceTarget Service => service;
 
+    /// <inheritdoc cref="AddressPreference.TimeoutAdvice"/>
+    public string TimeoutAdvice => _preference.TimeoutAdvice;
+
     /// <summary>Resolves the service's name if no address is known. Throws like <see cref="ResolvedName.GetAsync"/>.</summary>
     /// <param name="deadline">The caller's timer. It is extended for the look-up, and then restarted.</param>
     /// <param name="timeout">The time that the timer allows for connecting.</param>

@@ -27,7 +27,7 @@ public sealed class AddressPreferenceTests : IDisposable
     }
 
     [Fact]
-    public async Task Connect_AfterTheServicesRestart_ReturnsToIt_AndWarnsOfTheOtherProgramOnce()
+    public async Task Connect_AfterTheServicesRestart_ReturnsToIt_AndWarnsOfEachChange()
     {
         var service = Listen(Six);
         Assert.Equal(Six, await ConnectAsync());
@@ -37,12 +37,32 @@ public sealed class AddressPreferenceTests : IDisposable
 
         Stop(service);
         Assert.Equal([Four, Four], [await ConnectAsync(), await ConnectAsync()]);
-        Listen(Six);
+        service = Listen(Six);
+        Assert.Equal([Six, Six], [await ConnectAsync(), await ConnectAsync()]);
+        Stop(service);
+        Assert.Equal(Four, await ConnectAsync());
 
-        Assert.Equal(Six, await ConnectAsync());
-        var (level, message) = Assert.Single(_log.Messages);
-        Assert.Equal(LogLevel.Warning, level);
-        Assert.StartsWith($"[::1]:{_port} does not accept connections, so they go to 127.0.0.1:{_port}", message, StringComparison.Ordinal);
+        var away = (LogLevel.Warning, $"[::1]:{_port} does not accept connections, so they go to 127.0.0.1:{_port}");
+        var back = (LogLevel.Warning, $"[::1]:{_port} accepts connections again, so they no longer go to 127.0.0.1:{_port}");
+        Assert.Equal([away, back, away], _log.Messages.Select(static line => (line.Level, line.Message.Split(". ")[0])));
+    }
+
+    [Fact]
+    public async Task Connect_ServiceThatKeepsRestarting_FillsNoLog()
+    {
+        var service = Listen(Six);
+        await ConnectAsync();
+        Listen(Four, backlog: 32);
+
+        for (var i = 0; i < 20; i++)
+        {
+            Stop(service);
+            await ConnectAsync();
+            service = Listen(Six);
+            await ConnectAsync();
+        }
+
+        Assert.Equal(6, _log.Messages.Length);
     }
 
     [Fact]
@@ -51,12 +71,14 @@ public sealed class AddressPreferenceTests : IDisposable
         // With a backlog of 0, the first connection fills the queue, and the kernel drops further SYNs.
         Listen(Six, backlog: 0);
         Assert.Equal(Six, await ConnectAsync());
+        Assert.Empty(_preference.TimeoutAdvice);
         Listen(Four);
 
         var connecting = ConnectAsync();
 
         Assert.Equal(ConnectTimeout, await _clock.ElapseAsync(typeof(TcpConnector)));
         await Assert.ThrowsAsync<TimeoutException>(() => connecting);
+        Assert.Equal(" at ::1. If the service has moved to another address, use that IP address instead of its hostname", _preference.TimeoutAdvice);
     }
 
     [Theory]
