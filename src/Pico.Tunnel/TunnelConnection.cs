@@ -88,6 +88,16 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     /// <summary>True if a transfer waits for its reader: a stream has used up its send window, or holds bytes that were not taken.</summary>
     public bool HasBlockedStream => Streams.All.Any(static stream => stream.SendWindow <= 0 || stream.Received.HasUnread);
 
+    /// <summary>True if bytes wait for the line: in the sender, or in the kernel. On a slow line, a single write can take many seconds.</summary>
+    public bool HasUndelivered
+    {
+        get
+        {
+            lock (Sender.Gate)
+                return !Sender.IsAsleep || _transport.HasUndelivered;
+        }
+    }
+
     /// <summary>Carries renewed credentials. Created on first use, since many tunnels never see one.</summary>
     public Renewals Renewals => field ?? Interlocked.CompareExchange(ref field, new Renewals(this), null) ?? field;
 

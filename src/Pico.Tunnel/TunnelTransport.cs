@@ -29,6 +29,9 @@ public abstract class TunnelTransport : IAsyncDisposable
     /// <summary>True if the kernel holds bytes of the peer that nobody has read yet. Any thread.</summary>
     public virtual bool HasUnread => Line is LineStream line && TcpState.HasUnread(line.Socket);
 
+    /// <summary>True if the kernel holds bytes that the peer has not acknowledged. Any thread.</summary>
+    public bool HasUndelivered => Line is LineStream line && !TcpState.HasTakenAll(line.Socket);
+
     /// <summary>What the far end has said when it closed the connection, in words; null if it has not said why.</summary>
     public virtual string? CloseReason => null;
 

@@ -36,6 +36,9 @@ internal sealed class SocketSplicer(
     private readonly Pacer? _inbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
     private readonly Pacer? _outbound = maxBandwidth > 0 ? new(maxBandwidth, time) : null;
 
+    /// <inheritdoc cref="SocketWatcher.HasUndelivered"/>
+    public bool HasUndelivered => _watcher.HasUndelivered;
+
     /// <summary>If set, it is told of each connection while that is spliced.</summary>
     public ApplicationConnections? Application { get; init; }
 

@@ -30,6 +30,9 @@ internal sealed partial class StreamForwarder(
     /// <summary>What all streams have carried.</summary>
     public ForwardingStatistics Traffic => statistics;
 
+    /// <inheritdoc cref="SocketSplicer.HasUndelivered"/>
+    public bool HasUndelivered => splicer.HasUndelivered;
+
     /// <summary>The connections that outlive their streams.</summary>
     public required SessionTable Sessions { get; init; }
 
@@ -182,10 +185,12 @@ internal sealed partial class StreamForwarder(
                 SocketException { SocketErrorCode: SocketError.TooManyOpenSockets } =>
                     NearLimit($"{FileDescriptors.Limit} file descriptors; raise it (ulimit -n, LimitNOFILE)"),
                 OperationCanceledException when left.IsCancellationRequested => new(ConnectionResult.Reset, "the caller left before the service answered"),
-                TimeoutException or OperationCanceledException => new(ConnectionResult.Timeout, $"did not answer within {connectTimeout.TotalSeconds:0.#} s"),
+                TimeoutException or OperationCanceledException => new(ConnectionResult.Timeout, ExplainTimeout()),
                 _ => new(ConnectionResult.Unreachable, Cause.Of(e)) { IsRefused = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } },
             });
         }
+
+        string ExplainTimeout() => $"did not answer within {connectTimeout.TotalSeconds:0.#} s{(destination is null ? endpoint.Connector.TimeoutAdvice : "")}";
 
         ValueTask<ConnectSlots.Slot> OnResolvedAsync(object key)
         {

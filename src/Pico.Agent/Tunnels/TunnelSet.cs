@@ -218,12 +218,13 @@ internal sealed partial class TunnelSet(
             await finished.WaitAsync(DrainTimes.LongStreamGrace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (finished.IsCompleted)
                 return false;
-            if (moved == forwarder.Traffic.Moved && Array.TrueForAll(Sessions, IsIdle))
+            if (moved == forwarder.Traffic.Moved && !forwarder.HasUndelivered && Array.TrueForAll(Sessions, IsIdle))
                 return true;
         }
 
-        // A transfer to a slow reader moves in bursts, between which it is blocked.
-        static bool IsIdle(TunnelSession session) => Array.TrueForAll(session.Streams, static kind => kind.IsLong) && !session.Tunnel.HasBlockedStream;
+        // A transfer to a slow reader, or on a slow line, moves in bursts, between which it is blocked. Its last bytes wait in the kernel.
+        static bool IsIdle(TunnelSession session) =>
+            Array.TrueForAll(session.Streams, static kind => kind.IsLong) && session.Tunnel is { HasBlockedStream: false, HasUndelivered: false };
     }
 
     /// <summary>

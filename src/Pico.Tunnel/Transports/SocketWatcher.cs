@@ -11,6 +11,9 @@ public sealed class SocketWatcher(TimeProvider time)
     private readonly HashSet<SocketWatch> _watches = []; // under _lock
     private bool _isPolling; // under _lock
 
+    /// <summary>True if the kernel still holds bytes for the peer of some connection. A watch stays registered for as long as that is so.</summary>
+    public bool HasUndelivered => Array.Exists(ListWatches(), static watch => watch.HasUndelivered);
+
     internal void Add(SocketWatch watch)
     {
         lock (_lock)
@@ -38,16 +41,19 @@ public sealed class SocketWatcher(TimeProvider time)
         do
         {
             await Task.Delay(Interval, time);
-            SocketWatch[] watches;
-            lock (_lock)
-                watches = [.. _watches];
-            foreach (var watch in watches)
+            foreach (var watch in ListWatches())
             {
                 if (!watch.Poll(time.GetElapsedTime(start)))
                     RemoveIfIdle(watch);
             }
         }
         while (KeepsPolling());
+    }
+
+    private SocketWatch[] ListWatches()
+    {
+        lock (_lock)
+            return [.. _watches];
     }
 
     // The lock ensures that a concurrent write re-adds the watch after this removal, not before.

@@ -76,10 +76,12 @@ public sealed class InterruptTests : IAsyncLifetime
         Assert.Equal(0, await agent.WaitForExitAsync(Patience));
     }
 
+    /// <summary>The small upload fits into the kernel's buffers, so its stream is not blocked.</summary>
     [Theory(Timeout = 240_000)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task CtrlC_AtATerminal_ClosesAnIdleConnection_ButWaitsForASlowReader(bool isUpload)
+    [InlineData(false, 64 << 20)]
+    [InlineData(true, 64 << 20)]
+    [InlineData(true, 192 << 10)]
+    public async Task CtrlC_AtATerminal_ClosesAnIdleConnection_ButWaitsForASlowReader(bool isUpload, int size)
     {
         var accepted = new TaskCompletionSource<RawConnection>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var echo = RawService.Echoing();
@@ -94,7 +96,7 @@ public sealed class InterruptTests : IAsyncLifetime
         await using var withSlow = await StartAgentAsync(server, "terminal", $"slow/tcp://127.0.0.1:{database.Port}");
         await using var client = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{slowPort}"));
         var (writer, reader) = isUpload ? (client, await accepted.Task) : (await accepted.Task, client);
-        var dump = new byte[64 << 20];
+        var dump = new byte[size];
         var sending = writer.SendAsync(dump);
         await using var idle = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{idlePort}"));
         await idle.SendAsync("x");
@@ -112,6 +114,39 @@ public sealed class InterruptTests : IAsyncLifetime
                 received += count;
             Assert.Equal(dump.Length, received);
             await sending;
+        }
+        finally
+        {
+            _resumed.SetResult();
+        }
+    }
+
+    /// <summary>The agent has read all of the download at once, and it fits into the stream's window.</summary>
+    [Fact(Timeout = 240_000)]
+    [Slow(OnlyWaits = true)]
+    public async Task CtrlC_AtATerminal_WaitsForADownloadOnASlowLine()
+    {
+        var dump = new byte[250 << 10];
+        await using var database = RawService.Start(async connection =>
+        {
+            await connection.SendAsync(dump);
+            await _resumed.Task.WaitAsync(TestContext.Current.CancellationToken);
+        });
+        var port = Ports.Free();
+        await using var server = await ServerProcess.StartAsync("--proxy.ports", $"db=127.0.0.1:{port}?open=true");
+        using var line = new SlowUplink(server.Upstream.Port, bytesPerSecond: 20_000);
+        await using var agent = await StartAgentAsync(server, "terminal", $"db/tcp://127.0.0.1:{database.Port}", line.Url);
+        await using var client = await RawConnection.ConnectAsync(new($"tcp://127.0.0.1:{port}"));
+        var received = await client.ReadAsync(new byte[1]);
+
+        agent.Signal(User1);
+
+        try
+        {
+            while (received < dump.Length && await client.ReadAsync(new byte[1 << 16]) is > 0 and var count)
+                received += count;
+            Assert.Equal(dump.Length, received);
+            Assert.Equal(0, await agent.WaitForExitAsync(Patience));
         }
         finally
         {
@@ -145,9 +180,10 @@ public sealed class InterruptTests : IAsyncLifetime
         Assert.Empty(load.Failures);
     }
 
-    private async Task<BackgroundProcess> StartAgentAsync(ServerProcess server, string? place, string? endpoint = null)
+    private async Task<BackgroundProcess> StartAgentAsync(ServerProcess server, string? place, string? endpoint = null, Uri? through = null)
     {
-        string[] arguments = [endpoint ?? $"web/127.0.0.1:{_service.Port}", "--server", $"ws://{server.Upstream.Authority}", "--grace-period", "1h"];
+        var url = $"ws://{(through ?? server.Upstream).Authority}";
+        string[] arguments = [endpoint ?? $"web/127.0.0.1:{_service.Port}", "--server", url, "--grace-period", "1h"];
         IReadOnlyList<string> program = PicoProgram.NativeAgent is { } native ? [native] : PicoProgram.Pico;
         var agent = place is null
             ? PicoProgram.Start("agent", arguments)
