@@ -15,10 +15,10 @@ public sealed class WaitingClient : IAsyncDisposable
     public static readonly TimeSpan HalfCloseTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The delay before watching starts. It exceeds the round trip to most distant agents, so their connections cost only a timer.
-    /// It must stay well below <see cref="HalfCloseTime"/>, because a FIN that arrives before the watch starts counts as a half-close.
+    /// The delay before watching starts. Most waits are shorter, and cost only a timer.
+    /// A reset must overtake the client's next connection, because some devices take only one connection at a time.
     /// </summary>
-    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Polling is needed, because no event signals a reset that follows unread bytes or a FIN.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);

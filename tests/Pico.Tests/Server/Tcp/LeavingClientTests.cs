@@ -27,11 +27,11 @@ public sealed class LeavingClientTests : IAsyncDisposable
     /// <summary>Nothing watches the client yet, so the relay must find the reset, even if sending the greeting has consumed the error.</summary>
     [Theory(Timeout = 120_000)]
     [MemberData(nameof(Resets))]
-    public async Task Client_ThatResetsAfter100Milliseconds_IsNoOrderlyEndForTheService(string entrance, string sent, string greeting)
+    public async Task Client_ThatResetsAfter20Milliseconds_IsNoOrderlyEndForTheService(string entrance, string sent, string greeting)
     {
         var (socket, client, service) = await ConnectToDistantAgentAsync(entrance);
         await client.WriteAsync(Encoding.ASCII.GetBytes(sent), Stop);
-        _clock.Pass(TimeSpan.FromMilliseconds(100));
+        _clock.Pass(TimeSpan.FromMilliseconds(20));
 
         socket.Close(timeout: 0);
 
@@ -41,6 +41,21 @@ public sealed class LeavingClientTests : IAsyncDisposable
             await service.WriteAsync(Encoding.ASCII.GetBytes(greeting), Stop);
             await service.Input.CopyToAsync(Stream.Null, Stop);
         });
+    }
+
+    /// <summary>A device that takes one connection at a time must be free again when the client's next connection arrives.</summary>
+    [Theory(Timeout = 120_000)]
+    [InlineData("port")]
+    [InlineData("TLS port")]
+    [InlineData("forward")]
+    public async Task Client_ThatResetsAfter50Milliseconds_EndsTheOpenAtTheAgentAtOnce(string entrance)
+    {
+        var (socket, _, service) = await ConnectToDistantAgentAsync(entrance);
+        _clock.Pass(TimeSpan.FromMilliseconds(50));
+
+        socket.Close(timeout: 0);
+
+        await Eventually.TrueAsync(() => service.Error != StreamError.None);
     }
 
     [Theory(Timeout = 120_000)]

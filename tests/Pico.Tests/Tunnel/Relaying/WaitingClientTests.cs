@@ -7,7 +7,7 @@ namespace Pico.Tests.Tunnel.Relaying;
 
 public sealed class WaitingClientTests
 {
-    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly TestClock _clock = new();
