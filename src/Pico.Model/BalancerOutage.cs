@@ -37,6 +37,9 @@ public sealed class BalancerOutage
     /// <summary>How many sites are cut off.</summary>
     public int Count => _sites.Count;
 
+    /// <summary>True if a customer or workload cluster is cut off, and not only other agents.</summary>
+    public bool HasCustomerOrCluster => _sites.Any(static site => site.Kind != SiteId.Agent);
+
     /// <summary>Returns the outage that explains the current losses; null if there is none.</summary>
     /// <param name="fleet">The servers' reports.</param>
     /// <param name="departures">The last agent of each site that has no responsive tunnel.</param>

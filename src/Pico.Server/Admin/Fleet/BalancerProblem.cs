@@ -25,6 +25,9 @@ internal static class BalancerProblem
             Cause = kind.Code,
             Count = outage.Count,
         };
+        // Other agents often fail together for another reason, such as their machine, and only their own rows name their endpoints.
+        if (!outage.HasCustomerOrCluster)
+            return problems.Prepend(row);
         return problems.Where(problem => !Consequences.Contains(problem.Cause) || !IsCutOff(problem, outage, view)).Prepend(row);
     }
 
