@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using k8s.Models;
 using Pico.Kubernetes.Resources.Client;
@@ -6,12 +7,31 @@ using Pico.Options.Types;
 
 namespace Pico.Kubernetes.Remote;
 
-/// <summary>The peers of a NetworkPolicy as an option's value.</summary>
+/// <summary>The peers of a NetworkPolicy, as an option's value and as Pico writes them.</summary>
 public static class NetworkPeers
 {
     /// <summary>A list of peers, as JSON or YAML.</summary>
     public static OptionType<IReadOnlyList<V1NetworkPolicyPeer>> OptionType { get; } = OptionTypes.Objects(
         "peers", """NetworkPolicy peers, such as [{"podSelector": {"matchLabels": {"app": "etl"}}}]""", Read, KubeJson.Serialize);
+
+    /// <summary>Returns a peer that admits the same clients, and whose networks have no host bits. Kubernetes 1.36 refuses those.</summary>
+    internal static V1NetworkPolicyPeer ClearHostBits(V1NetworkPolicyPeer peer) => peer is not { IpBlock: { } block } ? peer : new()
+    {
+        IpBlock = new() { Cidr = ClearHostBits(block.Cidr), Except = block.Except?.Select(ClearHostBits).ToList() },
+        NamespaceSelector = peer.NamespaceSelector,
+        PodSelector = peer.PodSelector,
+    };
+
+    // Any other oddity is left to the API server. .NET reads some, such as a leading zero, as another network than Kubernetes does.
+    private static string ClearHostBits(string cidr)
+    {
+        if (!IPNetwork.TryParse(cidr, out var network))
+            return cidr;
+        var written = cidr.Split('/')[0];
+        var address = IPAddress.Parse(written);
+        var isPlain = address.AddressFamily == AddressFamily.InterNetwork ? $"{address}" == written : !address.IsIPv4MappedToIPv6;
+        return isPlain && !address.Equals(network.BaseAddress) ? $"{network}" : cidr;
+    }
 
     private static V1NetworkPolicyPeer? Read(JsonElement written, ICollection<string> problems)
     {

@@ -29,6 +29,31 @@ public sealed class DefaultFromTests
     }
 
     [Theory]
+    [InlineData("10.1.2.3/8", "10.1.2.3/16", "10.0.0.0/8", "10.1.0.0/16")]
+    [InlineData("fd00::1/16", "fd00:1::1/32", "fd00::/16", "fd00:1::/32")]
+    [InlineData("FD00:0::/16", "fd00::1/128", "FD00:0::/16", "fd00::1/128")]
+    [InlineData("010.1.2.3/8", "none", "010.1.2.3/8", "none")]
+    public async Task Networks_OfTheDefaultAndOfAResource_AreWrittenWithoutHostBits(string cidr, string except, string wantedCidr, string wantedExcept)
+    {
+        await using var scene = new RemoteScene();
+        await scene.StartAsync();
+        scene.Api.Put(Policies + "pico-server", Manifests.Parse("spec: {podSelector: {}}"));
+        scene.Put("plain");
+        scene.Put("own", $"service: {{port: 80, from: {Peers(cidr, except)}}}");
+        Assert.True(NetworkPeers.OptionType.TryParse(Peers(cidr, except), out var peers));
+
+        await using var leader = scene.Lead([.. peers]);
+
+        foreach (var name in (string[])["plain", "own"])
+        {
+            await scene.UntilAsync(name, Created);
+            Assert.Equal(Peers(wantedCidr, wantedExcept), scene.Api.Get($"{Policies}pico-remote-{name}")!["spec"]!["ingress"]![0]!["from"]!.ToJsonString());
+        }
+
+        static string Peers(string cidr, string except) => $$$"""[{"ipBlock":{"cidr":"{{{cidr}}}","except":["{{{except}}}"]}}]""";
+    }
+
+    [Theory]
     [InlineData("[{}]")]
     [InlineData("""[{"namespaceSelector": {"matchLabel": {"team": "shop"}}}]""")]
     [InlineData("""[{"podSelector": {}, "namespace": "shop"}]""")]
