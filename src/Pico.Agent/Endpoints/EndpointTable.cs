@@ -143,6 +143,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
     [LoggerMessage(3290, LogLevel.Warning, "{Notice}")]
     private static partial void LogMayLackTcp(ILogger logger, string notice);
 
-    [LoggerMessage(3253, LogLevel.Warning, "Access to {Endpoint} expired at {Until}, the time in its 'until' setting")]
+    [LoggerMessage(3253, LogLevel.Warning,
+        "Access to {Endpoint} expired at {Until}, the time in its 'until' setting. If this machine's clock is wrong, correct it and restart the agent")]
     private static partial void LogExpired(ILogger logger, string endpoint, string until);
 }

@@ -39,6 +39,21 @@ public sealed class UntilTests
         Assert.Empty(_clock.Timers);
     }
 
+    [Fact]
+    public void Endpoint_ThatAFastClockHasClosed_StaysClosed_AndTheWarningAdvisesARestart()
+    {
+        using var log = new RecordingLogger();
+        using var table = new EndpointTable(_clock, log);
+        _clock.AdjustTime(_clock.Start.AddYears(1));
+        table.Update([Spec("db/1?until=2000-02-01T00:00Z")]);
+
+        _clock.AdjustTime(_clock.Start);
+        _clock.Pass(TimeSpan.FromMinutes(5));
+
+        Assert.Empty(table.Offered);
+        Assert.Contains("If this machine's clock is wrong, correct it and restart the agent", $"{log}", StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("a/1", "a/1?until=2000-01-01T00:01Z", true)]
     [InlineData("a/1?until=2000-01-01T00:01Z", "a/1?until=2000-01-01T00:02Z", false)]
