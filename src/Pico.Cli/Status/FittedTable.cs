@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text;
 using Spectre.Console;
 
 namespace Pico.Cli.Status;
@@ -23,7 +25,7 @@ internal static class FittedTable
             Fit(fields, width);
         var isWhole = fields[^1].Column.IsWhole;
         if (isWhole)
-            fields[^1].Width = 2 * fields[^1].Natural; // a character can take two columns, and the line's end is trimmed
+            fields[^1].Width = fields[^1].Natural;
 
         var table = new Table().NoBorder();
         foreach (var field in fields)
@@ -56,7 +58,24 @@ internal static class FittedTable
             field.Width = Math.Min(field.Natural, field.Width + Math.Max(0, -Excess()));
     }
 
-    private static string Cut(string text, int width) => text.Length <= width ? text : string.Concat(text.AsSpan(0, width - 1), "…");
+    // Widths are in the terminal's cells. A Chinese character takes two of them, and a combining accent none.
+    private static string Cut(string text, int width)
+    {
+        if (text.GetCellWidth() <= width)
+            return text;
+        var kept = new StringBuilder();
+        var room = width - 1;
+        for (var elements = StringInfo.GetTextElementEnumerator(text); elements.MoveNext();)
+        {
+            var element = elements.GetTextElement();
+            room -= element.GetCellWidth();
+            if (room < 0)
+                break;
+            kept.Append(element);
+        }
+
+        return $"{kept}…";
+    }
 
     // Names come from agents.
     private static string Printable(string cell) => cell.Length == 0 ? "-" : ConsoleText.Printable(cell);
@@ -66,7 +85,7 @@ internal static class FittedTable
         public Field(Column<T> column, string[] cells)
         {
             (Column, Cells) = (column, cells);
-            Natural = cells.Append(column.Header).Max(c => c.Length);
+            Natural = cells.Append(column.Header).Max(c => c.GetCellWidth());
             Width = Natural;
         }
 

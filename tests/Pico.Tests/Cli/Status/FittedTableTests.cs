@@ -1,6 +1,7 @@
 using Pico.Cli.Status;
 using Pico.Model;
 using Pico.Server.Admin.Status;
+using Spectre.Console;
 
 namespace Pico.Tests.Cli.Status;
 
@@ -23,6 +24,22 @@ public sealed class FittedTableTests
         Assert.Equal(3, lines.Length);
         Assert.All(lines, line => Assert.InRange(line.Length, 1, width));
         Assert.StartsWith("web ", lines[2], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [MemberData(nameof(Widths))]
+    public void Table_WithWideCharacters_HasOneLineForEachRow_AndStraightColumns(int width)
+    {
+        string[] names = ["北京朝阳区第一门店的收银台服务器", "上海", "cafe\u0301", "🍕🍕🍕🍕🍕🍕🍕🍕🍕🍕🍕🍕", "web"];
+        Column<string>[] columns = [new("NAME", name => name), new("STATE", _ => "ready")];
+        using var output = new StringWriter();
+
+        FittedTable.Write(new Screen(output, width, 40, HasColour: false), isWide: false, columns, names);
+
+        var rows = Lines($"{output}")[1..];
+        Assert.Equal(names.Length, rows.Length);
+        Assert.All(rows, row => Assert.EndsWith(" ready", row, StringComparison.Ordinal));
+        Assert.Equal(Math.Min(width, 39), Assert.Single(rows.Select(row => row.GetCellWidth()).Distinct()));
     }
 
     [Fact]
