@@ -18,7 +18,7 @@ defaults:
 
 jobs:
   linux:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     # The tests use Debian's packages, and make network namespaces and sandboxes of their own.
     container: {image: "debian:12", options: --privileged --init}
     timeout-minutes: 60
@@ -35,7 +35,7 @@ jobs:
 
   # Installs the chart in K3s, injects a sidecar, waits for a PicoEndpoint and sends requests. Testcontainers needs the runner's own Docker.
   kubernetes:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
@@ -49,7 +49,7 @@ jobs:
 
   # What Wine cannot show: certificate checks, client certificates, who may read the secret, and traffic by Windows's own TLS and TCP.
   windows:
-    runs-on: windows-latest
+    runs-on: windows-2025
     timeout-minutes: 30
     steps:
       - run: git config --global core.autocrlf false

@@ -25,7 +25,7 @@ env:
 jobs:
   # Images and packages are public as soon as they are pushed. So a version that belongs to another commit is refused before that.
   version:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
       - uses: actions/checkout@v7
@@ -46,7 +46,7 @@ jobs:
 
   linux:
     needs: check
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     # The programs get Debian's OpenSSL, and the images its C library, from this system's mirrors.
     container: {image: "debian:12", options: --privileged --init}
     timeout-minutes: 90
@@ -67,10 +67,10 @@ jobs:
     strategy:
       matrix:
         include:
-          - {runtime: osx-arm64, runner: macos-latest, programs: "pico:Pico.Cli pico-agent:Pico.AgentCli"}
+          - {runtime: osx-arm64, runner: macos-15, programs: "pico:Pico.Cli pico-agent:Pico.AgentCli"}
           # The agent for Windows comes from `make release`.
-          - {runtime: win-x64, runner: windows-latest, programs: "pico:Pico.Cli"}
-          - {runtime: linux-musl-x64, runner: ubuntu-latest, programs: "pico:Pico.Cli pico-agent:Pico.AgentCli", container: "mcr.microsoft.com/dotnet/sdk:10.0-alpine-aot"}
+          - {runtime: win-x64, runner: windows-2025, programs: "pico:Pico.Cli"}
+          - {runtime: linux-musl-x64, runner: ubuntu-24.04, programs: "pico:Pico.Cli pico-agent:Pico.AgentCli", container: "mcr.microsoft.com/dotnet/sdk:10.0-alpine-aot"}
     runs-on: ${{ matrix.runner }}
     container: ${{ matrix.container }}
     timeout-minutes: 60
@@ -101,7 +101,7 @@ jobs:
 
   publish:
     needs: [audit, linux, others]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions: {contents: write, id-token: write}
     steps:
