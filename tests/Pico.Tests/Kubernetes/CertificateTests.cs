@@ -104,6 +104,41 @@ public sealed class CertificateTests
         Assert.Equal(first.Authorities, Next(first, Start)!.Authorities);
     }
 
+    [Fact]
+    public void Certificate_RenewedWhileTheClockWasAhead_IsReplaced_UnderTheSameAuthority()
+    {
+        var first = Next(null, Start)!;
+        var early = Next(first, Start + TimeSpan.FromDays(70))!;
+        var corrected = Start + TimeSpan.FromDays(10);
+
+        var replaced = Next(early, corrected)!;
+
+        Assert.Equal(first.Authorities, replaced.Authorities);
+        Assert.True(IsTrusted(replaced.Certificate, replaced.Authorities, corrected));
+        Assert.Null(Next(replaced, corrected));
+    }
+
+    [Fact]
+    public void Authority_MadeWhileTheClockWasAhead_IsReplaced()
+    {
+        var early = Next(null, Start + TimeSpan.FromDays(60))!;
+
+        var replaced = Next(early, Start)!;
+
+        Assert.True(IsTrusted(replaced.Certificate, replaced.Authorities, Start));
+        Assert.Null(Next(replaced, Start));
+    }
+
+    [Fact]
+    public void Clock_SetBackByMinutes_ReplacesNothing_AndHindersNoRenewal()
+    {
+        var first = Next(null, Start)!;
+        var corrected = Start - TimeSpan.FromMinutes(30);
+
+        Assert.Null(Next(first, corrected));
+        Assert.True(IsTrusted(Next(first with { Key = "" }, corrected)!.Certificate, first.Authorities, corrected));
+    }
+
     private static CertificateBundle? Next(CertificateBundle? current, DateTimeOffset now) => CertificateMaker.Next(current, null, Names, now, Lifetime);
 
     private static bool IsTrusted(string certificate, string authorities, DateTimeOffset at)

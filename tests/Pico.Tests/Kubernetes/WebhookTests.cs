@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
@@ -81,6 +82,31 @@ public sealed class WebhookTests : IAsyncDisposable
         await _api.WaitAsync(a => Authority(a) is not null, "the API server is told again");
 
         Assert.Equal((string?)_api.Get(Secret)!["data"]!["ca.crt"], Authority(_api));
+    }
+
+    /// <summary>The controller's own clock is far ahead of the API server's throughout.</summary>
+    [Fact]
+    public async Task Certificate_ThatHasNotBegunByTheApiServersClock_IsReplaced()
+    {
+        const string Webhooks = """{"webhooks": [{"name": "inject.pico.dev", "clientConfig": {}}]}""";
+        var corrected = _api.Now;
+        _api.Now = corrected.AddDays(60);
+        _ = Keep();
+        await _api.WaitAsync(a => a.Get(Secret) is not null, "the Secret is made");
+        Assert.False(IsValidAt(corrected));
+
+        _api.Now = corrected;
+        _api.Put(Configuration, Webhooks); // spares the wait for the next periodic check
+
+        await _api.WaitAsync(_ => IsValidAt(corrected), "the certificate is valid by the corrected clock");
+        Assert.Equal((string?)_api.Get(Secret)!["data"]!["ca.crt"], Authority(_api));
+
+        bool IsValidAt(DateTime time)
+        {
+            var pem = Encoding.ASCII.GetString(Convert.FromBase64String((string)_api.Get(Secret)!["data"]!["tls.crt"]!));
+            using var certificate = X509Certificate2.CreateFromPem(pem);
+            return certificate.NotBefore.ToUniversalTime() <= time && time < certificate.NotAfter.ToUniversalTime();
+        }
     }
 
     [Fact]

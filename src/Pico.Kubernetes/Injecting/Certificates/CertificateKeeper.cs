@@ -77,13 +77,13 @@ internal sealed partial class CertificateKeeper(KubeClient client, string @names
         // Other replicas still serve a certificate of the previous source. A new authority takes the trusted ones along.
         if (isStart && trusted != current?.Authorities && CertificateMaker.HasOtherAuthority(trusted))
             current = null;
-        var next = CertificateMaker.Next(current, trusted, _names, time.GetUtcNow(), options.CertificateLifetime); // 1.
+        var next = CertificateMaker.Next(current, trusted, _names, client.ServerTime, options.CertificateLifetime); // 1.
         var kept = (next ?? current)!;
         if (configuration?.Webhooks is not null && await TrustAsync(configuration, kept.Authorities, stop) && next is not null && trusted is not null) // 2.
             await Task.Delay(UntilTrusted, time, stop);
         if (next is not null)
             await WriteAsync(secret, next, stop); // 3.
-        var due = CertificateMaker.ReplaceAt(kept) - time.GetUtcNow() + TimeSpan.FromSeconds(1);
+        var due = CertificateMaker.ReplaceAt(kept) - client.ServerTime + TimeSpan.FromSeconds(1);
         return due < Interval && due > TimeSpan.Zero ? due : Interval;
     }
 

@@ -6,6 +6,7 @@ namespace Pico.Kubernetes.Injecting.Certificates;
 /// <summary>
 /// Makes the webhook's certificate and the authority behind it, and decides when to make new ones: at two thirds of their life, when names are missing, or when
 /// what there is cannot be used or is gone. A new authority stands before the old one, so that both are trusted while the certificate is exchanged.
+/// What is not valid yet is replaced too: it was made while the clock was ahead.
 /// </summary>
 internal static class CertificateMaker
 {
@@ -24,19 +25,19 @@ internal static class CertificateMaker
     /// <param name="current">What there is.</param>
     /// <param name="trusted">The authorities (PEM) that are trusted now; of one whose key is gone, too, certificates may still be served. Null: none.</param>
     /// <param name="names">The certificate's names.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="now">The time by the clock of the API server, which verifies the certificate.</param>
     /// <param name="lifetime">How long the certificate is valid.</param>
     public static CertificateBundle? Next(CertificateBundle? current, string? trusted, IReadOnlyList<string> names, DateTimeOffset now, TimeSpan lifetime)
     {
         using var authority = TryLoad(current?.Authorities, current?.AuthorityKey);
-        if (current is null || authority is null || IsOld(authority, now))
+        if (current is null || authority is null || IsDue(authority, now))
         {
             using var next = MakeAuthority(now);
             return Issue(next, next.ExportCertificatePem() + "\n" + StillTrusted(current?.Authorities ?? trusted, now), names, now, lifetime);
         }
 
         using var certificate = TryLoad(current.Certificate, current.Key);
-        return certificate is null || IsOld(certificate, now) || !names.All(n => certificate.MatchesHostname(n)) || certificate.Issuer != authority.Subject
+        return certificate is null || IsDue(certificate, now) || !names.All(n => certificate.MatchesHostname(n)) || certificate.Issuer != authority.Subject
             ? Issue(authority, current.Authorities, names, now, lifetime)
             : null;
     }
@@ -62,7 +63,11 @@ internal static class CertificateMaker
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], false)); // TLS server
-        using var certificate = request.Create(authority, now - Early(lifetime), now + lifetime, RandomNumberGenerator.GetBytes(16));
+        // After the clock was set back, the usual start can lie before the authority's, which .NET refuses.
+        var start = now - Early(lifetime);
+        if (start < NotBefore(authority))
+            start = NotBefore(authority);
+        using var certificate = request.Create(authority, start, now + lifetime, RandomNumberGenerator.GetBytes(16));
         return new CertificateBundle(
             authorities, authority.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem() + "\n", certificate.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n");
     }
@@ -79,7 +84,11 @@ internal static class CertificateMaker
 
     private static TimeSpan Early(TimeSpan lifetime) => lifetime / EarlyPart < MaxEarly ? lifetime / EarlyPart : MaxEarly;
 
+    private static bool IsDue(X509Certificate2 certificate, DateTimeOffset now) => now < NotBefore(certificate) || IsOld(certificate, now);
+
     private static bool IsOld(X509Certificate2 certificate, DateTimeOffset now) => now > ReplaceAt(certificate);
+
+    private static DateTimeOffset NotBefore(X509Certificate2 certificate) => certificate.NotBefore.ToUniversalTime();
 
     private static DateTimeOffset ReplaceAt(X509Certificate2 certificate)
     {
