@@ -14,6 +14,16 @@
 {{- end -}}
 {{- end -}}
 
+{{/* The options of the controller that runs now, as JSON, such as {"--release": "pico"}. */}}
+{{- define "pico.controller.liveOptions" -}}
+{{- $live := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-controller" (include "pico.fullname" .)) -}}
+{{- $options := dict -}}
+{{- range dig "spec" "template" "spec" "containers" list $live -}}
+{{- range .args }}{{ $parts := splitn "=" 2 . }}{{ $_ := set $options $parts._0 $parts._1 }}{{ end -}}
+{{- end -}}
+{{- toJson $options -}}
+{{- end -}}
+
 {{/*
 A warning for each Secret that the servers would wait for. Nothing without a cluster.
 It is never an error, because a post-renderer, an operator or the user's next command may still create the Secret.

@@ -1,5 +1,6 @@
 {{/* The warnings of NOTES.txt, one a line, the gravest first. */}}
 {{- define "pico.warnings" -}}
+{{- include "pico.warnings.clusterName" . }}
 {{- include "pico.warnings.strandedSidecars" . }}
 {{- if include "pico.hasServers" . }}
 {{- include "pico.warnings.servers" . }}
@@ -60,13 +61,21 @@ helm test needs a token. Specify a Secret that contains one in {{ join " and " $
 {{- end }}
 {{- end -}}
 
+{{/* Helm resets a value that an upgrade omits, and this one is usually passed with --set-string. A sidecar keeps the IDs that it was injected with. */}}
+{{- define "pico.warnings.clusterName" -}}
+{{- $old := get (include "pico.controller.liveOptions" . | fromJson) "--cluster-name" }}
+{{- $new := default "" .Values.clusterName | toString }}
+{{- $remedy := "If you did not intend that, roll back, and then restart the pods that were created meanwhile." }}
+{{- if and $old (not $new) }}
+This upgrade removes clusterName, which was {{ $old }}. New pods cannot expose endpoints whose IDs have $(CLUSTER_NAME). {{ $remedy }}
+{{- else if and $old (ne $old $new) }}
+This upgrade changes clusterName from {{ $old }} to {{ $new }}, and with it the endpoint IDs that have $(CLUSTER_NAME). {{ $remedy }}
+{{- end }}
+{{- end -}}
+
 {{/* A sidecar keeps the URL, the name and the CA that it was injected with. The controller that runs now shows which those are. */}}
 {{- define "pico.warnings.strandedSidecars" -}}
-{{- $live := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-controller" (include "pico.fullname" .)) }}
-{{- $old := dict }}
-{{- range dig "spec" "template" "spec" "containers" list $live }}
-{{- range .args }}{{ $parts := splitn "=" 2 . }}{{ $_ := set $old $parts._0 $parts._1 }}{{ end }}
-{{- end }}
+{{- $old := include "pico.controller.liveOptions" . | fromJson }}
 {{- $ca := .Values.injector.agent.serverCa }}
 {{- $ports := dict
   "upstream" (dict "pods" "an injected agent" "url" (include "pico.upstreamUrl" .) "name" (include "pico.agentServerName" .)

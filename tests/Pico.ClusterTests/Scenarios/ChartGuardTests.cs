@@ -99,6 +99,47 @@ public sealed class ChartGuardTests(PicoRelease pico)
     }
 
     [Fact]
+    public async Task Upgrade_ThatLosesOrChangesTheClustersName_SaysSoFirst()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        await using var release = new SmallRelease(scene);
+        Assert.DoesNotContain("WARNING", await NotesAsync(), StringComparison.Ordinal);
+        Assert.DoesNotContain("WARNING", await NotesAsync("--set-string=clusterName=1042"), StringComparison.Ordinal);
+
+        Assert.DoesNotContain("WARNING", await NotesAsync("--set-string=clusterName=1042", "--dry-run=server"), StringComparison.Ordinal);
+        Assert.Matches("^WARNING: This upgrade changes clusterName from 1042 to edge", await NotesAsync("--set=clusterName=edge", "--dry-run=server"));
+        Assert.Matches("^WARNING: This upgrade removes clusterName, which was 1042.* roll back, and then restart", await NotesAsync());
+
+        async Task<string> NotesAsync(params string[] options) =>
+            Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync([.. NoPods, "server.enabled=false", "injector.agent.server=wss://a.example.com"], options)));
+    }
+
+    [Fact]
+    public async Task GeneratedGossipKey_ThatBecomesTheExistingSecret_SurvivesUpgradesAndTheUninstall()
+    {
+        string[] named = [.. NoPods, "cluster.gossipKey.existingSecret=pico-gossip"];
+        await using var scene = await pico.CreateNamespaceAsync();
+        string? generated;
+        await using (var release = new SmallRelease(scene))
+        {
+            (await release.UpgradeAsync(NoPods)).Succeeded();
+            generated = await ReadKeyAsync();
+            Assert.NotNull(generated);
+
+            (await release.UpgradeAsync(named)).Succeeded();
+            Assert.Equal(generated, await ReadKeyAsync());
+            (await release.UpgradeAsync(named)).Succeeded();
+            Assert.Equal(generated, await ReadKeyAsync());
+            await release.RollBackAsync(1);
+            (await release.UpgradeAsync(named)).Succeeded();
+        }
+
+        Assert.Equal(generated, await ReadKeyAsync());
+
+        async Task<string?> ReadKeyAsync() => (string?)(await scene.Kubectl.FindAsync(scene.Name, "secret/pico-gossip"))?["data"]!["keys"];
+    }
+
+    [Fact]
     public async Task Upgrade_ThatTakesRunningSidecarsOffline_SaysSoFirst()
     {
         string[] tls = ["server.tls.upstreamSecret=agents-tls", "injector.agent.serverCa=configmap/pico-ca"];

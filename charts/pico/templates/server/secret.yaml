@@ -1,13 +1,21 @@
-{{- if include "pico.makesGossipKey" . }}
-{{- $name := include "pico.gossipSecret" . }}
+{{- $name := printf "%s-gossip" (include "pico.fullname" .) }}
+{{- $generates := include "pico.makesGossipKey" . }}
+{{- $isNamed := and (include "pico.hasServers" .) (eq (toString .Values.cluster.gossipKey.existingSecret) $name) }}
+{{- if or $generates $isNamed }}
 {{- $existing := lookup "v1" "Secret" .Release.Namespace $name }}
 {{- /* Made once. Where Helm only renders, the controller makes it, and then it stays the controller's. */}}
 {{- $isOfController := eq (dig "metadata" "labels" "app.kubernetes.io/managed-by" "" $existing) "pico-controller" }}
-{{- if and (not $isOfController) (or $existing (include "pico.hasCluster" .)) }}
+{{- /* existingSecret may name the Secret that Helm has generated. Helm would delete it if it left the release without the policy "keep". */}}
+{{- $isOfRelease := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $existing) .Release.Name }}
+{{- $isKept := eq (dig "metadata" "annotations" "helm.sh/resource-policy" "" $existing) "keep" }}
+{{- $handsOver := and $isNamed $isOfRelease (not $isKept) }}
+{{- if or $handsOver (and $generates (not $isOfController) (or $existing (include "pico.hasCluster" .))) }}
+{{- $annotations := dict }}
+{{- if $handsOver }}{{ $_ := set $annotations "helm.sh/resource-policy" "keep" }}{{ end }}
 apiVersion: v1
 kind: Secret
 metadata:
-  {{- include "pico.metadata" (dict "root" . "component" "server" "name" $name) | nindent 2 }}
+  {{- include "pico.metadata" (dict "root" . "component" "server" "name" $name "annotations" $annotations) | nindent 2 }}
 type: Opaque
 data:
   {{- if and $existing $existing.data }}
