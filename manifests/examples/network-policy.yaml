@@ -21,14 +21,14 @@ spec:
   egress:
     # DNS. OpenShift's listens on 5353.
     - ports: [{port: 53}, {port: 53, protocol: UDP}, {port: 5353}, {port: 5353, protocol: UDP}]
-    # Servers in this cluster.
+    # Servers in this cluster. Amazon's VPC CNI admits a Service's address only for labels that the Service's own selector has.
     - to:
         - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: pico}}
-          podSelector: {matchLabels: {pico.dev/component: server}}
+          podSelector: {matchLabels: {app.kubernetes.io/component: server}}
       ports: [{port: 8001}]
-    # In a workload cluster, replace this with the addresses and the port of injector.agent.server, or of your HTTP proxy.
-    - to: [{ipBlock: {cidr: 192.0.2.10/32}}]
-      ports: [{port: 443}, {port: 30443}]
+    # In a workload cluster: the port of injector.agent.server, or of your HTTP proxy. In the server cluster, delete this rule.
+    # It allows these ports at any address, because a listed address would lock the cluster out when your load balancer's changes.
+    - ports: [{port: 443}, {port: 30443}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -42,7 +42,7 @@ spec:
     - ports: [{port: 53}, {port: 53, protocol: UDP}, {port: 5353}, {port: 5353, protocol: UDP}]
     - to:
         - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: pico}}
-          podSelector: {matchLabels: {pico.dev/component: server}}
+          podSelector: {matchLabels: {app.kubernetes.io/component: server}}
       ports: [{port: 8000}]
 ---
 apiVersion: networking.k8s.io/v1

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Pico.ClusterTests.Fixtures;
 
 namespace Pico.ClusterTests.Charts;
 
@@ -77,6 +78,30 @@ public sealed class EgressPolicyTests
             return [.. Rendering.Parse(result.Succeeded().Text).Of("NetworkPolicy").Select(policy => $"{policy.Name} {policy.Spec.ToJsonString()}")];
         }
     }
+
+    /// <summary>Amazon's VPC CNI adds a Service's address to a rule only if the rule's selector matches that of the Service.</summary>
+    [Theory]
+    [InlineData("pico-agents", "pico-upstream")]
+    [InlineData("pico-forward-sidecars", "pico-proxy")]
+    public async Task ExamplePolicy_SelectsTheServers_ByLabelsOfTheirServicesSelector(string policy, string service)
+    {
+        var selector = KubeObject.Text((await Helm.RenderWithAsync("{}")).Get("Service", service).Spec["selector"]);
+
+        var rule = Assert.Single((await ReadExampleAsync(policy)).Spec["egress"]!.AsArray(), each => each!["to"] is not null);
+
+        Assert.True(KubeObject.Selects(SelectorTests.Labels(Assert.Single(rule!["to"]!.AsArray())!["podSelector"]), selector));
+    }
+
+    [Fact]
+    public async Task ExamplePolicy_LetsAgentsFollowTheServersToANewAddress_OnlyOnTheirPorts()
+    {
+        var policy = await ReadExampleAsync("pico-agents");
+
+        Assert.Equal([53, 443, 5353, 30443], OpenPorts(policy, "TCP"));
+    }
+
+    private static async Task<KubeObject> ReadExampleAsync(string policy) =>
+        Rendering.Parse(await File.ReadAllTextAsync(DefaultDeny.Example)).Get("NetworkPolicy", policy);
 
     /// <summary>The ports that are allowed at any address.</summary>
     private static int[] OpenPorts(KubeObject policy, string protocol) =>

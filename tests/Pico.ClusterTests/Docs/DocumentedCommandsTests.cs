@@ -37,6 +37,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         ["docs/public-url.md"] = "begins with a new installation: PublicUrlTests",
         ["docs/workload-clusters.md"] = "needs two clusters: WorkloadClusterTests",
         ["docs/reach-clusters.md"] = "needs two clusters: ReachTests",
+        ["docs/rotation.md"] = "needs two clusters: RotationTests",
         ["docs/ingress.md"] = "needs an ingress controller: IngressGuideTests",
         ["docs/runbook.md"] = "needs a customer: CustomerConditionsTests",
         ["docs/door.md"] = "needs a customer: RemoteServiceTests",

@@ -40,7 +40,7 @@ public sealed class IngressGuideTests(PicoRelease pico)
     private static IEnumerable<DocumentedCommand> Requirements =>
     [
         new(Guide, 0, "export no_proxy='*'"),
-        .. DocumentedCommand.Of("docs/getting-started.md").TakeLast(2),
+        .. Terminal.ToWorkingDirectory,
         .. Remote.Page.ClientKeyCommands,
         .. DocumentedCommand.Of("docs/public-url.md").Where(command => command.Text.Contains("test.token", StringComparison.Ordinal)),
     ];

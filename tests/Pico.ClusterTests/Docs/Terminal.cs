@@ -10,6 +10,7 @@ internal sealed class Terminal : IAsyncDisposable
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
 
     private readonly TempFolder _clone = new();
+    private readonly TempFolder _home = new();
     private readonly List<BackgroundProcess> _jobs = [];
     private readonly IReadOnlyDictionary<string, string> _environment;
     private readonly (string Shown, string Here)[] _standIns;
@@ -21,9 +22,13 @@ internal sealed class Terminal : IAsyncDisposable
     {
         _environment = kubectl.Environment;
         // The two names differ only if the images under test are in a registry, or belong to a named release.
-        _standIns = [($"pico-agent:{Images.ChartVersion}", Images.Agent), .. standIns];
+        _standIns = [($"pico-agent:{Images.ChartVersion}", Images.Agent), ("~/", $"{_home.Path}/"), .. standIns];
         _prelude = $"set -eo pipefail\ncd '{_clone.Path}'\n";
     }
+
+    /// <summary>The commands with which the first tutorial leads to the working directory of the other guides.</summary>
+    public static IEnumerable<DocumentedCommand> ToWorkingDirectory =>
+        DocumentedCommand.Of("docs/getting-started.md").SkipWhile(command => !command.Text.StartsWith("export VERSION=", StringComparison.Ordinal));
 
     /// <summary>Prepares the folder. <paramref name="standIns"/> replace text in the pages' commands and files.</summary>
     public static async Task<Terminal> OpenAsync(PicoRelease pico, params (string Shown, string Here)[] standIns)
@@ -57,7 +62,7 @@ internal sealed class Terminal : IAsyncDisposable
         Assert.True(result.ExitCode == 0, report);
 
         if (command.Text.Split(' ')[0] is "cd" or "export")
-            _prelude += $"{command.Text}\n";
+            _prelude += $"{Localize(command.Text)}\n";
         return output;
     }
 
@@ -81,6 +86,7 @@ internal sealed class Terminal : IAsyncDisposable
     {
         await StopJobsAsync();
         _clone.Dispose();
+        _home.Dispose();
     }
 
     private Task<CommandResult> ExecuteAsync(string script) =>

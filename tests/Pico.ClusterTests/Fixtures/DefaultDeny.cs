@@ -10,17 +10,18 @@ internal static class DefaultDeny
         spec: {podSelector: {}, policyTypes: [Ingress, Egress]}
         """;
 
-    private static readonly string Example = Path.Combine(Repository.Root, "manifests", "examples", "network-policy.yaml");
+    /// <summary>The path of the manual's manifest for an application's namespace.</summary>
+    public static string Example { get; } = Path.Combine(Repository.Root, "manifests", "examples", "network-policy.yaml");
 
     /// <summary>Denies all traffic in the namespace, which it creates if necessary.</summary>
     public static Task ApplyAsync(Kubectl kubectl, string @namespace) =>
         kubectl.ApplyAsync(@namespace, $"apiVersion: v1\nkind: Namespace\nmetadata: {{name: {@namespace}}}\n---\n{Policy}");
 
     /// <summary>Also applies the manual's manifest for an application's namespace.</summary>
-    public static async Task ApplyWithExampleAsync(Kubectl kubectl, string @namespace, string serverAddress)
+    public static async Task ApplyWithExampleAsync(Kubectl kubectl, string @namespace)
     {
         await ApplyAsync(kubectl, @namespace);
-        await kubectl.ApplyAsync(@namespace, (await File.ReadAllTextAsync(Example)).Replace("192.0.2.10/", $"{serverAddress}/", StringComparison.Ordinal));
+        await kubectl.ApplyAsync(@namespace, await File.ReadAllTextAsync(Example));
     }
 
     /// <summary>Removes the policies of both methods, and no others.</summary>

@@ -30,6 +30,15 @@ internal sealed class NodeTool
     /// <summary>Lets them pass again, by <c>reconnect NAME ADDRESS</c>.</summary>
     public Task ReconnectAsync(string node, string address) => RunAsync("reconnect", node, address);
 
+    /// <summary>The API server of the node's cluster also lists a new key for ServiceAccounts, by <c>add-key NAME</c>.</summary>
+    public Task AddSigningKeyAsync(string node) => RunAsync("add-key", node);
+
+    /// <summary>It signs with that key, and the node's pods get new tokens, by <c>use-key NAME</c>.</summary>
+    public Task UseSigningKeyAsync(string node) => RunAsync("use-key", node);
+
+    /// <summary>It lists no other key, by <c>drop-keys NAME</c>.</summary>
+    public Task DropOldSigningKeysAsync(string node) => RunAsync("drop-keys", node);
+
     /// <summary>The first container of <paramref name="pod"/> gets SIGKILL, by <c>crash NAME CONTAINER-ID</c>.</summary>
     public Task CrashAsync(JsonNode pod) => CrashContainerAsync(pod, pod["status"]!["containerStatuses"]![0]!);
 

@@ -104,14 +104,14 @@ public sealed class ReachScene : IAsyncDisposable
     private Task HardenJobsAsync()
     {
         _hasObjects = true;
-        return DefaultDeny.ApplyWithExampleAsync(Servers, Jobs, Clusters.ServerAddress);
+        return DefaultDeny.ApplyWithExampleAsync(Servers, Jobs);
     }
 
     private async Task StartWorkerAsync()
     {
         const string Annotation = "pico.dev/forward: 15432=*";
         _hasObjects = true;
-        await Clusters.RunAsync("kubectl apply -f ../../manifests/examples/clusters/clients.yaml");
+        await Clusters.RunAsync("kubectl apply -f $CLONE/manifests/examples/clusters/clients.yaml");
         await Clusters.Pico.UntilLedAsync();
         await Servers.UntilAsync("the old controller is gone", PicoRelease.Namespace, PicoRelease.ControllerPods, Patience, pods => pods.Count == 1);
         await StartPodAsync(Servers, Jobs, Worker, "sync", Annotation);
@@ -121,7 +121,7 @@ public sealed class ReachScene : IAsyncDisposable
     {
         await Clusters.StartAsync();
         await Clusters.Terminal.SaveFilesAsync(Page);
-        await Clusters.RunAsync($"sed -i -E 's#docker.io/(alpine/k8s|prom/prometheus):.*#{Images.Clients}#' ../../manifests/examples/clusters/*.yaml");
+        await Clusters.RunAsync($"sed -i -E 's#docker.io/(alpine/k8s|prom/prometheus):.*#{Images.Clients}#' $CLONE/manifests/examples/clusters/*.yaml");
         await FollowAsync("## Before you begin");
     }
 

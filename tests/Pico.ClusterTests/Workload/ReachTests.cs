@@ -14,7 +14,6 @@ namespace Pico.ClusterTests.Workload;
 public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
 {
     private const string Home = PicoRelease.Namespace;
-    private const string Laptop = "--kubeconfig clusters/kube/config";
 
     private static readonly string Twin = string.Join(
         "\n---\n", Manifests.Service("twin", "pico.dev/endpoints: $(CLUSTER_NAME)-twin/8080"), Manifests.Endpoint("pods", "$(CLUSTER_NAME)-pods", "twin"));
@@ -116,7 +115,7 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
 
         await scene.FollowAsync("## Change every cluster");
         await Clusters.PatchClusterAsync($"{{jwks: '{new ClusterKey().Jwks}'}}");
-        await Clusters.FollowAsync(CommandsOf("### Update a cluster's keys"));
+        await Clusters.FollowAsync(DirectCommandsOf("### A workload cluster's key")[..1]);
 
         var actual = await ReadSpecAsync("edge");
         Assert.True(JsonNode.DeepEquals(expected, actual), $"{expected}\n{actual}");
@@ -203,16 +202,10 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
     [RunsLast(4)]
     public async Task TransactionOfAJob_AndKubectlExec_SurviveARollingUpdateOfTheServers()
     {
-        const string Transaction = """
-            [psql, -h, localhost, -U, postgres, -Atq, -v, ON_ERROR_STOP=1, -c, begin, -c, "select 'id ' || txid_current()",
-            -c, '\! until [ -e /dev/shm/go ]; do sleep 1; done', -c, "select 'id ' || txid_current()", -c, commit]
-            """;
         await scene.StartWithApiAsync();
         await Clusters.Terminal.StopJobsAsync();
         await UntilApiAgentsAreSettledAsync();
-        var job = await Clusters.RunAsync("sed 's/NAME/edge/; s/name: query/name: open/; s/command: .*/command: COMMAND/' clusters/query.yaml");
-        await scene.Servers.ApplyAsync(Jobs, job.Replace("COMMAND", Transaction.ReplaceLineEndings(" "), StringComparison.Ordinal));
-        await Eventually.TrueAsync("the transaction is open", Patience, async _ => (await LogAsync()).Text.StartsWith("id ", StringComparison.Ordinal));
+        var transaction = await OpenTransaction.BeginAsync(scene, "open");
         await using var exec = scene.StartIn(Operator, $"kubectl exec {Target} -- node -e 'let n = 0; setInterval(() => console.log(++n), 200)'");
         await UntilMoreLinesAsync();
 
@@ -222,11 +215,7 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
         await UntilMoreLinesAsync();
         var lines = exec.Log.Split('\n')[..^1];
         Assert.Equal(Enumerable.Range(1, lines.Length).Select(number => $"{number}"), lines);
-        await scene.Servers.RunAsync("exec", "job/open", "--namespace", Jobs, "--", "sh", "-c", ": >/dev/shm/go");
-        await scene.Servers.UntilAsync("the Job commits", Jobs, "job/open", Patience, found => Conditions.IsTrue(found, "Complete"));
-        Assert.Matches(@"^(id \d+\n)\1$", (await LogAsync()).Text);
-
-        Task<CommandResult> LogAsync() => scene.Servers.TryAsync("logs", "job/open", "--namespace", Jobs);
+        await transaction.CommitAsync();
 
         Task UntilMoreLinesAsync()
         {

@@ -17,7 +17,6 @@ namespace Pico.ClusterTests.Workload;
 public sealed class StoreTests(StoreScene scene) : IClassFixture<StoreScene>
 {
     private const string Home = PicoRelease.Namespace;
-    private const string Laptop = "--kubeconfig clusters/kube/config";
     private const string Name = "--set-string clusterName=$WORKLOAD";
     private const string Ca = "--set-file injector.agent.config.server-tls.ca=ca.pem";
     private const string ApiAgents = "pods -l pico.dev/agent=gateway";
@@ -123,16 +122,19 @@ public sealed class StoreTests(StoreScene scene) : IClassFixture<StoreScene>
         await Workload.RunAsync("delete", "pep/tightened", "--namespace", Shop);
     }
 
-    [Fact]
+    [Theory]
     [RunsLast(4)]
-    public async Task Pod_OfTheHighestOrdinaryPriority_ThatFitsOnlyInTheAgentsPlace_DoesNotPreemptThem()
+    [InlineData("default", ApiAgents)]
+    [InlineData(Home, PicoRelease.ControllerPods)]
+    public async Task Pod_OfTheHighestOrdinaryPriority_ThatFitsOnlyInPlaceOfTheAgentsOrTheController_DoesNotPreemptThem(string @namespace, string pods)
     {
         const int HighestOrdinary = 1_000_000_000;
         await scene.StartWithTunnelAsync();
-        var agents = await UidsAsync("default", ApiAgents);
+        var inTheWay = await UidsAsync(@namespace, pods);
         var node = Assert.Single(await Workload.ListAsync("", "nodes"));
-        var reserved = (await Workload.ListAsync("kube-system", "pods"))
-            .Where(pod => (int?)pod["spec"]!["priority"] > HighestOrdinary)
+        var reserved = (await Workload.ListAsync("", "pods"))
+            .Where(pod => (int?)pod["spec"]!["priority"] > HighestOrdinary && PicoRelease.IsReady(pod))
+            .Where(pod => !inTheWay.Contains($"{pod["metadata"]!["uid"]}"))
             .SelectMany(pod => pod["spec"]!["containers"]!.AsArray())
             .Sum(container => Millicores(container!["resources"]?["requests"]?["cpu"]));
         var cpu = Millicores(node["status"]!["allocatable"]!["cpu"]) - reserved;
@@ -154,7 +156,7 @@ public sealed class StoreTests(StoreScene scene) : IClassFixture<StoreScene>
             Assert.Null(greedy["status"]!["nominatedNodeName"]);
             Assert.Matches("preemption: .*Insufficient cpu", (string?)Conditions.Find(greedy, "PodScheduled")!["message"]);
             await Clusters.RunAsync($"kubectl {Laptop} delete pod greedy");
-            Assert.Equal(agents, await UidsAsync("default", ApiAgents));
+            Assert.Equal(inTheWay, await UidsAsync(@namespace, pods));
         }
         finally
         {

@@ -23,6 +23,14 @@ public sealed class WorkloadScene : IAsyncDisposable
     internal const string Chart =
         "pico-$VERSION.tgz -f workload.yaml --set-string clusterName=$WORKLOAD --set-file injector.agent.config.server-tls.ca=ca.pem";
 
+    /// <summary>The option with which a page's command reaches the workload cluster through its own tunnel.</summary>
+    internal const string Laptop = "--kubeconfig clusters/kube/config";
+
+    /// <summary>The name that a hardened scene <see cref="PublishNameAsync">publishes</see> for its agents.</summary>
+    internal const string FirstName = "servers";
+
+    internal const string RotationPage = "docs/rotation.md";
+
     private const string Guide = "docs/workload-clusters.md";
     private const string ProductionPage = "docs/kubernetes.md";
     private const string Variable = "PICO_TEST_SECOND_KUBECONFIG";
@@ -80,6 +88,18 @@ public sealed class WorkloadScene : IAsyncDisposable
         return [.. DocumentedCommand.Of(page).Where(command => command.Line > start && command.Line <= start + length)];
     }
 
+    /// <summary>The commands under a heading of <see cref="RotationPage"/>, for a reader who reaches the workload cluster without a tunnel.</summary>
+    internal static DocumentedCommand[] DirectCommandsOf(string heading) =>
+    [
+        .. CommandsOf(heading, RotationPage).Select(command => command
+            .Replace($"helm {Laptop}", "helm --kube-context $WORKLOAD")
+            .Replace($"kubectl {Laptop}", "kubectl --context $WORKLOAD")),
+    ];
+
+    /// <summary>The addresses of a cluster's nodes.</summary>
+    internal static async Task<string[]> ListNodeAddressesAsync(Kubectl kubectl) =>
+        (await kubectl.RunAsync("get", "nodes", "--output", """jsonpath={..addresses[?(@.type=="InternalIP")].address}""")).Split();
+
     /// <summary>Sets up both clusters on the first call. Skips the test if there is no second cluster.</summary>
     internal Task StartAsync() => _started.Value;
 
@@ -99,6 +119,25 @@ public sealed class WorkloadScene : IAsyncDisposable
     /// <summary>Merges <paramref name="spec"/>, in YAML, into the cluster's PicoWorkloadCluster.</summary>
     internal Task PatchClusterAsync(string spec) =>
         Pico.Kubectl.RunAsync("patch", "pwc/edge", "--namespace", PicoRelease.Namespace, "--type=merge", $"--patch=spec: {spec}");
+
+    /// <summary>Creates or changes a record in the workload cluster's DNS, which stands in for public DNS. Returns the full hostname.</summary>
+    internal async Task<string> PublishNameAsync(string name, string address)
+    {
+        await Workload.ApplyAsync(Shop, $$"""
+            apiVersion: v1
+            kind: Service
+            metadata: {name: {{name}} }
+            spec: {clusterIP: None}
+            ---
+            apiVersion: discovery.k8s.io/v1
+            kind: EndpointSlice
+            metadata: {name: {{name}}, labels: {kubernetes.io/service-name: {{name}} } }
+            addressType: IPv4
+            endpoints: [{addresses: [{{address}}], conditions: {ready: true} }]
+            ports: [{name: agents, port: 30443}]
+            """);
+        return $"{name}.{Shop}.svc";
+    }
 
     /// <summary>Runs the commands under these headings of the guide, and returns the last one's output.</summary>
     internal async Task<string> FollowAsync(params string[] headings)
@@ -144,8 +183,7 @@ public sealed class WorkloadScene : IAsyncDisposable
         await Pico.Kubectl.TryAsync("delete", "secret/agents-tls", "configmap/pico-ca", "--namespace", PicoRelease.Namespace, "--ignore-not-found");
     }
 
-    private static async Task<string> FindNodeAddressAsync(Kubectl kubectl) =>
-        (await kubectl.RunAsync("get", "nodes", "--output", """jsonpath={..addresses[?(@.type=="InternalIP")].address}""")).Split()[0];
+    private static async Task<string> FindNodeAddressAsync(Kubectl kubectl) => (await ListNodeAddressesAsync(kubectl))[0];
 
     // Connecting a UDP socket only looks up the route.
     private static IPAddress FindOwnAddress(string peer)
@@ -180,8 +218,8 @@ public sealed class WorkloadScene : IAsyncDisposable
 
         var contexts = string.Join(
             ':', await SaveContextAsync(servers, "my-server-cluster"), await SaveContextAsync(Workload, "edge"), await SaveContextAsync(Workload, "1042"));
-        await RunAsync($"export KUBECONFIG='{contexts}' VERSION={Images.ChartVersion} PATH=\"$PWD/artifacts/kit/bin:$PATH\"");
-        await RunAsync("cd artifacts/kit");
+        await RunAsync($"export KUBECONFIG='{contexts}'");
+        await FollowAsync(Terminal.ToWorkingDirectory);
         await FollowAsync("## Before you begin");
         await PublishServersAsync();
         await BeforeConnecting();
@@ -197,22 +235,9 @@ public sealed class WorkloadScene : IAsyncDisposable
         await Task.WhenAll(
             DefaultDeny.ApplyAsync(Pico.Kubectl, PicoRelease.Namespace),
             DefaultDeny.ApplyAsync(Workload, PicoRelease.Namespace),
-            DefaultDeny.ApplyWithExampleAsync(Workload, Shop, ServerAddress),
-            DefaultDeny.ApplyWithExampleAsync(Workload, "default", ServerAddress));
-        await Workload.ApplyAsync(Shop, $$"""
-            apiVersion: v1
-            kind: Service
-            metadata: {name: servers}
-            spec: {clusterIP: None}
-            ---
-            apiVersion: discovery.k8s.io/v1
-            kind: EndpointSlice
-            metadata: {name: servers, labels: {kubernetes.io/service-name: servers} }
-            addressType: IPv4
-            endpoints: [{addresses: [{{ServerAddress}}], conditions: {ready: true} }]
-            ports: [{name: agents, port: 30443}]
-            """);
-        return $"servers.{Shop}.svc";
+            DefaultDeny.ApplyWithExampleAsync(Workload, Shop),
+            DefaultDeny.ApplyWithExampleAsync(Workload, "default"));
+        return await PublishNameAsync(FirstName, ServerAddress);
     }
 
     private Task SoftenAsync() => Task.WhenAll(

@@ -30,6 +30,9 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
         _ => "run",
     };
 
+    /// <summary>The same command, with a change that the page's text asks of the reader.</summary>
+    public DocumentedCommand Replace(string shown, string typed) => this with { Text = Text.Replace(shown, typed, StringComparison.Ordinal) };
+
     /// <summary>The commands of a page: in blocks that are indented or fenced, the lines after <c>$</c>; in blocks without that, all lines, if the first is a command.</summary>
     public static List<DocumentedCommand> Of(string page)
     {

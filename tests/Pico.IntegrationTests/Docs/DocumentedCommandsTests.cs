@@ -24,6 +24,7 @@ public sealed class DocumentedCommandsTests
         ["docs/public-url.md"] = "needs a cluster: PublicUrlTests of Pico.ClusterTests",
         ["docs/workload-clusters.md"] = "needs two clusters: WorkloadClusterTests of Pico.ClusterTests",
         ["docs/reach-clusters.md"] = "needs two clusters: ReachTests of Pico.ClusterTests",
+        ["docs/rotation.md"] = "needs two clusters: RotationTests of Pico.ClusterTests",
         ["docs/ingress.md"] = "needs a cluster: IngressGuideTests of Pico.ClusterTests",
         ["docs/door.md"] = "needs a customer's network: DoorGuideTests",
         ["docs/workers.md"] = "needs a database with TLS: WorkersGuideTests",
@@ -43,7 +44,7 @@ public sealed class DocumentedCommandsTests
         ("^pico-agent agent --server wss://agents.example.com ", "needs a published port: RemoteServiceTests of Pico.ClusterTests"),
         ("artifacts/acme.yaml|^curl --retry .*x-pico-endpoint: orders", "needs the samples: QuickStartTests of Pico.ClusterTests"),
         ("^make ", "builds; .ci/run does all of them, and DemoTests what `make run` shows"),
-        ("^(cd artifacts/kit|export .*artifacts/kit|kind )", "needs what `make kit` builds: CloneTests"),
+        ("^(export .*artifacts/kit|kind )", "needs what `make kit` builds: CloneTests"),
         ("^psql ", "needs a database: PostgresTests go through `pico forward` to one"),
         ("^open ", "needs a desktop: StatusPageTests open it in Chromium"),
     ];
@@ -54,7 +55,6 @@ public sealed class DocumentedCommandsTests
     /// <summary>What a page takes for granted. nginx answers on port 4000 in any case.</summary>
     private static readonly Dictionary<string, string[]> Before = new()
     {
-        ["docs/security.md"] = ["touch new.key new.pem"], // what replaces a certificate
         ["docs/observability.md"] =
         [
             "pico server",
