@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
+using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
@@ -47,7 +48,7 @@ internal sealed class ListeningPorts(
     public static SocketConnectionContextFactory CreateTransport(ILoggerFactory loggers)
     {
         // Whatever a connection does is done where its socket reports: nothing here blocks, and each hop to another thread costs more than most of it.
-        var options = new SocketConnectionFactoryOptions { UnsafePreferInlineScheduling = true };
+        var options = new SocketConnectionFactoryOptions { UnsafePreferInlineScheduling = true, MaxReadBufferSize = ProxyLimits.ReadAhead };
         SetMemory(options, new TransportMemory());
         return new(options, loggers.CreateLogger<SocketConnectionContextFactory>());
     }

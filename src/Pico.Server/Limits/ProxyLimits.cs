@@ -3,6 +3,12 @@ namespace Pico.Server.Limits;
 /// <summary>How much clients may use of this node. Each is for one node; 0 switches a limit off. More stands in <see cref="LimitDefinitions"/>.</summary>
 public sealed class ProxyLimits
 {
+    /// <summary>
+    /// What a connection reads ahead of a service that takes nothing. Kestrel's default is 1 MiB.
+    /// A longer request head still passes, because bytes that the parser has examined do not count.
+    /// </summary>
+    internal const int ReadAhead = 64 * 1024;
+
     /// <summary><c>proxy.max-connections-per-client</c>.</summary>
     public int ConnectionsPerClient { get; set; } = 10_000;
 
