@@ -88,6 +88,7 @@ internal sealed class PortClient
         // With TLS, the last bytes and the close may still be in the transport after the splice has finished.
         using var last = relayed.Caller.Work?.LastBytes.Add(() => !_socket.Closing.IsCompleted);
         await AcceptAsync();
+        _socket.SetDestination(relayed.Connected.Stream!);
         await relay.RunAsync(_socket, relayed, cut);
         await FinishAsync();
     }

@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Tunnels.Http;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Splicing;
@@ -53,6 +54,9 @@ internal sealed class SocketClient : ISpliceEnd
     public Task Closing { get; private set; } = Task.CompletedTask;
 
     private RelayedSocket Relayed { get; }
+
+    /// <inheritdoc cref="SocketReader.Destination"/>
+    public void SetDestination(TunnelStream stream) => (_input as SocketReader)?.Destination = stream;
 
     /// <summary>Waits for the reset, if there is to be one and the client has not taken yet what came before.</summary>
     public Task WhenResetAsync()

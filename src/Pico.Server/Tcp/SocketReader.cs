@@ -2,6 +2,8 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using Pico.Tunnel;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Tcp;
 
@@ -20,22 +22,30 @@ internal sealed class SocketReader(Socket socket) : PipeReader
     private ReadOnlySequence<byte> _given;
     private byte[]? _kept;
 
+    /// <summary>Where the bytes go. A large read takes only what fits into its window, so a stalled connection leaves its bytes in the kernel.</summary>
+    public TunnelStream? Destination { get; set; }
+
     /// <inheritdoc/>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (_kept is not null)
             return new(_given = new(_kept), isCanceled: false, isCompleted: false);
+        Memory<byte> buffer = _small;
         if (_isBulk)
         {
             await socket.ReceiveAsync(Memory<byte>.Empty, SocketFlags.None, cancellationToken);
-            _large = ArrayPool<byte>.Shared.Rent(Large);
+            var size = (int)Math.Min(Destination?.CountCredit() ?? Large, Large);
+            if (size > Small)
+            {
+                _large = ArrayPool<byte>.Shared.Rent(size);
+                buffer = _large.AsMemory(0, size);
+            }
         }
 
-        var buffer = _large ?? _small;
-        var count = await socket.ReceiveAsync(buffer.AsMemory(), SocketFlags.None, cancellationToken);
+        var count = await socket.ReceiveAsync(buffer, SocketFlags.None, cancellationToken);
         _isBulk = count >= Small;
-        _given = new(buffer, 0, count);
+        _given = new(buffer[..count]);
         return new(_given, isCanceled: false, isCompleted: count == 0);
     }
 

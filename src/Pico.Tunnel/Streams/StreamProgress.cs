@@ -11,6 +11,13 @@ public static class StreamProgress
             return stream.Written - stream.Pending.Length;
     }
 
+    /// <summary>How many bytes the peer's window has room for. Any thread.</summary>
+    public static long CountCredit(this TunnelStream stream)
+    {
+        ArgumentNullException.ThrowIfNull(stream);
+        return Volatile.Read(ref stream.SendWindow);
+    }
+
     /// <summary>The time since the tunnel last took bytes from <paramref name="stream"/>. Any thread.</summary>
     public static TimeSpan MeasureSendPause(this TunnelStream stream)
     {
