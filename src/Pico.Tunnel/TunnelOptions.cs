@@ -58,8 +58,8 @@ public sealed record TunnelOptions
     public int? PacedGrant { get; init; }
 
     /// <summary>
-    /// True if received data must not take much more memory than its windows. Small windows then use small blocks, and a stream that has
-    /// ended counts against the budget until its owner disposes of it. Default false.
+    /// True if received data must not take much more memory than its windows. A stream that has ended then counts against the budget
+    /// until its owner disposes of it. Default false.
     /// </summary>
     public bool HasMemoryLimit { get; init; }
 

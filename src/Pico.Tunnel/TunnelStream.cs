@@ -155,7 +155,7 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
     internal int ReceiveWindowSize => _receiveWindow.Size;
 
     /// <summary>True if its data goes into small blocks only. The least window could else lie across two blocks that are each twice its size.</summary>
-    internal bool UsesSmallBlocks => _windows.HasMemoryLimit && ReceiveWindowSize < 2 * BlockPool.Medium.MaxBufferSize;
+    internal bool UsesSmallBlocks => ReceiveWindowSize < 2 * BlockPool.Medium.MaxBufferSize;
 
     /// <summary>Accepts a stream that the peer opened. With a <paramref name="ticket"/>, it is a <see cref="Leg"/> of that session.</summary>
     public void Accept(SessionTicket? ticket = null) => Tunnel.Streams.Accept(this, ticket);

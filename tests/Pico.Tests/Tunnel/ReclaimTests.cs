@@ -26,7 +26,8 @@ public sealed class ReclaimTests
     [InlineData("peer link")]
     public async Task Pool_Of1500IdleStreams_HoldsNoBudget_AndLetsATransferGrow(string kind)
     {
-        var options = kind switch { "node" => TunnelOptions.Default, "agent" => Agent, _ => LinkOptions.Tunnel };
+        var link = LinkOptions.Tunnel with { SharedBudget = null, ReceiveBudget = 256 * MiB }; // other tests use the process's budget
+        var options = kind switch { "node" => TunnelOptions.Default, "agent" => Agent, _ => link };
         var clock = new TestClock();
         await using var pair = await TunnelPair.CreateAsync(options, clock);
         await OpenAsync(pair, 1500);

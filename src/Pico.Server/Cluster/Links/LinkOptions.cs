@@ -1,12 +1,16 @@
 using Pico.Resilience;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
+using Pico.Tunnel.Buffers;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Cluster.Links;
 
 /// <summary>The bounds of peer links.</summary>
 internal static class LinkOptions
 {
+    private const long MiB = 1024 * 1024;
+
     /// <summary>From a connection's first byte to both HELLOs, on either side.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
@@ -25,6 +29,9 @@ internal static class LinkOptions
     /// <summary>The pauses between tries to dial a node; the longest is short, for gossip says soon whether the node is gone.</summary>
     public static readonly EndlessRetry Dialling = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
 
+    /// <summary>What the windows of all links may add up to, in both directions. It belongs to the process, as the heap does.</summary>
+    private static readonly long Windows = Math.Clamp(MemoryReserve.Limit / 8, 16 * MiB, 1024 * MiB);
+
     /// <summary>
     /// A link carries the streams of many clients, so it may have more than a tunnel: streams by the hundred thousand, and windows that let a few slow
     /// ones stand still. It has a tunnel's patience: gossip steers new work away from a silent node, and only the link's end cuts connections.
@@ -33,7 +40,7 @@ internal static class LinkOptions
     {
         MaxStreams = 200_000,
         MaxRegistrations = 0,
-        ReceiveBudget = 256 * 1024 * 1024,
+        SharedBudget = new ReceiveBudget(Windows),
         SilentAfter = Upstream.SilentAfter,
         HandshakeTimeout = HandshakeTimeout,
         KeepsReceiveBuffer = true, // there are as many links as other nodes, at the most
