@@ -119,6 +119,16 @@ public sealed class GossipNode : IAsyncDisposable
             Task.Run(() => _resolver.RunAsync(_shell.Joined, stop), CancellationToken.None));
     }
 
+    /// <summary>How many values of its own this node has.</summary>
+    public int KeyCount
+    {
+        get
+        {
+            lock (_shell.Core.Gate)
+                return _shell.Core.Self.Log.Count;
+        }
+    }
+
     /// <summary>
     /// Sets one of this node's own values; the same value again does nothing. Throws <see cref="ArgumentException"/> beyond <see cref="MaxKeyBytes"/> and
     /// <see cref="MaxValueBytes"/>, <see cref="InvalidOperationException"/> beyond <see cref="MaxKeys"/>.
@@ -131,6 +141,19 @@ public sealed class GossipNode : IAsyncDisposable
         lock (_shell.Core.Gate)
             _shell.Core.Set(utf8, value);
         _shell.Wake();
+    }
+
+    /// <summary>As <see cref="Set"/>, but returns false if <paramref name="key"/> is new, and this node has <paramref name="maxKeys"/> keys already.</summary>
+    public bool TrySet(string key, ReadOnlySpan<byte> value, int maxKeys)
+    {
+        lock (_shell.Core.Gate)
+        {
+            if (KeyCount >= Math.Min(maxKeys, MaxKeys) && !_shell.Core.Self.Log.Contains(KeyOf(key)))
+                return false;
+        }
+
+        Set(key, value);
+        return true;
     }
 
     /// <summary>Removes one of this node's own values. False if there was none.</summary>

@@ -31,6 +31,9 @@ public enum FindingSubject
 
     /// <summary>A server's pod.</summary>
     Server,
+
+    /// <summary>An endpoint that several sites serve.</summary>
+    Endpoint,
 }
 
 /// <summary>How much a kind of finding matters.</summary>

@@ -54,6 +54,8 @@ public static class FindingTable
         new(HealthCause.EmptyKey, Option, Warning, "Empty key"),
         new(HealthCause.BalancerFailed, Balancer, Error, "Load balancer failed"),
         new(HealthCause.ServerNotJoined, FindingSubject.Server, Error, "Server not joined"),
+        new(HealthCause.RoutesNotAnnounced, FindingSubject.Server, Error, "Too many routes"),
+        new(HealthCause.AccessDiffers, FindingSubject.Endpoint, Warning, "Access rules differ"),
     ];
 
     /// <summary>The rows that can apply to a customer or its endpoints.</summary>
@@ -196,4 +198,10 @@ public enum HealthCause
 
     /// <summary>The servers refuse the next token of a workload cluster's agent. Its tunnel will close, or has closed, when the present one expires.</summary>
     RenewalRefused,
+
+    /// <summary>A server's gossip has no room for the routes of some of its endpoints.</summary>
+    RoutesNotAnnounced,
+
+    /// <summary>One site's access rule holds for an endpoint that other sites serve too.</summary>
+    AccessDiffers,
 }

@@ -55,6 +55,12 @@ public sealed record NodeReport(
     /// <summary>Which agents it hears. Servers before 0.12.0 omit this.</summary>
     public AgentContact? Contact { get; init; }
 
+    /// <summary>The routes that it has no room to announce; null if there are none. Servers before 0.13.0 omit this, and the next member.</summary>
+    public UnannouncedRoutes? UnannouncedRoutes { get; init; }
+
+    /// <summary>The access rules of its agents that other sites' agents of the same endpoint do not have.</summary>
+    public IReadOnlyList<AccessConflict>? AccessConflicts { get; init; }
+
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
     [JsonIgnore]
     public IReadOnlyList<PortStatus>? Ports { get; init; }

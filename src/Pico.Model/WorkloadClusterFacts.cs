@@ -34,6 +34,9 @@ public sealed record WorkloadClusterFacts(WorkloadClusterReport Report)
     /// <summary>True if its agents may be at a server that has not answered. The cluster then takes longer to become offline.</summary>
     public bool HasSilentServer { get; init; }
 
+    /// <summary>True if a server that has not answered has a working route to an endpoint that only this cluster may register.</summary>
+    public bool IsServedBySilentServer { get; init; }
+
     /// <summary>True if a server before 0.10.0 runs. It admits the agents of issuers in the options, but does not report them.</summary>
     public bool HasOldServer { get; init; }
 
@@ -69,6 +72,8 @@ public sealed record WorkloadClusterFacts(WorkloadClusterReport Report)
     {
         if (Report.ConnectedSince is not null)
             return Connected(until: null);
+        if (IsServedBySilentServer && !Report.Setup.IsSuspended)
+            return Connected(until: null) with { Reason = "Not confirmed: its endpoints are served through a server that has not reported." };
 
         var setupSince = Report.SetupSince ?? now;
         if (FindNewLoss(setupSince) is { } loss)

@@ -128,6 +128,9 @@ public sealed class TunnelStream : IByteStream, IValueTaskSource
 
     internal StreamInput Received => _input;
 
+    /// <summary>The stream whose bytes it carries on (<see cref="PassDeliveredTo"/>), if any.</summary>
+    internal TunnelStream? Source => Volatile.Read(ref _asked);
+
     /// <summary>True once the peer has sent a byte.</summary>
     public bool HasReceived => Granted.Received > 0;
 

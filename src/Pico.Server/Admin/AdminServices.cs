@@ -55,6 +55,7 @@ internal static class AdminServices
             .AddSingleton<OwnCredentials>()
             .AddSingleton<OwnContact>()
             .AddSingleton<OwnLists>()
+            .AddSingleton<OwnRoutes>()
             .AddSingleton<OwnSetup>()
             .AddSingleton<OwnReport>()
             .AddSingleton<PeerSurvey>()

@@ -266,7 +266,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     private static string Identity(JsonWebToken token)
     {
         if (!string.IsNullOrEmpty(token.Id))
-            return $"jti:{Cut(token.Id)}";
+            return $"jti:{Cut(token.Issuer ?? "")} {Cut(token.Id)}";
         return string.IsNullOrEmpty(token.Subject) ? Fingerprint(token) : $"sub:{Cut(token.Issuer ?? "")} {Cut(token.Subject)}";
     }
 

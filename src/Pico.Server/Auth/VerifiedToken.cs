@@ -1,3 +1,4 @@
+using Pico.Model;
 using Pico.Options.Customers;
 using Pico.Server.Auth.WorkloadClusters;
 
@@ -15,7 +16,7 @@ internal sealed record VerifiedToken
     /// <summary>The claim <c>sub</c>, for people; empty if there is none.</summary>
     public string Subject { get; init; } = "";
 
-    /// <summary>Tells tokens apart for limits: the claim <c>jti</c>, else <c>iss</c> and <c>sub</c>, else a hash of what is signed. Never the token itself.</summary>
+    /// <summary>Tells tokens apart for limits: <c>iss</c> and <c>jti</c>, else <c>iss</c> and <c>sub</c>, else a hash of what is signed. Never the token itself.</summary>
     public required string Identity { get; init; }
 
     /// <summary>Who holds it: issuer, subject, and a ServiceAccount's pod. A renewed token has the same. Nodes of all versions must agree on it.</summary>
@@ -29,6 +30,14 @@ internal sealed record VerifiedToken
 
     /// <summary>True for a ServiceAccount of another cluster. <see cref="Issuer"/> is that cluster's name.</summary>
     public bool IsOfWorkloadCluster => Account.Length > 0 && Namespace.Length == 0;
+
+    /// <summary>The site of its agent, at shared limits.</summary>
+    public SiteId Site => this switch
+    {
+        { Customer.Length: > 0 } => new(SiteId.Customer, Customer),
+        { IsOfWorkloadCluster: true } => new(SiteId.Cluster, Issuer),
+        _ => SiteId.Others,
+    };
 
     /// <summary>Its subjects in variant spellings, such as <c>Sub</c>, which <see cref="Principal"/> leaves out.</summary>
     public string OtherSubjects { get; init; } = "";

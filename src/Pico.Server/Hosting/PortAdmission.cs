@@ -7,6 +7,7 @@ using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Errors;
+using Pico.Server.Proxy.Sites;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Transports;
 
@@ -14,7 +15,8 @@ namespace Pico.Server.Hosting;
 
 /// <summary>Decides from when a port accepts, and which new connections the process can afford. Clients are refused first, then agents, the admin port last.</summary>
 internal sealed partial class PortAdmission(
-    ProxyOptions options, NodeLifecycle lifecycle, LimitMetrics limits, MemoryReserve memory, TimeProvider time, ILogger<PortAdmission> logger)
+    ProxyOptions options, NodeLifecycle lifecycle, LimitMetrics limits, MemoryReserve memory, MemoryShare sites, TimeProvider time,
+    ILogger<PortAdmission> logger)
 {
     /// <summary>Room for fewer clients than this is worth a warning, also where nobody has set <c>proxy.max-connections</c>.</summary>
     private const int Ample = 10_000;
@@ -42,11 +44,13 @@ internal sealed partial class PortAdmission(
     public bool Admits(Socket socket, ServerPort port, EndpointPort? owner)
     {
         var priority = port.IsForClients ? SocketPriority.Low : port == ServerPort.Admin ? PriorityOfAdmin(socket) : SocketPriority.Normal;
-        var lack = !FileDescriptors.MayKeep(socket, priority) ? _noDescriptors : port.IsForClients && memory.IsReached() ? _noMemory : null;
-        if (lack is null)
+        if (!FileDescriptors.MayKeep(socket, priority))
+            limits.Hit(LimitOf(port), _noDescriptors);
+        else if (port.IsForClients && memory.IsReached() && !sites.TryMakeRoom())
+            RecordLackOfMemory();
+        else
             return true;
 
-        limits.Hit(LimitOf(port), lack);
         if (owner?.IsPlainHttp ?? (port == ServerPort.Proxy && !options.Tls.IsEnabled))
             SayOverloaded(socket);
         return false;
@@ -57,6 +61,12 @@ internal sealed partial class PortAdmission(
         LimitOf(port), failure.SocketErrorCode == SocketError.TooManyOpenSockets ? _noDescriptors : $"the {port.Name} port: {failure.Message}");
 
     private static Limit LimitOf(ServerPort port) => port == ServerPort.Upstream ? Limit.UpstreamConnections : Limit.Connections;
+
+    private void RecordLackOfMemory()
+    {
+        if (limits.Count(Limit.Connections))
+            limits.Report(Limit.Connections, LimitMetrics.WithHolder(_noMemory, sites.DescribeLargest()));
+    }
 
     private SocketPriority PriorityOfAdmin(Socket socket)
     {

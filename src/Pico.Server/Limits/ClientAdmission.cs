@@ -35,7 +35,7 @@ internal sealed class ClientAdmission(ProxyLimits options, LoadTable<ClientKey> 
             {
                 try
                 {
-                    connection.Features.Set(new ConnectionClient(load, proxies));
+                    connection.Features.Set(new ConnectionClient(load, proxies) { Address = client });
                     await next(connection);
                 }
                 finally

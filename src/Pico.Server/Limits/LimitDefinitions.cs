@@ -33,7 +33,7 @@ internal static class LimitDefinitions
     public static OptionSet<UpstreamLimits> OfUpstream { get; } = new OptionSet<UpstreamLimits>()
         .Add(
             "upstream.max-tunnels-per-token", OptionTypes.Number(0, int.MaxValue), o => o.TunnelsPerToken, (o, v) => o.TunnelsPerToken = v,
-            "Maximum tunnels per token (identified by jti, otherwise iss and sub). 0: no limit.")
+            "Maximum tunnels per token (identified by iss and jti, otherwise iss and sub). ServiceAccounts count by pod. 0: no limit.")
         .Add(
             "upstream.max-endpoints-per-tunnel", OptionTypes.Number(0, int.MaxValue), o => o.EndpointsPerTunnel, (o, v) => o.EndpointsPerTunnel = v,
             "Maximum endpoints per tunnel. Excess registrations are refused; the tunnel stays open. 0: no limit.")

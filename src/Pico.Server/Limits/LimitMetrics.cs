@@ -9,6 +9,7 @@ internal sealed partial class LimitMetrics
 {
     private readonly long[] _hits = new long[LimitNames.Count];
     private readonly LogThrottle[] _throttles = new LogThrottle[LimitNames.Count];
+    private readonly Func<string?>?[] _holders = new Func<string?>?[LimitNames.Count];
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
 
@@ -24,12 +25,29 @@ internal sealed partial class LimitMetrics
     /// <summary>What was refused because of <paramref name="limit"/> so far.</summary>
     public long Hits(Limit limit) => Volatile.Read(ref _hits[(int)limit]);
 
+    /// <summary>Adds to a message about a shared limit who holds most of it, unless <paramref name="holder"/> is null.</summary>
+    public static string WithHolder(string message, string? holder) => holder is null ? message : $"{message}. Largest user: {holder}";
+
+    /// <summary>Makes reports of a shared <paramref name="limit"/> name the site that holds most. <paramref name="describe"/> may give null.</summary>
+    public void NameHolder(Limit limit, Func<string?> describe) => _holders[(int)limit] = describe;
+
     /// <summary>Something was refused. <paramref name="who"/> hit the limit: an endpoint, an address, a tunnel.</summary>
     public void Hit(Limit limit, string who)
     {
+        if (Count(limit))
+            Report(limit, WithHolder(who, _holders[(int)limit]?.Invoke()));
+    }
+
+    /// <summary>Counts a refusal. If this returns true, the caller must <see cref="Report"/> it. So a text is built only when it is needed.</summary>
+    public bool Count(Limit limit)
+    {
         Interlocked.Increment(ref _hits[(int)limit]);
-        if (!_throttles[(int)limit].TryTake(_time))
-            return;
+        return _throttles[(int)limit].TryTake(_time);
+    }
+
+    /// <summary>Logs that <paramref name="who"/> has reached <paramref name="limit"/>, and raises <see cref="Reached"/>.</summary>
+    public void Report(Limit limit, string who)
+    {
         LogHit(LimitNames.Of(limit), who, Hits(limit));
         Reached?.Invoke(limit, who, Hits(limit));
     }

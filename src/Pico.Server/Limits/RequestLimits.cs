@@ -102,8 +102,16 @@ internal sealed class RequestLimits(ProxyLimits options, LoadTable<ClientKey> cl
 
         if (isRented)
             client?.Return();
-        metrics.Hit(hit.Value, hit is Limit.RequestsPerClient or Limit.RatePerClient ? "a client of " + endpoint.EndpointId : endpoint.EndpointId);
+        if (metrics.Count(hit.Value))
+            metrics.Report(hit.Value, Describe(hit.Value, endpoint, connection?.Proxies is null ? connection?.Address : forwarded));
         return hit == Limit.RequestsPerEndpoint ? ProxyError.Overloaded : ProxyError.RateLimited;
+    }
+
+    private static string Describe(Limit limit, ILimitedEndpoint endpoint, IPAddress? client)
+    {
+        var isOfClient = limit is Limit.RequestsPerClient or Limit.RatePerClient;
+        var address = client is null ? "" : $" at {new ClientKey(client)}";
+        return isOfClient ? $"a client of {endpoint.EndpointId}{address}" : endpoint.EndpointId;
     }
 
     private KeyedLoad? FindClient(ConnectionClient? connection, IPAddress? forwarded, out bool isRented)

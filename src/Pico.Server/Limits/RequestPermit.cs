@@ -1,3 +1,5 @@
+using Pico.Server.Limits.Sites;
+
 namespace Pico.Server.Limits;
 
 /// <summary>A request that was counted in (<see cref="RequestLimits.TryEnter"/>), or none. Not to be copied: whoever has it exits once.</summary>
@@ -5,12 +7,20 @@ internal struct RequestPermit
 {
     private Load? _endpoint;
     private KeyedLoad? _client;
+    private ConnectionUse? _use;
     private readonly bool _isRented;
 
     public RequestPermit(Load? endpoint, KeyedLoad? client, bool isRented) => (_endpoint, _client, _isRented) = (endpoint, client, isRented);
 
     /// <summary>The rented load of the job that it counts for too, if any.</summary>
     public KeyedLoad? Job { private get; set; }
+
+    /// <summary>Marks the request's connection as busy for <paramref name="endpointId"/> until <see cref="Exit"/>. A shared connection has no use.</summary>
+    public void Occupy(ConnectionUse? use, string endpointId)
+    {
+        _use = use;
+        use?.Begin(endpointId);
+    }
 
     /// <summary>Counts the request out. Again, or without one, it does nothing.</summary>
     public void Exit()
@@ -21,6 +31,7 @@ internal struct RequestPermit
             _client?.Return();
         Job?.Requests.Exit();
         Job?.Return();
-        (_endpoint, _client, Job) = (null, null, null);
+        _use?.End();
+        (_endpoint, _client, Job, _use) = (null, null, null, null);
     }
 }

@@ -7,6 +7,7 @@ using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.General.H2c;
+using Pico.Server.Proxy.Sites;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy;
@@ -15,17 +16,15 @@ namespace Pico.Server.Proxy;
 /// The open connections of clients on all their ports: bounds their number, and ends them in order when the node drains.
 /// </summary>
 internal sealed class ClientConnections(
-    ProxyOptions options, LimitMetrics limits, NodeLifecycle lifecycle, GrpcCalls grpcCalls, TimeProvider time, IDoor? door = null)
+    OpenClients clients, LimitMetrics limits, NodeLifecycle lifecycle, GrpcCalls grpcCalls, TimeProvider time, IDoor? door = null)
 {
-    private readonly ConcurrentDictionary<ConnectionContext, ConnectionWork> _open = new();
+    private readonly ConcurrentDictionary<ConnectionContext, ConnectionWork> _open = clients.Served;
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly int _limit = options.MaxConnections == 0 ? int.MaxValue : options.MaxConnections;
     private readonly SocketWatcher _watcher = new(time);
-    private int _count;
     private volatile bool _draining;
 
     /// <summary>How many are open.</summary>
-    public int Count => Volatile.Read(ref _count);
+    public int Count => clients.Count;
 
     /// <summary>How many <see cref="CloseIdle"/> has closed.</summary>
     public int ClosedIdle { get; private set; }
@@ -39,7 +38,7 @@ internal sealed class ClientConnections(
         lifecycle.NoteClient();
         try
         {
-            if (Interlocked.Increment(ref _count) > _limit)
+            if (clients.CountIn() > clients.Limit)
             {
                 limits.Hit(Limit.Connections, connection.RemoteEndPoint?.ToString() ?? "");
                 if (inClear)
@@ -62,7 +61,7 @@ internal sealed class ClientConnections(
         {
             if (_open.TryRemove(connection, out var ended))
                 ended.RecordClosed();
-            if (Interlocked.Decrement(ref _count) == 0 && _draining)
+            if (clients.CountOut() == 0 && _draining)
                 _empty.TrySetResult();
         }
     }

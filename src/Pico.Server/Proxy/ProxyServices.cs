@@ -14,6 +14,7 @@ using Pico.Server.Proxy.General.Http1Client;
 using Pico.Server.Proxy.General.Uploads;
 using Pico.Server.Proxy.Http1;
 using Pico.Server.Proxy.Routing;
+using Pico.Server.Proxy.Sites;
 using Pico.Tunnel.Buffers;
 
 namespace Pico.Server.Proxy;
@@ -35,6 +36,13 @@ internal static partial class ProxyServices
         services.AddSingleton<ConnectionSniffer>();
         services.AddSingleton<HandoverListener>();
         services.AddSingleton<IConnectionListenerFactory>(s => s.GetRequiredService<HandoverListener>());
+
+        // What one site may take of the limits that all share
+        services.AddSingleton<OpenClients>();
+        services.AddSingleton<UnreadBytes>();
+        services.AddSingleton<ConnectionShare>();
+        services.AddSingleton<MemoryShare>();
+        services.AddSingleton<SiteLimits>();
 
         // Requests: HTTP/1.1 the lean way, all others the general one
         services.AddSingleton(s => new EndpointResolver(s.GetRequiredService<ProxyOptions>().BaseDomain));

@@ -3,8 +3,8 @@ using Pico.Server.Cluster;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Errors;
 using Pico.Server.Observing.Tracing;
+using Pico.Server.Proxy.Sites;
 using Pico.Server.Relays.Legs;
-using Pico.Server.Relays.Outcomes;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -17,7 +17,7 @@ namespace Pico.Server.Relays;
 /// If there is none, the stream is refused, and the other node tries elsewhere. Remote upstreams are never used, so a stream is relayed only once.
 /// </summary>
 internal sealed class LinkEntrance(
-    Relay relay, RouteTable routes, UpstreamConnector connector, ResumeConnector resumes, TcpOutcomes outcomes, ClusterMetrics metrics, Tracer tracer)
+    Relay relay, RouteTable routes, UpstreamConnector connector, ResumeConnector resumes, SiteLimits sites, ClusterMetrics metrics, Tracer tracer)
     : ILinkRelay
 {
     /// <inheritdoc/>
@@ -48,7 +48,7 @@ internal sealed class LinkEntrance(
     }
 
     /// <inheritdoc/>
-    public void RecordCuts(CutNotice cuts) => outcomes.RecordNotice(cuts);
+    public void RecordCuts(CutNotice cuts) => relay.RecordNotice(cuts);
 
     private async ValueTask<RelayedStream?> ConnectAsync(TunnelStream asked, StreamOpen open, Activity? span)
     {
@@ -78,6 +78,9 @@ internal sealed class LinkEntrance(
         // Only the client's node can enforce the access rule, so refuse if that node is too old to do so.
         if (endpoint.Policy.Access.Restricts && !asked.Tunnel.Remote.KnowsPolicies)
             return NoUpstream($"'{open.EndpointId}' has an access rule that the client's server is too old to enforce.");
+
+        if (!sites.Admits(endpoint.EndpointId, use: null))
+            return new(ConnectResult.Failed(ProxyError.Overloaded, SiteLimits.Refusal));
 
         var client = new StreamClient(open.ClientAddress, open.Destination, open.Subject, open.CarriesRequests) { Session = open.Session };
         return connector.ConnectHereAsync(endpoint, client, asked.CancelWhenBroken(), open.AgentKey, open.OnlyOfCustomer);

@@ -7,6 +7,7 @@ using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
 using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Splicing;
 
 namespace Pico.Server.Relays;
@@ -63,6 +64,9 @@ internal sealed partial class Relay(
             CountOut(relayed, connection.Bytes, error); // 6.
         }
     }
+
+    /// <inheritdoc cref="TcpOutcomes.RecordNotice"/>
+    public void RecordNotice(CutNotice cuts) => outcomes.RecordNotice(cuts);
 
     private ProxyError ReportEnd(RelayedConnection connection, StreamError end)
     {

@@ -9,6 +9,7 @@ using Pico.Server.Observing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.Sites;
 using Pico.Server.Relays.Legs;
 using Pico.Server.Relays.Outcomes;
 using Pico.Server.Upstreams;
@@ -143,7 +144,13 @@ internal sealed partial class TcpAdmission(
             return new(default, default, verdict.Error, caller.TokenAdvice is { } advice ? $"{reason} {advice}" : reason, verdict.Endpoint);
         }
 
-        var error = access.Limits.TryEnter(endpoint!, caller.Connection, caller.Address, out var permit, ClientAccess.LimitOf(caller.Token));
+        var use = caller.Entrance == TcpEntrance.Forward ? null : caller.Work?.Use;
+        if (!access.Sites.Admits(endpoint!.EndpointId, use))
+            return new(default, default, ProxyError.Overloaded, SiteLimits.Refusal, endpoint);
+
+        var error = access.Limits.TryEnter(endpoint, caller.Connection, caller.Address, out var permit, ClientAccess.LimitOf(caller.Token));
+        if (error == ProxyError.None)
+            permit.Occupy(use, endpoint.EndpointId);
         var detail = error == ProxyError.None ? "" : $"Too many connections to the endpoint '{endpointId}' (per-client, per-token or total limit).";
         return new(default, permit, error, detail, endpoint, Client: facts.Admitted with { NeedsProxy = hasChosen });
     }

@@ -125,7 +125,7 @@ internal sealed partial class AgentTunnelHandler(
         var upstream = new LocalUpstream(tunnel, registration, time, admission.Streams, _tunnel.Share)
         {
             Record = _tunnel,
-            Policy = policy,
+            Policy = ShareWithReplicas(registration.EndpointId, policy),
             Traits = LocalUpstream.TraitsOf(registration, tunnel.Remote),
         };
         if (!_tunnel.Upstreams.TryAdd(registration.Id, upstream))
@@ -144,6 +144,10 @@ internal sealed partial class AgentTunnelHandler(
         return refusal;
     }
 
+    // Each change of an endpoint compares the policies of all its upstreams, which is quick only if they are one object.
+    private EndpointPolicy ShareWithReplicas(string endpointId, EndpointPolicy policy) =>
+        routes.TryGet(endpointId, out var endpoint) && endpoint.Upstreams is [var first, ..] && first.Policy == policy ? first.Policy : policy;
+
     // A node that has no records yet still learns from the gossip that the ID is a customer's.
     private string? JudgeByGossip(string endpointId) =>
         routes.TryGet(endpointId, out var endpoint) && endpoint.Policy.IsPrivate ? EndpointOwnership.JudgeAtCustomersId(_tunnel!.Token, endpointId) : null;
@@ -156,7 +160,7 @@ internal sealed partial class AgentTunnelHandler(
     {
         var reason = admission.JudgeAgain(tunnel, upstream);
         if (upstream.IsBound)
-            routes.Reconsider(upstream.EndpointId); // it may have been bound only after it was added
+            routes.Reconsider(upstream.EndpointId, upstream); // it may have been bound only after it was added
         if (reason is null || !tunnel.Upstreams.TryRemove(id, out _))
             return null;
         routes.Withdraw(upstream);

@@ -106,7 +106,11 @@ internal sealed partial class TunnelAcceptor(
             using var access = new TunnelAccess(tunnel, authenticator, admission, tunnels, lifecycle.GracePeriod, time, _logger);
             handler.Attach(tunnel, access);
             if (!connection.Remote.IsDry) // a check is no agent
+            {
+                admission.Sites.Add(tunnel);
                 tunnels.Add(tunnel);
+            }
+
             connection.Start();
             access.Start();
             if (admission.IsDraining) // since it was admitted
@@ -139,6 +143,7 @@ internal sealed partial class TunnelAcceptor(
         }
 
         admission.EndWait(tunnel);
+        admission.Sites.Remove(tunnel);
         Leave(tunnel.Connection.Remote, tunnel.Token, hasBuffer);
     }
 

@@ -45,6 +45,9 @@ internal sealed class TunnelAdmission(
     /// <summary>How many streams one tunnel may have.</summary>
     public StreamCap Streams { get; } = new(options.Limits.StreamsPerTunnel, metrics);
 
+    /// <summary>The tunnels that have begun, by site. Dry ones are left out.</summary>
+    public SiteTunnels Sites { get; } = new(options.MaxTunnels, metrics);
+
     /// <summary>The reasons for which agents were not admitted, and how often so far.</summary>
     public IEnumerable<(TunnelError Reason, long Count)> Refusals => _refusals.Select(static (count, reason) => ((TunnelError)reason, count)).Where(static r => r.count > 0);
 
@@ -55,7 +58,7 @@ internal sealed class TunnelAdmission(
     public TunnelEnd? Judge(TunnelHello agent, VerifiedToken token)
     {
         var refusal = Find(agent, token, out var displaced);
-        displaced?.End(TunnelError.TooManyTunnels, "The tunnel was disconnected and had no streams, so it was closed to make room for a new tunnel.");
+        displaced?.End(TunnelError.TooManyTunnels, ExplainDisplacement(displaced));
         if (refusal is not null)
             Interlocked.Increment(ref _refusals[(int)refusal.Error]);
         return refusal;
@@ -203,6 +206,8 @@ internal sealed class TunnelAdmission(
             // The displaced tunnel must end: if it only did not count, its resume would exceed the limit.
             if ((isNodeFull || isTokenFull) && !agent.IsDry)
                 displaced = _waiting.TakeIdle(token.Identity) ?? (isTokenFull ? null : _waiting.TakeIdle(null));
+            if (isNodeFull && !isTokenFull && agent is { IsDry: false, IsMoving: false })
+                displaced ??= Sites.TakeIdle(token.Site);
             if (isNodeFull && displaced is null)
                 return Full(Limit.Tunnels, agent, token, $"Server {node.Id} has reached its limit of {options.MaxTunnels} tunnels.");
             if (isTokenFull && displaced is null)
@@ -212,6 +217,11 @@ internal sealed class TunnelAdmission(
             return null;
         }
     }
+
+    private string ExplainDisplacement(TunnelRecord tunnel) => tunnel.IsDisplaced
+        ? $"Server {node.Id} has reached its limit of {options.MaxTunnels} tunnels, and this agent's site has over half of them. "
+            + "This idle tunnel was closed to make room for another site's."
+        : "The tunnel was disconnected and had no streams, so it was closed to make room for a new tunnel.";
 
     // The caller holds _counting.
     private void Count(VerifiedToken token, TunnelHello agent, int change)
@@ -226,7 +236,9 @@ internal sealed class TunnelAdmission(
     private TunnelEnd Full(Limit limit, TunnelHello agent, VerifiedToken token, string message)
     {
         metrics.Hit(limit, agent.Name);
-        TellRefused(agent.Name, message, token.Endpoints.Items, token, address: "");
+        // Only the operator may learn of other sites.
+        var why = limit == Limit.Tunnels && Sites.FindLargestSite() is { } site ? $"{message} Largest user: {site.Describe()}." : message;
+        TellRefused(agent.Name, why, token.Endpoints.Items, token, address: "");
         return new TunnelEnd(TunnelError.TooManyTunnels, message);
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Pico.Model;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams.Policies;
 using Pico.Server.Upstreams.Restarts;
@@ -18,6 +19,7 @@ internal sealed class RouteTable
     private readonly ConcurrentDictionary<string, EndpointUpstreams> _endpoints = new(StringComparer.OrdinalIgnoreCase);
     private readonly ConcurrentDictionary<string, EndpointUpstreams>.AlternateLookup<ReadOnlySpan<char>> _lookup;
     private readonly ExpectedEndpoints _expected;
+    private readonly EndpointOwnership? _ownership;
     private readonly Lock _writing = new();
     private TaskCompletionSource? _noneHere; // under _writing
     private int _here; // upstreams of this node; under _writing
@@ -31,6 +33,7 @@ internal sealed class RouteTable
     /// <param name="ownership">Knows the customers' entries; null if there are none.</param>
     public RouteTable(EndpointDefaults defaults = default, IEndpointClaims? claims = null, TimeProvider? time = null, EndpointOwnership? ownership = null)
     {
+        _ownership = ownership;
         Policies = new PolicyMerger(defaults, claims, ownership);
         _expected = new ExpectedEndpoints(Absence.Longest(defaults.RestartWait), time ?? TimeProvider.System);
         Offline = new OfflineEndpoints(this, time ?? TimeProvider.System);
@@ -39,9 +42,9 @@ internal sealed class RouteTable
 
     /// <summary>
     /// Raised when an endpoint's local upstreams or its policy change. Raised after the change and outside the lock, so handlers must read the
-    /// current state.
+    /// current state. They get the only upstream that has changed, or null if the change concerns all.
     /// </summary>
-    public event Action<string>? ChangedHere;
+    public event Action<string, Upstream?>? ChangedHere;
 
     /// <summary>An endpoint has its first upstream, here or elsewhere. Called after the change, without a lock.</summary>
     public event Action<EndpointUpstreams>? Appeared;
@@ -51,6 +54,9 @@ internal sealed class RouteTable
 
     /// <summary>An upstream of this node was removed. Called after the change, without a lock, and before <see cref="Disappeared"/>.</summary>
     public event Action<Upstream>? RemovedHere;
+
+    /// <summary>A full list of endpoints drops entries. Handlers get its name and the site that has most, and may be called under a lock.</summary>
+    public event Action<string, SiteId>? Overflowed;
 
     /// <summary>The endpoints that have no upstream and are missed, for status and metrics.</summary>
     public OfflineEndpoints Offline { get; }
@@ -93,19 +99,29 @@ internal sealed class RouteTable
     public bool TryRoute(ReadOnlySpan<char> endpointId, [NotNullWhen(true)] out EndpointUpstreams? endpoint) =>
         TryGet(endpointId, out endpoint) || _expected.TryGet(endpointId, out endpoint) || TryGet(endpointId, out endpoint); // it may have returned just now
 
-    /// <summary>The PicoEndpoint or the customer's entry of <paramref name="endpointId"/> may have changed.</summary>
-    public void Reconsider(string endpointId)
+    /// <inheritdoc cref="EndpointOwnership.SiteOf"/>
+    public SiteId SiteOf(string endpointId) => _ownership?.SiteOf(endpointId) ?? SiteId.Others;
+
+    /// <summary>Raises <see cref="Overflowed"/>.</summary>
+    public void RaiseOverflowed(string list, SiteId largest) => Overflowed?.Invoke(list, largest);
+
+    /// <summary>True if <paramref name="endpointId"/> is a workload cluster's item or a customer's entry.</summary>
+    public bool IsDeclared(string endpointId) => _ownership?.FindEntry(endpointId).Endpoint is not null;
+
+    /// <summary>The PicoEndpoint or the customer's entry of <paramref name="endpointId"/> may have changed, or the traits of <paramref name="only"/>.</summary>
+    public void Reconsider(string endpointId, Upstream? only = null)
     {
         EndpointUpstreams? endpoint;
         lock (_writing)
         {
             if (!_endpoints.TryGetValue(endpointId, out endpoint))
                 return;
-            SetPolicy(endpoint, endpoint.Upstreams);
+            if (SetPolicy(endpoint, endpoint.Upstreams))
+                only = null;
         }
 
         if (endpoint.IsHere)
-            ChangedHere?.Invoke(endpoint.EndpointId);
+            ChangedHere?.Invoke(endpoint.EndpointId, only);
     }
 
     /// <summary>Null if <paramref name="upstream"/> could be added, else why not: the endpoint's other upstreams have another protocol.</summary>
@@ -118,18 +134,19 @@ internal sealed class RouteTable
     public string? Add(Upstream upstream)
     {
         EndpointUpstreams? appeared;
+        bool hasNewPolicy;
         lock (_writing)
         {
             if (FindConflict(upstream) is { } conflict)
                 return conflict;
 
-            appeared = Put(upstream, out _);
+            appeared = Put(upstream, out hasNewPolicy);
             _here++;
         }
 
         if (appeared is not null)
             Appeared?.Invoke(appeared);
-        ChangedHere?.Invoke(upstream.EndpointId);
+        ChangedHere?.Invoke(upstream.EndpointId, hasNewPolicy ? null : upstream);
         return null;
     }
 
@@ -141,7 +158,7 @@ internal sealed class RouteTable
         lock (_writing)
             appeared = Put(upstream, out isChangedHere);
         if (isChangedHere)
-            ChangedHere?.Invoke(upstream.EndpointId);
+            ChangedHere?.Invoke(upstream.EndpointId, null);
         if (appeared is not null)
             Appeared?.Invoke(appeared);
     }
@@ -181,7 +198,7 @@ internal sealed class RouteTable
         if (isHere)
             RemovedHere?.Invoke(upstream);
         if (isHere || isChangedHere)
-            ChangedHere?.Invoke(upstream.EndpointId);
+            ChangedHere?.Invoke(upstream.EndpointId, isChangedHere ? null : upstream);
         if (isEmpty)
             Disappeared?.Invoke(endpoint);
     }
@@ -208,7 +225,7 @@ internal sealed class RouteTable
             }
         }
 
-        ChangedHere?.Invoke(upstream.EndpointId);
+        ChangedHere?.Invoke(upstream.EndpointId, upstream);
     }
 
     /// <summary>Puts the upstreams of an endpoint in order again after the proximity of one has changed.</summary>

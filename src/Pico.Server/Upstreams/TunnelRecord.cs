@@ -18,6 +18,12 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     /// <summary>What the agent may do. A renewal replaces it with one of the same holder and rights, so read it once if you need its other parts.</summary>
     public VerifiedToken Token { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = token;
 
+    /// <summary>The site that it counts for at shared limits.</summary>
+    public SiteId Site { get; } = token.Site;
+
+    /// <summary>True once it is to be closed, so that another site's tunnel has room.</summary>
+    public bool IsDisplaced { get; set; }
+
     /// <summary>How much of it at once; null: no limit of the token's own.</summary>
     public TokenShare? Share { get; } = share;
 

@@ -18,11 +18,15 @@ public sealed class MemoryReserve(TimeProvider time)
     /// <summary>The bytes that the heap may have: by default three quarters of a container's limit, else the machine's memory.</summary>
     public static long Limit { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
+    /// <summary>As <see cref="IsReached"/>, but garbage counts too. So it never collects, and only false is certain.</summary>
+    /// <param name="extra">Bytes to add to the memory in use.</param>
+    public bool MayBeReached(long extra) => Limit > 0 && GC.GetTotalMemory(forceFullCollection: false) + extra >= _threshold;
+
     /// <summary>True while new clients are to be refused.</summary>
     /// <param name="extra">Bytes to add to the memory in use, to ask what would happen then. It may be negative.</param>
     public bool IsReached(long extra = 0)
     {
-        if (Limit <= 0 || GC.GetTotalMemory(forceFullCollection: false) + extra < _threshold)
+        if (!MayBeReached(extra))
             return false;
 
         // Garbage must refuse nobody, and a process that refuses everybody would not collect it by itself.

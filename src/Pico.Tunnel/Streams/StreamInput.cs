@@ -39,18 +39,18 @@ internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskS
     private string _errorMessage = "";
 
     /// <summary>True if it holds bytes that the consumer has not taken.</summary>
-    public bool HasUnread
-    {
-        get
-        {
-            lock (_lock)
-                return Unread > 0;
-        }
-    }
+    public bool HasUnread => CountUnread() > 0;
 
     private long EndIndex => _tail?.EndIndex ?? _examined;
 
     private long Unread => _head is null ? 0 : EndIndex - _head.RunningIndex - _headIndex;
+
+    /// <summary>How many bytes the consumer has not taken. Any thread.</summary>
+    public long CountUnread()
+    {
+        lock (_lock)
+            return Unread;
+    }
 
     /// <summary>
     /// Adds data; it is seen by the consumer at the next <see cref="Flush"/>. False when the consumer has completed the input:

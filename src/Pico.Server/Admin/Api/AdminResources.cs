@@ -30,7 +30,7 @@ internal sealed class AdminResources(
                 StatusCodes.Status404NotFound, "no_cluster",
                 "The server is not part of a cluster: cluster.join is not set, and no other server has joined it.")),
         new(OwnReport.Path, "This server's local state. Other servers query it to build the cluster view.", typeof(NodeReport), [],
-            (_, _) => AdminAnswer.Of(own.Report())),
+            (_, _) => AdminAnswer.OfJson(own.WriteReport())),
         new(OwnReport.ClustersPath, "This server's view of workload clusters. Other servers query it.", typeof(StatusPage<WorkloadClusterReport>), [],
             (_, _) => AdminAnswer.Of(own.ReportClusters())),
         new("/status/codes", "Descriptions of the x-pico-error codes.", typeof(StatusPage<ErrorCode>), [],

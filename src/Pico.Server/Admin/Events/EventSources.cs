@@ -83,7 +83,7 @@ internal sealed class EventSources(EventLog log)
             var end = connection.Completion.IsCompletedSuccessfully ? connection.Completion.Result : null;
             var reason = end is { Error: TunnelError.None, Message.Length: > 0 } ? end.Message : Describe(end);
             var isLost = end is null || end.Error is TunnelError.TransportLost or TunnelError.PingTimeout or TunnelError.ProtocolError or TunnelError.Flood
-                or TunnelError.Internal or TunnelError.TooManyTunnels; // only a tunnel without a connection gives up its place
+                or TunnelError.Internal or TunnelError.TooManyTunnels;
             log.Add(
                 isLost ? EventKind.AgentLost : EventKind.AgentLeft,
                 isLost ? EventLevel.Warning : EventLevel.Info,
@@ -105,6 +105,8 @@ internal sealed class EventSources(EventLog log)
 
     private void Listen(RouteTable routes)
     {
+        routes.Overflowed += (list, site) => log.Add(
+            EventKind.LimitReached, EventLevel.Warning, list, $"The list of {list} is full, so old IDs are dropped. Largest user: {site.Describe()}.");
         routes.Appeared += endpoint => Add(EventKind.EndpointAppeared, EventLevel.Info, endpoint, "now has its first upstream");
         routes.Disappeared += endpoint =>
         {

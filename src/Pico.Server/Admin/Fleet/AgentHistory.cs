@@ -35,8 +35,9 @@ internal sealed class AgentHistory(
 
     private readonly RecentMap<Departure> _customerDepartures = new(Capacity, HistoryExpiry.OfCustomers(customers, time));
     private readonly RecentMap<Refusal> _customerRefusals = new(Capacity, HistoryExpiry.OfCustomers(customers, time));
-    private readonly RecentMap<Withdrawal> _withdrawals = new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time));
-    private readonly RecentMap<Refusal> _endpointRefusals = new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time)); // keyed by ID or PREFIX*
+    private readonly RecentMap<Withdrawal> _withdrawals = new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time)) { SiteOf = routes.SiteOf };
+    private readonly RecentMap<Refusal> _endpointRefusals = // keyed by ID or PREFIX*
+        new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time)) { SiteOf = routes.SiteOf };
     private readonly RecentMap<Refusal> _answers = new(Capacity, new(time, RetryTime)); // detects retries; keyed by customer or endpoint, plus reason
     private readonly ConditionalWeakTable<TunnelRecord, StrongBox<Departure?>> _ends = [];
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
@@ -60,7 +61,7 @@ internal sealed class AgentHistory(
         tunnels.Removed += OnEnded;
         routes.Appeared += _ => changes.Raise();
         routes.Disappeared += _ => changes.Raise();
-        routes.ChangedHere += _ => changes.Raise();
+        routes.ChangedHere += (_, _) => changes.Raise();
         routes.RemovedHere += OnWithdrawn;
         admission.Refused += OnRefused;
         connector.Ejected += OnEjected;
@@ -181,9 +182,10 @@ internal sealed class AgentHistory(
             TunnelError.TransportLost or TunnelError.PingTimeout when WasLostWithMany(tunnel) =>
                 "Many agents lost their connections at once: check your load balancer and your network.",
             TunnelError.None => Outage.Closed,
-            null or TunnelError.TransportLost or TunnelError.TooManyTunnels =>
+            null or TunnelError.TransportLost or TunnelError.TooManyTunnels when !tunnel.IsDisplaced =>
                 "The connection was lost: the agent was killed, its network failed, or your load balancer failed.",
             TunnelError.PingTimeout => "The agent stopped responding: its host, its network or your load balancer is down.",
+            null => "The tunnel was closed to make room for another site's.",
             _ => $"The tunnel closed: {EventLog.Cut(end.Message.Length > 0 ? end.Message : $"{end.Error}").TrimEnd('.')}.",
         };
     }

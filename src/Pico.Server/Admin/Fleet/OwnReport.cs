@@ -1,6 +1,7 @@
 using Pico.Model;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth;
+using Pico.Server.Cluster.Asking;
 using Pico.Server.Relays.Outcomes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
@@ -24,6 +25,9 @@ internal sealed class OwnReport(
         var clusters = setup.Clusters.Report();
         return new(clusters, clusters.Count, Continue: null);
     }
+
+    /// <summary>Writes <see cref="Report"/> as JSON that other nodes accept, together with its status.</summary>
+    public byte[] WriteReport() => ReportTrimmer.Write(Report(), PeerQuestion.MaxAnswer - sizeof(ushort), routes.SiteOf);
 
     /// <summary>Builds the report for other nodes. It adds endpoint statistics, and omits facts that those nodes already know or do not need.</summary>
     public NodeReport Report()
@@ -61,6 +65,8 @@ internal sealed class OwnReport(
             UnknownEndpoints = setup.Outcomes.UnknownEndpoints,
             WorkloadAgents = setup.Clusters.ReportAgents(),
             Contact = setup.Contact.Report(),
+            UnannouncedRoutes = setup.Routes.FindUnannounced(),
+            AccessConflicts = setup.Routes.FindAccessConflicts(),
             ExpiringTokens = [.. setup.Credentials.Due().Where(static credential => !credential.IsSecret)],
         };
     }
@@ -102,4 +108,4 @@ internal sealed class OwnReport(
 /// <summary>Groups the report's sources for the operator's configuration, the outcomes of TCP connections and the agents' silence.</summary>
 internal sealed record OwnSetup(
     OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes, AuthSettings Auth, OwnWorkloadClusters Clusters, OwnCredentials Credentials,
-    OwnContact Contact);
+    OwnContact Contact, OwnRoutes Routes);

@@ -68,19 +68,37 @@ internal sealed class OwnWorkloadClusters(
     {
         var reports = others.Answers.SelectMany(static report => report.WorkloadClusters ?? []).ToLookup(static report => report.Setup.Name);
         var hasOldServer = others.Answers.Any(static report => report.WorkloadClusters is null);
+        var unreported = FindSitesAt(others.Unanswered);
         var now = time.GetUtcNow();
         var verdicts = new List<WorkloadClusterVerdict>();
         foreach (var setup in _setups)
         {
             var stored = setup.IsResource ? book.StoredOf(setup.Name) : null;
+            var gaps = new ReportGaps(others.Unanswered.Count > 0, hasOldServer, unreported.Contains(new(SiteId.Cluster, setup.Name)));
             lock (_lock)
             {
                 if (_histories.TryGetValue(setup.Name, out var history))
-                    verdicts.Add(history.Assess(reports[setup.Name], stored, hasSilentServer: others.Unanswered.Count > 0, hasOldServer, now));
+                    verdicts.Add(history.Assess(reports[setup.Name], stored, gaps, now));
             }
         }
 
         return verdicts;
+    }
+
+    // The routes show which sites a server serves, even if its report is missing.
+    private HashSet<SiteId> FindSitesAt(IReadOnlyList<string> servers)
+    {
+        HashSet<SiteId> sites = [];
+        foreach (var endpoint in servers.Count == 0 ? [] : routes.Endpoints)
+        {
+            foreach (var upstream in endpoint.Upstreams)
+            {
+                if (upstream is { IsOpen: true, IsSilent: false } && servers.Contains(upstream.NodeId))
+                    sites.Add(routes.SiteOf(endpoint.EndpointId));
+            }
+        }
+
+        return sites;
     }
 
     private void Refresh()
@@ -144,13 +162,13 @@ internal sealed class OwnWorkloadClusters(
         changes.Raise();
     }
 
-    private void OnRouteChanged(string endpointId)
+    private void OnRouteChanged(string endpointId, Upstream? only)
     {
         if (!Exist || !routes.TryGet(endpointId, out var endpoint))
             return;
         lock (_lock)
         {
-            foreach (var upstream in endpoint.Upstreams)
+            foreach (var upstream in only is null ? endpoint.Upstreams : [only])
             {
                 if (upstream is LocalUpstream { Record: { Token.IsOfWorkloadCluster: true } tunnel })
                     _histories.GetValueOrDefault(tunnel.Token.Issuer)?.RecordRegistration(tunnel, endpointId);

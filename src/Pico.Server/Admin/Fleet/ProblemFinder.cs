@@ -24,17 +24,20 @@ internal sealed class ProblemFinder(
         var workloads = new WorkloadClusterProblems(clusterVerdicts, cluster.Snapshot);
         var ofEndpoints = unhealthy.Where(view => cluster.CustomerOf(view.Id) is null && !workloads.Explains(view))
             .Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
+        var ofRoutes = RouteFindings.Assess(cluster.Snapshot).ToLookup(static finding => finding.Kind.Subject);
         List<ClusterProblem> ofServers =
         [
             .. OfServers(nodes, cluster, now),
             .. ClusterHealth.Assess(cluster.Snapshot, now).Select(Of),
             .. OfPorts(),
+            .. ofRoutes[FindingSubject.Server].Select(static finding => Of(finding) with { Kind = "node" }),
         ];
         List<ClusterProblem> ofClusters = [.. workloads.List()];
         List<ClusterProblem> others =
         [
             .. verdicts.SelectMany(static each => Of(each.Name, each.Health)),
             .. ofEndpoints,
+            .. ofRoutes[FindingSubject.Endpoint].Select(Of),
             .. OfConnections(cluster),
             .. OfClients(cluster),
             .. OfTokens(cluster.Snapshot),

@@ -120,8 +120,7 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup, FleetCh
         EndpointsOf(_tunnels.Keys.Where(static tunnel => tunnel.LongSilence.IsReached)));
 
     /// <summary>Judges the cluster, and remembers what the other servers know, so that it outlasts them.</summary>
-    public WorkloadClusterVerdict Assess(
-        IEnumerable<WorkloadClusterReport> others, WorkloadClusterConnection? stored, bool hasSilentServer, bool hasOldServer, DateTimeOffset now)
+    public WorkloadClusterVerdict Assess(IEnumerable<WorkloadClusterReport> others, WorkloadClusterConnection? stored, ReportGaps gaps, DateTimeOffset now)
     {
         var merged = WorkloadClusterReport.Merge([Report(), .. others.Where(other => !IsRecreated(other.Setup, _known.Setup))]);
         if (merged.Setup == _known.Setup)
@@ -131,7 +130,7 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup, FleetCh
         else
             (_lastConnectedAt, _serverLostAt) = (now, null);
         // A server that has crashed is silent for some seconds before it counts as gone.
-        if (hasSilentServer && _serverLostAt is null)
+        if (gaps.HasSilentServer && _serverLostAt is null)
             RecordServerLoss(now);
 
         var facts = new WorkloadClusterFacts(merged)
@@ -139,8 +138,9 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup, FleetCh
             Stored = stored,
             LastConnectedAt = _lastConnectedAt,
             ServerLostAt = _serverLostAt,
-            HasSilentServer = hasSilentServer && !_wasOffline,
-            HasOldServer = hasOldServer && !_wasOffline,
+            HasSilentServer = gaps.HasSilentServer && !_wasOffline,
+            HasOldServer = gaps.HasOldServer && !_wasOffline,
+            IsServedBySilentServer = gaps.IsServedBySilentServer,
         };
         var health = facts.Assess(now);
         _wasOffline = !health.Connection.IsConnected;
@@ -163,6 +163,9 @@ internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup, FleetCh
     private static string[] EndpointsOf(IEnumerable<TunnelRecord> tunnels) =>
         [.. tunnels.SelectMany(static tunnel => tunnel.Upstreams, static (_, entry) => entry.Value.EndpointId).Distinct()];
 }
+
+/// <summary>What the other servers' reports may leave out about one cluster. <see cref="WorkloadClusterFacts"/> explains the members.</summary>
+internal readonly record struct ReportGaps(bool HasSilentServer, bool HasOldServer, bool IsServedBySilentServer);
 
 /// <summary>A workload cluster's health, with all servers' merged reports that it follows from.</summary>
 internal sealed record WorkloadClusterVerdict(WorkloadClusterReport Report, WorkloadClusterHealth Health)

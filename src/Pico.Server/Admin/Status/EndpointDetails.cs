@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pico.Model;
 using Pico.Options;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Auth;
@@ -34,12 +35,15 @@ internal sealed class EndpointDetails(EndpointReporter reporter, RouteTable rout
             Clients = item?.Clients,
             Settings = endpoint is null ? [] : [.. SettingsOf(endpoint)],
             Nodes = cluster is null ? null : reporter.ByNode(view),
-            Warnings = cluster?.WarningsOf(view.Id).Select(CustomerWarning.Of).ToList(),
+            Warnings = cluster?.WarningsOf(view.Id).Concat(AccessWarningsOf(view.Id, cluster)).Select(CustomerWarning.Of).ToList(),
             TakesDestinations = endpoint is null ? null : TakesDestinations(endpoint),
             NeedsToken = endpoint is null ? null : NeedsToken(endpoint),
             IsServicePlain = endpoint?.IsPlain,
         };
     }
+
+    private static IEnumerable<HealthFinding> AccessWarningsOf(string endpointId, ClusterView cluster) =>
+        RouteFindings.Assess(cluster.Snapshot).Where(finding => finding.Cause == HealthCause.AccessDiffers && finding.Name == endpointId);
 
     private static string? ExplainClosure(ClusterItem? item) => item switch
     {

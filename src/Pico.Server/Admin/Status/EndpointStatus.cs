@@ -84,7 +84,7 @@ public sealed record EndpointStatus
     /// <summary>The Kubernetes clusters whose pods serve it. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
     public IReadOnlyList<ServingCluster>? Clusters { get; init; }
 
-    /// <summary>Its TCP connections that were lately refused or cut. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
+    /// <summary>Its refused or cut TCP connections, and conflicting access rules. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
     public IReadOnlyList<CustomerWarning>? Warnings { get; init; }
 
     /// <summary>Its figures for the report of <paramref name="node"/>, which has described it.</summary>

@@ -1,3 +1,4 @@
+using Pico.Model;
 using Pico.Server.Auth.WorkloadClusters;
 using Pico.Tunnel.Protocol;
 
@@ -26,6 +27,18 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
 
     /// <summary>The entry for <paramref name="endpointId"/>, also if a PicoEndpoint has taken that ID.</summary>
     public EndpointEntry FindWrittenEntry(string endpointId) => entries?.Find(endpointId) ?? default;
+
+    /// <summary>The site that answers for <paramref name="endpointId"/> at shared limits. It follows from resources alone, so every server knows it.</summary>
+    public SiteId SiteOf(string endpointId)
+    {
+        var entry = FindEntry(endpointId);
+        if (entry.Item is { } item)
+            return new(SiteId.Cluster, item.Cluster);
+        if (entry.Customer is { } customer)
+            return new(SiteId.Customer, customer);
+        var isClaimed = knownClaims?.OwnerOf(endpointId) is not null;
+        return entries?.Clusters.Snapshot.Rules.FindSite(endpointId, needsName: isClaimed) ?? SiteId.Others;
+    }
 
     /// <summary>Null if the agent with <paramref name="token"/> may have <paramref name="endpointId"/>, else the reason.</summary>
     public string? Judge(VerifiedToken token, string endpointId, EndpointProtocol protocol = default)

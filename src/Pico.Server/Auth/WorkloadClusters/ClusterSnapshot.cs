@@ -7,6 +7,7 @@ namespace Pico.Server.Auth.WorkloadClusters;
 internal sealed class ClusterSnapshot
 {
     private readonly Lazy<ClusterIndex> _index;
+    private readonly Lazy<RuleIndex> _rules;
     private readonly Lazy<WorkloadClusterSetup[]> _setups;
     private readonly Lazy<Dictionary<string, WorkloadClusterSetup>> _setupsByName;
 
@@ -15,6 +16,8 @@ internal sealed class ClusterSnapshot
     {
         Ranked = ranked;
         _index = new(() => new(ranked));
+        var issuers = configured.Where(static issuer => issuer.IsWorkloadCluster).Select(static issuer => issuer.Named!);
+        _rules = new(() => new(issuers.Concat(ranked.Select(static entry => entry.Terms.Issuer))));
         _setups = new(() =>
             [.. ClusterFindings.Describe(configured, [.. ranked.Select(entry => entry.Terms)]).OrderBy(setup => setup.Name, StringComparer.Ordinal)]);
         _setupsByName = new(() => Setups.ToDictionary(setup => setup.Name));
@@ -25,6 +28,9 @@ internal sealed class ClusterSnapshot
 
     /// <summary>Finds the resources by their keys.</summary>
     public ClusterIndex Index => _index.Value;
+
+    /// <summary>Finds the clusters by the endpoints that their rules permit.</summary>
+    public RuleIndex Rules => _rules.Value;
 
     /// <summary>All workload clusters for the status, sorted by name.</summary>
     public IReadOnlyList<WorkloadClusterSetup> Setups => _setups.Value;

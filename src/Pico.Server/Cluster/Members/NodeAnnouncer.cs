@@ -23,6 +23,7 @@ internal sealed class NodeAnnouncer(
     {
         _gossip = gossip;
         Announce();
+        AnnounceLoad(); // before the routes, which may take all remaining keys
         routes.Start(gossip);
         _timer = time.CreateTimer(static state => ((NodeAnnouncer)state!).AnnounceLoad(), this, TimeSpan.Zero, LoadInterval);
     }

@@ -1,74 +1,187 @@
+using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Model;
+using Pico.Server.Limits;
+using Pico.Server.Limits.Sites;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
+using Pico.Server.Upstreams.Sites;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Cluster.Routes;
 
-/// <summary>Announces this node's routes, and the <c>clients</c> of their records, whenever they change.</summary>
-internal sealed partial class RoutePublisher(RouteTable routes, OpenStreams streams, ILogger<RoutePublisher> logger)
+/// <summary>
+/// Announces this node's routes, and the <c>clients</c> of their records, whenever they change.
+/// An endpoint whose keys do not all fit into the gossip waits, and is announced again after later changes.
+/// </summary>
+internal sealed partial class RoutePublisher
 {
+    /// <summary>Changes come in floods, and each may make room. So the endpoints that wait are tried once for all changes of this time.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    private static readonly int ReserveFrom = SiteRule.ReserveFrom(GossipNode.MaxKeys);
+
+    private readonly RouteTable _routes;
+    private readonly OpenStreams _streams;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly SiteSurvey _keys; // under _publishing
     private readonly Lock _publishing = new(); // whoever publishes last has looked last
-    private readonly Dictionary<string, Dictionary<string, RouteValue>> _ofAgents = []; // by endpoint, then by the gossip's key; under _publishing
-    private GossipNode? _gossip;
+    private readonly Dictionary<string, HashSet<ulong>> _ofAgents = []; // the agents that have a key, by endpoint; under _publishing
+    private readonly HashSet<string> _waiting = []; // under _publishing
+    private GossipNode? _gossip; // under _publishing
+    private bool _isRetryDue; // under _publishing
+    private LogThrottle _waitLog;
+
+    public RoutePublisher(RouteTable routes, OpenStreams streams, TimeProvider time, ILogger<RoutePublisher> logger)
+    {
+        (_routes, _streams, _time, _logger) = (routes, streams, time, logger);
+        _keys = new(routes, CountKeys, time);
+    }
 
     /// <summary>Begins to publish.</summary>
     public void Start(GossipNode gossip)
     {
-        _gossip = gossip;
-        routes.ChangedHere += Publish;
-        foreach (var endpoint in routes.Endpoints)
-            Publish(endpoint.EndpointId);
+        lock (_publishing)
+            _gossip = gossip;
+        _routes.ChangedHere += Publish;
+        foreach (var endpoint in _routes.Endpoints)
+            Publish(endpoint.EndpointId, only: null);
     }
 
     /// <summary>Publishes nothing more.</summary>
-    public void Stop() => routes.ChangedHere -= Publish;
+    public void Stop()
+    {
+        _routes.ChangedHere -= Publish;
+        lock (_publishing)
+            _gossip = null;
+    }
 
-    private void Publish(string endpointId)
+    /// <summary>The endpoints that wait for room; null if there are none.</summary>
+    public UnannouncedRoutes? Report()
+    {
+        lock (_publishing)
+            return _waiting.Count == 0 ? null : new(_waiting.Count, _waiting.First(), FindLargestSite());
+    }
+
+    private void Publish(string endpointId, Upstream? only)
     {
         lock (_publishing)
         {
-            try
+            Announce(endpointId, only);
+            if (_waiting.Count == 0 || _isRetryDue)
+                return;
+            _isRetryDue = true;
+        }
+
+        _ = RetryAsync().LogFaultAsync(_logger, "announcing routes");
+    }
+
+    private async Task RetryAsync()
+    {
+        await Task.Delay(RetryDelay, _time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        string[] waiting;
+        lock (_publishing)
+        {
+            _isRetryDue = false;
+            waiting = [.. _waiting];
+        }
+
+        foreach (var endpointId in waiting)
+        {
+            lock (_publishing)
             {
-                Publish(_gossip!, endpointId);
-            }
-            catch (InvalidOperationException exception)
-            {
-                LogNotPublished(endpointId, exception.Message);
+                if (_gossip?.KeyCount < FindKeyLimit(endpointId))
+                    Announce(endpointId, only: null);
             }
         }
     }
 
-    // Publish additions before removals, so that other nodes always have a route, and no route without its clients.
-    private void Publish(GossipNode gossip, string endpointId)
+    // Publish additions before removals, so that other nodes always have a route, and no route without its clients. The caller holds the lock.
+    private void Announce(string endpointId, Upstream? only)
     {
-        var all = routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [];
+        if (_gossip is not { } gossip)
+            return;
+        var all = _routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [];
         var here = all[..UpstreamChoice.CountWithin(all, Proximity.Here)];
-        var agents = here.IsEmpty || !NeedsRoutesByAgent(endpoint!, here) ? null : here.ToArray().GroupBy(u => u.AgentKey).ToDictionary(
-            agent => $"{endpointId}{RouteValue.AgentSeparator}{AgentKeys.Format(agent.Key)}", agent => RouteOf([.. agent], endpoint!.Withdrawals));
-        _ofAgents.Remove(endpointId, out var former);
-        if (agents is not null)
-            _ofAgents[endpointId] = agents;
-        var clients = HasCustomer(here) && streams.ClientsOf(endpointId) is { Count: > 0 } items ? ClientHashes.Of(items) : null;
-        try
+        var isByAgent = !here.IsEmpty && NeedsRoutesByAgent(endpoint!, here);
+        var announced = _ofAgents.GetValueOrDefault(endpointId);
+
+        // An agent's route depends on no other agent, so a replica that comes or goes leaves the others' keys alone.
+        var onlyAgent = isByAgent && announced is not null ? only?.AgentKey : null;
+        var agents = isByAgent ? GroupByAgent(here, onlyAgent) : [];
+        var concerned = onlyAgent is { } changed ? [changed] : announced ?? [];
+        ulong[] gone = [.. concerned.Where(agent => !agents.ContainsKey(agent))];
+
+        var clients = HasCustomer(here) && _streams.ClientsOf(endpointId) is { Count: > 0 } items ? ClientHashes.Of(items) : null;
+        var fits = clients is null || TrySet(ClientsKey.Of(endpointId), clients.Value);
+        foreach (var (agent, upstreams) in agents)
         {
-            if (clients is not null)
-                gossip.Set(ClientsKey.Of(endpointId), clients.Value);
-            foreach (var (key, route) in agents?.Except(former ?? []) ?? [])
-                gossip.Set(key, route.Encode());
-            if (here.IsEmpty)
-                gossip.Remove(endpointId);
+            if (TrySet(KeyOf(endpointId, agent), RouteOf([.. upstreams], endpoint!.Withdrawals).Encode()))
+                (announced ??= _ofAgents[endpointId] = []).Add(agent);
             else
-                gossip.Set(endpointId, (RouteOf(here, endpoint!.Withdrawals) with { IsByAgent = agents is not null, SoleAgent = SoleAgentOf(here) }).Encode());
+                fits = false;
         }
-        finally
+
+        announced?.ExceptWith(gone);
+        var hasAgentKeys = announced is { Count: > 0 };
+        if (here.IsEmpty)
         {
-            foreach (var key in former?.Keys.Where(key => agents?.ContainsKey(key) != true) ?? [])
-                gossip.Remove(key);
-            if (clients is null && streams.AdmitsAccounts)
-                gossip.Remove(ClientsKey.Of(endpointId));
+            gossip.Remove(endpointId);
         }
+        else
+        {
+            var route = RouteOf(here, endpoint!.Withdrawals) with { IsByAgent = hasAgentKeys, SoleAgent = SoleAgentOf(here) };
+            fits &= TrySet(endpointId, route.Encode());
+        }
+
+        foreach (var agent in gone)
+            gossip.Remove(KeyOf(endpointId, agent));
+        if (!hasAgentKeys)
+            _ofAgents.Remove(endpointId);
+        if (clients is null && _streams.AdmitsAccounts)
+            gossip.Remove(ClientsKey.Of(endpointId));
+
+        if (!fits)
+            RecordWaiting(endpointId);
+        else if (onlyAgent is null)
+            _waiting.Remove(endpointId);
+
+        bool TrySet(string key, ReadOnlySpan<byte> value) => gossip.TrySet(key, value, FindKeyLimit(endpointId));
+    }
+
+    // Without the reserve, a dominating site's waiting routes would take the key of a neighbour that merely restarts.
+    private int FindKeyLimit(string endpointId)
+    {
+        var largest = _gossip?.KeyCount >= ReserveFrom ? _keys.FindLargest() : null;
+        return largest is not null && largest.Dominates(GossipNode.MaxKeys) && _routes.SiteOf(endpointId) == largest.Site ? ReserveFrom : GossipNode.MaxKeys;
+    }
+
+    private SiteId? FindLargestSite() => _keys.FindLargest() is { IsWorthNaming: true } largest ? largest.Site : null;
+
+    private IEnumerable<(string, long)> CountKeys() => _routes.Endpoints.Where(static endpoint => endpoint.IsHere)
+        .Select(endpoint => (endpoint.EndpointId, 1L + (_ofAgents.GetValueOrDefault(endpoint.EndpointId)?.Count ?? 0)));
+
+    private void RecordWaiting(string endpointId)
+    {
+        if (_waiting.Add(endpointId) && _waitLog.TryTake(_time))
+            LogNotPublished(endpointId, UnannouncedRoutes.ExplainLimit(FindLargestSite()));
+    }
+
+    private static string KeyOf(string endpointId, ulong agent) => $"{endpointId}{RouteValue.AgentSeparator}{AgentKeys.Format(agent)}";
+
+    private static Dictionary<ulong, List<Upstream>> GroupByAgent(ReadOnlySpan<Upstream> here, ulong? only)
+    {
+        Dictionary<ulong, List<Upstream>> agents = [];
+        foreach (var upstream in here)
+        {
+            if (only is null || upstream.AgentKey == only)
+                (CollectionsMarshal.GetValueRefOrAddDefault(agents, upstream.AgentKey, out _) ??= []).Add(upstream);
+        }
+
+        return agents;
     }
 
     private static bool HasCustomer(ReadOnlySpan<Upstream> here)
@@ -115,9 +228,9 @@ internal sealed partial class RoutePublisher(RouteTable routes, OpenStreams stre
         }
 
         traits |= ofAny & UpstreamTraits.Announced;
-        if (streams.AdmitsAccounts && traits.HasFlag(UpstreamTraits.OfCustomer))
+        if (_streams.AdmitsAccounts && traits.HasFlag(UpstreamTraits.OfCustomer))
             traits |= UpstreamTraits.TellsClients;
-        return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits) { Policy = routes.Policies.Merge(upstreams) };
+        return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits) { Policy = _routes.Policies.Merge(upstreams) };
     }
 
     [LoggerMessage(2661, LogLevel.Error, "Cannot announce {Endpoint} to other servers: {Reason}")]

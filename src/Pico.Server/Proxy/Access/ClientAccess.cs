@@ -5,8 +5,10 @@ using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Limits.Sites;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Ports;
+using Pico.Server.Proxy.Sites;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
@@ -14,7 +16,7 @@ using Pico.Server.Upstreams.Access;
 namespace Pico.Server.Proxy.Access;
 
 /// <summary>What the operator asks of clients: gives <see cref="Admission"/> the facts of the port, and verifies tokens.</summary>
-internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenStreams streams, ProxyOptions options, TimeProvider time)
+internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLimits sites, OpenStreams streams, ProxyOptions options, TimeProvider time)
 {
     private const int UsualCredential = 2048;
 
@@ -23,6 +25,9 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
 
     /// <summary>How much they may send.</summary>
     public RequestLimits Limits => limits;
+
+    /// <summary>What their endpoints' sites may take.</summary>
+    public SiteLimits Sites => sites;
 
     /// <summary>True if the port has keys for tokens.</summary>
     public bool IsEnabled => gates.Proxy.IsEnabled;
@@ -83,9 +88,13 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, OpenSt
     /// As <see cref="RequestLimits.TryEnter"/>, for an HTTP request. With a <paramref name="pass"/>, its token's limits count too, and every limit gives 429:
     /// a job must be able to tell "send less" from "the customer is away".
     /// </summary>
-    public ProxyError TryEnter(EndpointUpstreams endpoint, ConnectionClient? connection, IPAddress? forwarded, DoorPass? pass, out RequestPermit permit)
+    public ProxyError TryEnter(
+        EndpointUpstreams endpoint, ConnectionClient? connection, IPAddress? forwarded, DoorPass? pass, ConnectionUse? use, out RequestPermit permit)
     {
-        var error = limits.TryEnter(endpoint, connection, forwarded, out permit, pass?.Limit);
+        permit = default;
+        var error = sites.Admits(endpoint.EndpointId, use) ? limits.TryEnter(endpoint, connection, forwarded, out permit, pass?.Limit) : ProxyError.Overloaded;
+        if (error == ProxyError.None)
+            permit.Occupy(use, endpoint.EndpointId);
         return error == ProxyError.Overloaded && pass is not null ? ProxyError.RateLimited : error;
     }
 

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Pico.Options;
 using Pico.Server.Errors;
+using Pico.Server.Limits.Sites;
 using Pico.Server.Node;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
@@ -34,6 +35,9 @@ internal sealed class ConnectionWork(ConnectionContext connection)
 
     /// <summary>True once the connection has ended.</summary>
     public bool IsClosed => _isClosed;
+
+    /// <summary>The endpoint that it is used for, unless it is shared.</summary>
+    public ConnectionUse Use { get; } = new();
 
     /// <summary>Raised when it closes, and when <see cref="EndsByItself"/> may have become false.</summary>
     public ChangeSignal Changed { get; } = new();

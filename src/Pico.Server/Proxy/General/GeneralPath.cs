@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Limits.Sites;
 using Pico.Server.Node;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
@@ -105,6 +106,10 @@ internal sealed partial class GeneralPath(
     public static ClientFin? FinOf(HttpContext context) =>
         HttpProtocol.IsHttp2(context.Request.Protocol) ? null : context.Features.Get<HalfOpenConnection>()?.Fin;
 
+    /// <summary>What the request's connection is used for. Null for HTTP/2, whose connections sites may share.</summary>
+    public static ConnectionUse? UseOf(HttpContext context) =>
+        HttpProtocol.IsHttp2(context.Request.Protocol) ? null : context.Features.Get<ConnectionWork>()?.Use;
+
     private static Task AskToClose(object state)
     {
         var response = (HttpResponse)state;
@@ -131,7 +136,14 @@ internal sealed partial class GeneralPath(
     {
         var connection = context.Features.Get<ConnectionClient>();
         IPAddress? client = access.Limits.ProxiesToAsk(connection) is { } proxies ? ContextObservation.FindClient(context, proxies) : null;
-        return access.TryEnter(admitted.Endpoint!, connection, client, admitted.Pass, out permit);
+        var use = UseOf(context);
+        var error = access.TryEnter(admitted.Endpoint!, connection, client, admitted.Pass, use, out permit);
+        var hasBody = context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true;
+        if (use is { IsRefused: true })
+            context.Response.OnStarting(AskToClose, context.Response);
+        else if (error == ProxyError.None && hasBody && UpgradeRequest.Of(context) is null)
+            use?.BeginUpload();
+        return error;
     }
 
     private Task<ForwardResult> ForwardAsync(HttpContext context, in ContextAdmission admitted, RequestWatch? watch)

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Limits.Sites;
 using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Proxy.Access;
@@ -45,6 +46,7 @@ internal sealed partial class Http1Connection
     private readonly ClientFin _fin;
     private readonly ClientStreams _own;
     private readonly ConnectionClient? _client;
+    private readonly ConnectionUse? _use;
     private readonly DoorPass? _pass;
     private readonly RequestWatch _watch;
     private RequestPermit _permit;
@@ -76,7 +78,9 @@ internal sealed partial class Http1Connection
         };
         _intake = new RequestIntake(path.Access, path.Endpoints, new ForwardedTrail(hop), fields, path.Options.MaxRequestHeadSize, _watch, client);
         _relay = new ResponseRelay(_output, fields, path.Options.MaxResponseHeadSize, _watch);
-        _socket = connection.Features.Get<ConnectionWork>()?.Relayed;
+        var work = connection.Features.Get<ConnectionWork>();
+        _use = work?.Use;
+        _socket = work?.Relayed;
         _socketWatch = _socket?.Watch;
         _pump = new RequestBodyPump(_input, _intake, this, _socketWatch);
     }
@@ -231,7 +235,10 @@ internal sealed partial class Http1Connection
     private ProxyError Admit()
     {
         var client = _path.Access.Limits.ProxiesToAsk(_client) is { } proxies ? _intake.FindClient(proxies) : null;
-        return _path.Access.TryEnter(_intake.Endpoint!, _client, client, _pass, out _permit);
+        var error = _path.Access.TryEnter(_intake.Endpoint!, _client, client, _pass, _use, out _permit);
+        if (error == ProxyError.None && !_intake.Body.IsComplete && !_intake.Request.IsUpgrade)
+            _use?.BeginUpload();
+        return error;
     }
 
     private IntakeStep TakeRequest(ReadResult read)
@@ -315,7 +322,7 @@ internal sealed partial class Http1Connection
     /// True if the connection closes after this request. Clients must then reconnect, which shows a draining node whether load balancers still choose
     /// it.
     /// </summary>
-    private bool IsLast => _closing || _path.Lifecycle.IsDraining;
+    private bool IsLast => _closing || _path.Lifecycle.IsDraining || _use is { IsRefused: true };
 
     /// <summary>True if the client may be waiting for 100 (Continue) before it sends the body.</summary>
     private bool MayWaitFor100 => _intake.Request.ExpectsContinue && !_intake.Body.IsComplete;
@@ -324,6 +331,7 @@ internal sealed partial class Http1Connection
     {
         if (mayRepeat)
             _sent.Begin();
+        _use?.SendTo(_stream);
         _pump.Start(_stream, mayRepeat ? _sent : null);
     }
 

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Node;
@@ -34,17 +33,17 @@ internal sealed class TcpSeries
     /// <summary>How many endpoints are told apart. The rest count as <c>other</c>.</summary>
     public const int MaxEndpoints = 2000;
 
-    private readonly ConcurrentDictionary<string, Counts> _endpoints = new(StringComparer.Ordinal);
+    private readonly EndpointNames<Counts> _endpoints;
     private readonly Counts _other = new();
     private readonly RouteTable _routes;
     private readonly CustomerBook _customers;
     private readonly TimeProvider _time;
-    private int _named;
     private long _unknownEndpoints;
 
     public TcpSeries(IMeterFactory meters, RouteTable routes, CustomerBook customers, TimeProvider time)
     {
         (_routes, _customers, _time) = (routes, customers, time);
+        _endpoints = new(MaxEndpoints, static _ => new(), routes, time);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableCounter(
             "pico.tcp.failures", () => Measure<FailureCause>(static counts => counts.Failures).Append(MeasureUnknownEndpoints()), "{connection}",
@@ -66,22 +65,15 @@ internal sealed class TcpSeries
     private Measurement<long> MeasureUnknownEndpoints() =>
         new(Volatile.Read(ref _unknownEndpoints), new("endpoint", "unknown"), new("customer", ""), new("cause", "unknown_endpoint"));
 
-    private Counts Of(string endpointId)
-    {
-        if (_endpoints.TryGetValue(endpointId, out var counts))
-            return counts;
-        if (Interlocked.Increment(ref _named) > MaxEndpoints || !_endpoints.TryAdd(endpointId, new Counts()))
-            Interlocked.Decrement(ref _named);
-        return _endpoints.GetValueOrDefault(endpointId, _other);
-    }
+    private Counts Of(string endpointId) => _endpoints.Find(endpointId) ?? _other;
 
     private IEnumerable<Measurement<long>> Measure<TCause>(Func<Counts, long[]> countsOf)
         where TCause : struct, Enum
     {
         Refresh();
-        var all = _endpoints.Select(static entry => (Id: entry.Key, Counts: entry.Value));
+        var all = _endpoints.All.Select(static entry => (Id: entry.Key, Counts: entry.Value));
         var causes = Enum.GetValues<TCause>();
-        foreach (var (id, counts) in _other.IsInUse || Volatile.Read(ref _named) >= MaxEndpoints ? all.Append(("other", _other)) : all)
+        foreach (var (id, counts) in _other.IsInUse || _endpoints.IsFull ? all.Append(("other", _other)) : all)
         {
             var customer = counts == _other ? "" : _customers.List.FindEndpoint(id)?.Customer.Name ?? "";
             for (var i = 0; i < causes.Length; i++)
@@ -93,12 +85,12 @@ internal sealed class TcpSeries
     private void Refresh()
     {
         var (now, list) = (_time.GetUtcNow(), _customers.List);
-        foreach (var (id, counts) in _endpoints)
+        foreach (var (id, counts) in _endpoints.All)
         {
             if (_routes.TryGet(id, out _) || list.FindEndpoint(id) is not null || _routes.Offline.Find(id) is not null)
                 counts.GoneSince = null;
-            else if (now - (counts.GoneSince ??= now) >= EndpointSeries.Memory && _endpoints.TryRemove(id, out _))
-                Interlocked.Decrement(ref _named);
+            else if (now - (counts.GoneSince ??= now) >= EndpointSeries.Memory)
+                _endpoints.Remove(id);
         }
 
         var served = _routes.Endpoints.Where(static endpoint => endpoint.Protocol == EndpointProtocol.Tcp).Select(static endpoint => endpoint.EndpointId);

@@ -18,7 +18,7 @@ internal sealed partial class OpenEndpointWarning(RouteTable routes, ClientAcces
     public void Start()
     {
         routes.Appeared += Check;
-        routes.ChangedHere += endpointId =>
+        routes.ChangedHere += (endpointId, _) =>
         {
             if (routes.TryGet(endpointId, out var endpoint))
                 Check(endpoint);

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace Pico.Server.Upstreams.Metrics;
 
 /// <summary>
@@ -17,35 +15,24 @@ internal sealed class EndpointSeries(RouteTable routes, TimeProvider time)
     /// <summary>How long what was counted of an endpoint that is gone can still be asked for: some scrapes, so that its last errors are seen, and a restart of its agents.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
 
-    private readonly ConcurrentDictionary<string, EndpointCounters> _endpoints = new(StringComparer.Ordinal);
+    private readonly EndpointNames<EndpointCounters> _endpoints = new(MaxEndpoints, static id => new(id), routes, time);
     private readonly EndpointCounters _none = new("");
     private readonly EndpointCounters _other = new(Other);
-    private int _known; // endpoints that have a name of their own
 
     /// <summary>Where <paramref name="endpointId"/> (as the route table spells it; empty: no endpoint was found) is counted.</summary>
-    public EndpointCounters Of(string endpointId)
-    {
-        if (_endpoints.TryGetValue(endpointId, out var counters))
-            return counters;
-        if (endpointId.Length == 0)
-            return _none;
-        if (Interlocked.Increment(ref _known) <= MaxEndpoints && _endpoints.TryAdd(endpointId, new EndpointCounters(endpointId)))
-            return _endpoints.GetValueOrDefault(endpointId, _other);
-        Interlocked.Decrement(ref _known);
-        return _endpoints.GetValueOrDefault(endpointId, _other);
-    }
+    public EndpointCounters Of(string endpointId) => endpointId.Length == 0 ? _none : _endpoints.Find(endpointId) ?? _other;
 
     /// <summary>Drops expired endpoints and returns all counters. Called on metric collection.</summary>
     public IEnumerable<EndpointCounters> All()
     {
         Forget();
-        return _endpoints.Select(static e => e.Value).Append(_other).Append(_none);
+        return _endpoints.All.Select(static e => e.Value).Append(_other).Append(_none);
     }
 
     /// <summary>Those that have a name and an upstream, with their upstreams.</summary>
     public IEnumerable<(EndpointCounters Counters, EndpointUpstreams Endpoint)> Present()
     {
-        foreach (var (id, counters) in _endpoints)
+        foreach (var (id, counters) in _endpoints.All)
         {
             if (routes.TryGet(id, out var endpoint))
                 yield return (counters, endpoint);
@@ -60,14 +47,14 @@ internal sealed class EndpointSeries(RouteTable routes, TimeProvider time)
     private void Forget()
     {
         var now = time.GetTimestamp();
-        foreach (var (id, counters) in _endpoints)
+        foreach (var (id, counters) in _endpoints.All)
         {
             if (routes.TryGet(id, out _) || IsStillRequested(id, now))
                 counters.GoneSince = 0;
             else if (counters.GoneSince == 0)
                 counters.GoneSince = Math.Max(1, now);
-            else if (time.GetElapsedTime(counters.GoneSince, now) >= Memory && _endpoints.TryRemove(id, out _))
-                Interlocked.Decrement(ref _known);
+            else if (time.GetElapsedTime(counters.GoneSince, now) >= Memory)
+                _endpoints.Remove(id);
         }
     }
 }

@@ -23,7 +23,12 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
 
     // An expected endpoint keeps its entry while it is served. Readers check the route table, so the order of route events does not matter.
     private readonly ConcurrentDictionary<string, OfflineEndpoint> _expected = new(StringComparer.OrdinalIgnoreCase);
-    private readonly RecentMap<OfflineEndpoint> _lost = new(Capacity, new(time, Memory));
+    private readonly RecentMap<OfflineEndpoint> _lost = new(Capacity, new(time, Memory))
+    {
+        SiteOf = routes.SiteOf,
+        OnOverflow = site => routes.RaiseOverflowed("offline endpoints", site),
+    };
+
     private readonly RecentMap<OfflineEndpoint> _retired = new(Capacity, new(time, 5 * Retirement));
     private readonly RecentMap<Reported> _expectedElsewhere = new(Capacity); // not listed until expected here too
     private readonly Lock _writing = new();

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Pico.Model;
+using Pico.Server.Limits.Sites;
 
 namespace Pico.Server.Upstreams.Restarts;
 
@@ -17,7 +19,14 @@ internal sealed class RecentMap<T>(int capacity, MapExpiry? expiry = null)
     private readonly ConcurrentDictionary<string, LinkedListNode<(string Key, T Value, long SetAt)>> _entries = new(StringComparer.OrdinalIgnoreCase);
     private readonly LinkedList<(string Key, T Value, long SetAt)> _order = []; // the oldest first; under _writing
     private readonly Lock _writing = new();
+    private readonly Queue<LinkedListNode<(string Key, T Value, long SetAt)>> _victims = []; // under _writing
     private int _setsSinceSweep; // under _writing
+
+    /// <summary>Called under the map's lock when a full map has chosen its next entries to drop, with the site that has most.</summary>
+    public Action<SiteId>? OnOverflow { get; init; }
+
+    /// <summary>Gives a key's site, without a lock. If set, a full map drops the oldest entry of the site that has most.</summary>
+    public Func<string, SiteId>? SiteOf { get; init; }
 
     /// <summary>The values, in no order.</summary>
     public IEnumerable<T> Values => _entries.Select(static entry => entry.Value.Value.Value);
@@ -37,7 +46,7 @@ internal sealed class RecentMap<T>(int capacity, MapExpiry? expiry = null)
             if (expiry is not null && ++_setsSinceSweep > _order.Count / 8)
                 Sweep(expiry);
             if (_order.Count > capacity)
-                Remove(_order.First!.Value.Key);
+                Remove(SiteOf is null ? _order.First!.Value.Key : TakeVictim(SiteOf));
         }
     }
 
@@ -51,9 +60,28 @@ internal sealed class RecentMap<T>(int capacity, MapExpiry? expiry = null)
         }
     }
 
+    // Victims are chosen for many calls at once, so that a call costs twenty look-ups on average.
+    private string TakeVictim(Func<string, SiteId> siteOf)
+    {
+        while (_victims.TryDequeue(out var chosen))
+        {
+            if (chosen.List is not null)
+                return chosen.Value.Key;
+        }
+
+        var keys = SiteRule.InEvictionOrder(_order.Select(static entry => entry.Key), siteOf, static _ => 1);
+        foreach (var key in keys.Take(1 + (capacity / 20)))
+            _victims.Enqueue(_entries[key]);
+        var first = _victims.Dequeue().Value.Key;
+        OnOverflow?.Invoke(siteOf(first));
+        return first;
+    }
+
     private void Sweep(MapExpiry rule)
     {
         _setsSinceSweep = 0;
+        if (_order.Count < SiteRule.ReserveFrom(capacity))
+            _victims.Clear(); // another site may be the largest when the map is full again
         var node = _order.First;
         while (node is not null && rule.Time.GetElapsedTime(node.Value.SetAt) >= rule.After)
         {

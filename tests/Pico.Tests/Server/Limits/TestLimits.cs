@@ -1,5 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Limits;
+using Pico.Server.Proxy;
+using Pico.Server.Proxy.Sites;
+using Pico.Server.Upstreams;
 
 namespace Pico.Tests.Server.Limits;
 
@@ -7,6 +10,12 @@ namespace Pico.Tests.Server.Limits;
 internal static class TestLimits
 {
     public static RequestLimits Create(ProxyLimits options, LoadTable<ClientKey> clients, TimeProvider time) => new(options, clients, Metrics(time), time);
+
+    public static SiteLimits Sites(RouteTable routes, ProxyOptions options, TimeProvider time)
+    {
+        var (clients, metrics) = (new OpenClients(options), Metrics(time));
+        return new(new(clients, routes, metrics, time), new(new(time), new(new(), clients), clients, routes, metrics, time));
+    }
 
     public static LimitMetrics Metrics(TimeProvider time) => new(TestMetrics.Meters(), time, NullLogger<LimitMetrics>.Instance);
 }

@@ -1,9 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 using Pico.Server.Hosting;
 using Pico.Server.Limits;
 using Pico.Tests.Server.Auth;
+using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Server.Sites;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -39,6 +43,37 @@ public sealed class UpstreamLimitTests
 
         Assert.Null(await third.RegisterAsync("db"));
         Assert.Equal(1, await HitsAsync(server, "upstream.max-tunnels-per-token"));
+    }
+
+    [Fact]
+    public async Task Tokens_OfTwoIssuersWithOneId_HaveALimitEach()
+    {
+        await using var server = await StartAsync(o =>
+        {
+            o.Upstream.Auth.Secret = TokenMint.Secret;
+            o.Upstream.Limits.TunnelsPerToken = 1;
+        });
+
+        await using var first = await TestAgent.ConnectAsync(server, token: Mint("one"));
+        await using var second = await TestAgent.ConnectAsync(server, token: Mint("other"));
+
+        await Assert.ThrowsAsync<TunnelException>(() => TestAgent.ConnectAsync(server, token: Mint("one")));
+
+        static string Mint(string issuer) => new JsonWebTokenHandler().CreateToken(
+            $$"""{"iss": "{{issuer}}", "jti": "1", "exp": {{PacedClock.Shared.GetUtcNow().AddHours(1).ToUnixTimeSeconds()}}}""",
+            new SigningCredentials(TokenMint.SigningKey("HS256"), "HS256"));
+    }
+
+    [Fact]
+    public async Task Client_OverItsRate_IsNamedByItsAddress()
+    {
+        await using var server = await StartAsync(o => o.Proxy.Limits.RatePerClient = 1);
+        await using var agent = await server.ServeHttpAsync("web");
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
+
+        await Eventually.TrueAsync(async () => !(await client.GetAsync($"http://{server.Server.ProxyAddress}/", Cancel)).IsSuccessStatusCode);
+
+        Assert.Contains("was reached by a client of web at 127.0.0.1.", SiteScene.LimitEventsOf(server)[0], StringComparison.Ordinal);
     }
 
     [Fact]

@@ -22,7 +22,7 @@ internal static class StallRules
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>How long an upload may stall while it clearly blocks other requests.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
 
     /// <summary>The stall time-out in unclear cases, where the waiting request may be idle, or the service still reads other uploads.</summary>
     private static readonly TimeSpan LongPatience = TimeSpan.FromSeconds(30);

@@ -48,7 +48,7 @@ internal sealed class Http1Harness : IAsyncDisposable
         Limits = TestLimits.Create(options.Limits, _clients, time);
         Lifecycle = new NodeLifecycle(time);
         _path = new Http1Path(
-            new ClientAccess(_gates, Limits, new(routes, _gates, PacedClock.Shared, NullLogger<OpenStreams>.Instance), options, time),
+            new ClientAccess(_gates, Limits, TestLimits.Sites(routes, options, time), new(routes, _gates, PacedClock.Shared, NullLogger<OpenStreams>.Instance), options, time),
             new EndpointFinder(new EndpointResolver(""), routes),
             new UpstreamConnector(options.ConnectTimeout, Metrics, time), options, observer, _heartbeat, Lifecycle, _faults);
     }

@@ -1,0 +1,85 @@
+using Pico.Model;
+using Pico.Server.Limits;
+using Pico.Server.Limits.Sites;
+using Pico.Server.Upstreams;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>This server's tunnels by site. At <c>upstream.max-tunnels</c>, a dominating site's idle tunnel makes room for another site's. Thread-safe.</summary>
+internal sealed class SiteTunnels
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<SiteId, HashSet<TunnelRecord>> _bySite = []; // under _lock
+    private readonly int _limit;
+    private readonly LimitMetrics _metrics;
+
+    public SiteTunnels(int limit, LimitMetrics metrics)
+    {
+        (_limit, _metrics) = (limit, metrics);
+        metrics.NameHolder(Limit.Tunnels, DescribeLargest);
+        metrics.NameHolder(Limit.UpstreamConnections, DescribeLargest);
+    }
+
+    /// <summary>Adds a tunnel that has begun.</summary>
+    public void Add(TunnelRecord tunnel)
+    {
+        lock (_lock)
+        {
+            if (!_bySite.TryGetValue(tunnel.Site, out var own))
+                _bySite[tunnel.Site] = own = [];
+            own.Add(tunnel);
+        }
+    }
+
+    /// <summary>Removes a tunnel, if it is there.</summary>
+    public void Remove(TunnelRecord tunnel)
+    {
+        lock (_lock)
+        {
+            if (_bySite.TryGetValue(tunnel.Site, out var own) && own.Remove(tunnel) && own.Count == 0)
+                _bySite.Remove(tunnel.Site);
+        }
+    }
+
+    /// <summary>The site with most tunnels; null if there is none worth naming.</summary>
+    public SiteId? FindLargestSite() => FindLargest() is { IsWorthNaming: true } largest ? largest.Site : null;
+
+    /// <summary>Removes and returns a tunnel that must end for one of <paramref name="newcomer"/>; null if none must.</summary>
+    public TunnelRecord? TakeIdle(SiteId newcomer)
+    {
+        SiteShare? largest;
+        TunnelRecord? idle;
+        lock (_lock)
+        {
+            // If the newcomer's site would dominate afterwards, the two sites would displace each other for ever.
+            var wouldDominate = SiteRule.Dominates((_bySite.GetValueOrDefault(newcomer)?.Count ?? 0) + 1, _limit, hasNeighbour: true);
+            largest = FindLargest();
+            if (wouldDominate || largest is null || !SiteRule.Dominates(largest.Held, _limit, hasNeighbour: largest.Site != newcomer))
+                return null;
+            idle = _bySite[largest.Site].Where(static tunnel => tunnel.Connection.StreamCount == 0).MaxBy(static tunnel => tunnel.Number);
+            if (idle is null)
+                return null;
+            Remove(idle);
+        }
+
+        idle.IsDisplaced = true;
+        if (_metrics.Count(Limit.Tunnels))
+            _metrics.Report(Limit.Tunnels, $"{Describe(largest)}. Its idle tunnels are closed when other sites need room");
+        return idle;
+    }
+
+    private static string Describe(SiteShare share) => $"{share.Site.Describe()}, with {share.Held} tunnels";
+
+    private string? DescribeLargest() => FindLargest() is { IsWorthNaming: true } largest ? Describe(largest) : null;
+
+    private SiteShare? FindLargest()
+    {
+        lock (_lock)
+        {
+            if (_bySite.Count == 0)
+                return null;
+            var (site, tunnels) = _bySite.MaxBy(static each => each.Value.Count);
+            return new(site, tunnels.Count, _bySite.Sum(static each => each.Value.Count), HasNeighbour: _bySite.Count > 1);
+        }
+    }
+}

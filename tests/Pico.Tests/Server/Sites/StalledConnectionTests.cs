@@ -1,0 +1,59 @@
+using System.Text;
+using Pico.Server.Limits;
+using Pico.Server.Proxy.Sites;
+using Pico.Tunnel.Protocol;
+using static Pico.Tests.Server.Hosting.Ports.PortClients;
+
+namespace Pico.Tests.Server.Sites;
+
+/// <summary>What a server holds for a service that reads nothing.</summary>
+public sealed class StalledConnectionTests
+{
+    private const int Size = 32 * 1024 * 1024;
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(EndpointProtocol.Tcp, 2 * 1024)]
+    [InlineData(EndpointProtocol.Http, 2 * ProxyLimits.ReadAhead)]
+    public async Task Client_OfAServiceThatPauses_HoldsLittle_AndAllOfItsBytesArrive(EndpointProtocol protocol, int most)
+    {
+        var (mayRead, received) = (new TaskCompletionSource(), new TaskCompletionSource());
+        await using var scene = await SiteScene.StartAsync(1, options => options.Proxy.Ports = [Port("big-files")]);
+        await scene.ServeAsync("big", "big-files", protocol: protocol, serve: async stream =>
+        {
+            await mayRead.Task;
+            await TestService.ReadHeadAsync(stream);
+            await stream.AsStream().ReadExactlyAsync(new byte[Size]);
+            received.SetResult();
+        });
+        await using var client = await ConnectAsync((await scene.OfClients.PortAsync("big-files")).Port);
+        await client.WriteAsync(Encoding.ASCII.GetBytes($"PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: {Size}\r\n\r\n"), Stop);
+
+        var sending = client.WriteAsync(new byte[Size], Stop);
+
+        var unread = scene.OfClients.Get<UnreadBytes>();
+        await Eventually.TrueAsync(() => unread.Measure().Sum(stream => stream.Bytes) is > 0 and var bytes && bytes <= most);
+        mayRead.SetResult();
+        await sending;
+        await received.Task;
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("")]
+    [InlineData(SiteScene.ToGeneralPath)]
+    public async Task LongestAllowedHead_PassesAlthoughItExceedsTheReadAhead(string first)
+    {
+        const int Longest = 1024 * 1024;
+        await using var scene = await SiteScene.StartAsync(1, options => options.Proxy.MaxRequestHeadSize = Longest);
+        await scene.ServeAsync("big", "big-web", async stream =>
+        {
+            await stream.AsStream().ReadExactlyAsync(new byte[Longest - 1024]);
+            await stream.WriteAsync("HTTP/1.1 204 No Content\r\n\r\n"u8.ToArray());
+        });
+        await using var client = await ConnectAsync(scene.OfClients.Server.ProxyAddress.Port);
+        const string Start = "GET / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: big-web\r\nCookie: ";
+
+        await client.WriteAsync(Encoding.ASCII.GetBytes($"{first}{Start.PadRight(Longest - 4, 'x')}\r\n\r\n"), Stop);
+
+        await SiteScene.ReadUntilAsync(client, "HTTP/1.1 204");
+    }
+}
