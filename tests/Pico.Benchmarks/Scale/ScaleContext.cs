@@ -46,6 +46,7 @@ internal sealed record ScaleSizes
         Idle = TimeSpan.FromSeconds(12),
         Fleet = FleetSizes.Small,
         Roll = new() { Customers = 100, Updates = 1 },
+        StalledStreams = [300],
         Returning = 20,
         QuietTunnels = [100],
         QuietSettling = TimeSpan.FromSeconds(10),
@@ -56,6 +57,9 @@ internal sealed record ScaleSizes
 
     /// <summary>The rolling updates.</summary>
     public RollSizes Roll { get; init; } = new();
+
+    /// <summary>How many uploads or connections go to one site's hung service, beside its neighbours.</summary>
+    public IReadOnlyList<int> StalledStreams { get; init; } = [1_500, 10_000];
 
     /// <summary>The agents that return to nodes that were killed.</summary>
     public int Returning { get; init; } = 200;

@@ -1,5 +1,6 @@
 using Pico.Benchmarks.Scale.Clusters;
 using Pico.Benchmarks.Scale.Fleet;
+using Pico.Benchmarks.Scale.Neighbours;
 using Pico.Benchmarks.Scale.Parts;
 using Pico.Benchmarks.Scale.Quiet;
 using Pico.Benchmarks.Scale.Reports;
@@ -29,6 +30,7 @@ internal sealed record ScalePart(string Name, Func<ScaleContext, CancellationTok
         new("gossip", GossipPart.RunAsync),
         new(ReturnPart.Name, ReturnPart.RunAsync) { Cases = [.. ReturnPart.CaseNames] },
         new(FleetPart.Name, FleetPart.RunAsync) { Cases = [.. FleetPart.CaseNames] },
+        new(NeighbourPart.Name, NeighbourPart.RunAsync) { Cases = [.. NeighbourPart.CaseNames] },
         new(RollPart.Name, RollPart.RunAsync),
     ];
 

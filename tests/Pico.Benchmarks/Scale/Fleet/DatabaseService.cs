@@ -16,6 +16,9 @@ internal sealed class DatabaseService : IDisposable
     /// <summary>Reads without end.</summary>
     public const byte Upload = (byte)'u';
 
+    /// <summary>Reads nothing more, and never answers. A PUT request begins with this byte too.</summary>
+    public const byte Hang = (byte)'P';
+
     private const string Verb = "database-service";
     private const int EchoSize = 4096;
 
@@ -79,6 +82,9 @@ internal sealed class DatabaseService : IDisposable
                 await stream.CopyToAsync(stream, EchoSize);
                 return;
             }
+
+            if (mode[0] == Hang)
+                await Task.Delay(TimeSpan.FromHours(1), TimeProvider.System);
 
             var buffer = new byte[64 * 1024];
             while (mode[0] == Download)
