@@ -374,7 +374,9 @@ groups:
           summary: 'A limit is rejecting requests, connections or agents ({{ $labels.limit }})'
           description: 'Clients get 429 `rate_limited` or 503 `overloaded`, or agents are refused.'
           cause: 'Traffic exceeds a [limit](sizing.md#limits).'
-          remedy: 'Stop the sender shown in the `limitReached` event, or raise the limit.'
+          remedy: >-
+            Raise the limit, or stop the client or site that the `limitReached` event names.
+            To stop a site, suspend the [customer](remote-services.md#suspend-or-delete-a-customer) or [cluster](workload-clusters.md#revoke-a-cluster).
           runbook_url: 'runbook.md#picolimitreached'
       - alert: PicoTokensRefused
         expr: >-
