@@ -155,12 +155,14 @@ internal sealed partial class PortTls : IDisposable
         LogUnknownIssuer(level, _prefix, _options.CertificateFile, certificate.Issuer);
     }
 
-    // Once for each certificate that is sent, and each state.
+    // Once for each certificate of the chain, and each state.
     private void WarnOfTime()
     {
         var (now, sent) = (_time.GetUtcNow(), _current.Certificate);
         var warnings = new HashSet<string>();
-        foreach (var certificate in sent.IntermediateCertificates.Prepend(sent.TargetCertificate))
+        // Peers may trust the successor of a root that is out of date.
+        var roots = _current.Roots.Where(root => root.NotBefore.ToUniversalTime() <= now && now < root.NotAfter.ToUniversalTime());
+        foreach (var certificate in sent.IntermediateCertificates.Prepend(sent.TargetCertificate).Concat(roots))
         {
             DateTimeOffset begin = certificate.NotBefore.ToUniversalTime(), end = certificate.NotAfter.ToUniversalTime();
             var state = now < begin ? "is not valid yet" : now >= end ? "has expired" : now >= end - WarnBefore ? "expires soon" : null;

@@ -80,7 +80,7 @@ export const version = (software) => software.replace(/^pico(-agent)?\//, "");
 /** A line with the names that the agents of these tunnels have dialled. Older servers report none. */
 export function hostsOf(tunnels) {
   const hosts = [...new Set(tunnels.map((tunnel) => tunnel.host).filter(Boolean))].join(", ");
-  return hosts ? [make("div", { class: "sub mono", title: "The server's name or address that the agent has dialled", text: `to ${hosts}` })] : [];
+  return hosts ? [make("div", { class: "reason mono", title: "The server's name or address that the agent has dialled", text: `to ${hosts}` })] : [];
 }
 
 /** A warning if the servers refuse the next token of one of these tunnels. */
