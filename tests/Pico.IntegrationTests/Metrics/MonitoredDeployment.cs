@@ -70,8 +70,10 @@ public sealed class MonitoredDeployment : IAsyncLifetime
                 endpoints: [{name: web}] } }
             """);
         using var store = new TokenIssuer("store");
+        using var rekeyed = new TokenIssuer("rekeyed");
         var clusters = $$"""
             [{"name": "store", "jwks-file": "{{_folder.Write("store.json", TokenIssuer.Jwks(store))}}", "namespaces": {"shop": ["obs-web"]} },
+             {"name": "rekeyed", "jwks-file": "{{_folder.Write("rekeyed.json", TokenIssuer.Jwks(rekeyed))}}", "namespaces": {"shop": ["obs-web"]} },
              {"name": "keyless", "jwks-file": "{{_folder.File("missing.json")}}", "namespaces": {"shop": ["obs-web"]} }]
             """;
         string[] neglect =
@@ -136,6 +138,7 @@ public sealed class MonitoredDeployment : IAsyncLifetime
         var ending = store.MintForAccount("shop", "web", lifetime: TimeSpan.FromSeconds(10));
         _started.Add(Agent(agents[3], nodes[0].Upstream, $"obs-web/http://127.0.0.1:{web.Port}", "--connections", "1", "--token", ending));
 
+        await SignWithUnknownKeyAsync(rekeyed, nodes[0].Upstream, web.Port);
         await WaitForAsync("the fourth node has read its list", $"pico_node_info{{instance=\"{hosts[3]}:{admin}\"}}");
         File.Delete(_folder.File("revoked"));
         await LoseFleetAsync(fleet, web.Port);
@@ -180,6 +183,15 @@ public sealed class MonitoredDeployment : IAsyncLifetime
 
     private static BackgroundProcess Agent(int port, Uri server, string endpoints, params string[] options) =>
         PicoProgram.Start("agent", ["--endpoints", endpoints, "--server", server.GetLeftPart(UriPartial.Authority), "--bind-addr", $"127.0.0.1:{port}", .. options]);
+
+    private async Task SignWithUnknownKeyAsync(TokenIssuer cluster, Uri server, int service)
+    {
+        var file = _folder.Write("rekeyed.token", cluster.MintForAccount("shop", "web"));
+        var agent = _started.Add(Agent(Ports.Free(), server, $"obs-web/http://127.0.0.1:{service}", "--connections", "1", "--token-file", file));
+        await agent.WaitUntilAsync("it has a tunnel", _ => Task.FromResult(agent.Log.Contains("is up", StringComparison.Ordinal)), Patience);
+        using var unknown = new TokenIssuer("unknown");
+        File.Move(_folder.Write("rekeyed.new", unknown.MintForAccount("shop", "web")), file, overwrite: true);
+    }
 
     private async Task LoseFleetAsync(ServerAddresses addresses, int service)
     {

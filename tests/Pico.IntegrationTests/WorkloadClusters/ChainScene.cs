@@ -26,12 +26,14 @@ internal sealed class ChainScene : IAsyncDisposable
     private readonly DisposableStack _owned = new();
     private readonly List<string> _gossip = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
-    private string _endpoints = "";
 
     public TempFolder Folder { get; } = new();
 
     /// <summary>A certificate that the servers trust.</summary>
     public CertificateFiles Trusted { get; private set; } = null!;
+
+    /// <summary>The agent's list of those endpoints.</summary>
+    public string Endpoints { get; private set; } = "";
 
     /// <summary>The address of the TCP service.</summary>
     public string Echo { get; private set; } = "";
@@ -51,7 +53,7 @@ internal sealed class ChainScene : IAsyncDisposable
         var grpc = scene.Own(await WebService.StartAsync(app => app.MapGrpcService<InteropService>(), HttpProtocols.Http2, services => services.AddGrpc()));
         scene.Echo = $"tcp://127.0.0.1:{scene.Own(RawService.Echoing()).Port}";
         scene.Web = $"http://127.0.0.1:{web.Port}";
-        scene._endpoints = $"web/{scene.Web},grpc/h2c://127.0.0.1:{grpc.Port},tcp/{scene.Echo}";
+        scene.Endpoints = $"web/{scene.Web},grpc/h2c://127.0.0.1:{grpc.Port},tcp/{scene.Echo}";
         return scene;
     }
 
@@ -98,7 +100,7 @@ internal sealed class ChainScene : IAsyncDisposable
     public async Task<AgentProcess> StartAgentAsync(Uri server, ClusterSigner signer, string? endpoints = null)
     {
         WriteToken(signer);
-        return Own(await AgentProcess.StartAsync(server, endpoints ?? _endpoints, "--token-file", Folder.File("token"), "--connections", "1"));
+        return Own(await AgentProcess.StartAsync(server, endpoints ?? Endpoints, "--token-file", Folder.File("token"), "--connections", "1"));
     }
 
     /// <summary>The status of a request to an HTTP endpoint.</summary>
