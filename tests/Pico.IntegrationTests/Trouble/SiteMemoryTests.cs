@@ -16,6 +16,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
     private const string Named = "was reached by customer big, whose streams hold";
     private static readonly byte[] Body = new byte[Size];
 
+    private readonly TempFolder _folder = new();
     private readonly DisposableStack _parts = new();
     private readonly ConcurrentBag<Socket> _sockets = [];
     private readonly TaskCompletionSource _mayRead = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -85,6 +86,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
             socket.Dispose();
         await _parts.DisposeAsync();
         _arrivals.Dispose();
+        _folder.Dispose();
         Assert.DoesNotContain(nameof(OutOfMemoryException), _server.Process.Log, StringComparison.Ordinal);
     }
 
@@ -95,11 +97,11 @@ public sealed class SiteMemoryTests : IAsyncDisposable
 
     private async Task StartAsync(bool hasNeighbour)
     {
-        var folder = _parts.Add(new TempFolder());
         var (big, small) = (CustomerSecret.Create(), CustomerSecret.Create());
-        var records = folder.Write("customers.yaml", RecordOf("big", big) + RecordOf("small", small));
+        var records = _folder.Write("customers.yaml", RecordOf("big", big) + RecordOf("small", small));
         var heap = new Surroundings { Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "8000000" } };
-        string[] options = ["--cluster.bind-addr", "", "--upstream.auth.customers-file", records, "--proxy.connect-timeout", "3m", "--proxy.access-log.enabled"];
+        string[] options =
+            ["--cluster.bind-addr", "", "--upstream.auth.customers-file", records, "--proxy.connect-timeout", "3m", "--proxy.access-log.enabled"];
         _server = _parts.Add(ServerProcess.Launch(ServerAddresses.Free([]), heap, options));
         await _server.WaitUntilReadyAsync();
 
