@@ -2,6 +2,7 @@ using Pico.Model;
 using Pico.Server.Limits;
 using Pico.Server.Limits.Sites;
 using Pico.Server.Upstreams;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Tunnels;
 
@@ -19,6 +20,9 @@ internal sealed class SiteTunnels
         metrics.NameHolder(Limit.Tunnels, DescribeLargest);
         metrics.NameHolder(Limit.UpstreamConnections, DescribeLargest);
     }
+
+    /// <summary>True if <paramref name="agent"/> had another tunnel when it opened this one.</summary>
+    public static bool IsSpare(TunnelHello agent) => agent.HeldNodes.Count > 0;
 
     /// <summary>Adds a tunnel that has begun.</summary>
     public void Add(TunnelRecord tunnel)
@@ -41,11 +45,10 @@ internal sealed class SiteTunnels
         }
     }
 
-    /// <summary>The site with most tunnels; null if there is none worth naming.</summary>
-    public SiteId? FindLargestSite() => FindLargest() is { IsWorthNaming: true } largest ? largest.Site : null;
-
     /// <summary>Removes and returns a tunnel that must end for one of <paramref name="newcomer"/>; null if none must.</summary>
-    public TunnelRecord? TakeIdle(SiteId newcomer)
+    /// <param name="newcomer">The site of the new tunnel.</param>
+    /// <param name="isSpare">True if its agent has a tunnel already. It must then take no other agent offline.</param>
+    public TunnelRecord? TakeIdle(SiteId newcomer, bool isSpare)
     {
         SiteShare? largest;
         TunnelRecord? idle;
@@ -56,7 +59,9 @@ internal sealed class SiteTunnels
             largest = FindLargest();
             if (wouldDominate || largest is null || !SiteRule.Dominates(largest.Held, _limit, hasNeighbour: largest.Site != newcomer))
                 return null;
-            idle = _bySite[largest.Site].Where(static tunnel => tunnel.Connection.StreamCount == 0).MaxBy(static tunnel => tunnel.Number);
+            idle = _bySite[largest.Site]
+                .Where(tunnel => tunnel.Connection.StreamCount == 0 && (!isSpare || IsSpare(tunnel.Connection.Remote)))
+                .MaxBy(static tunnel => (IsSpare(tunnel.Connection.Remote), tunnel.Number));
             if (idle is null)
                 return null;
             Remove(idle);

@@ -207,7 +207,7 @@ internal sealed class TunnelAdmission(
             if ((isNodeFull || isTokenFull) && !agent.IsDry)
                 displaced = _waiting.TakeIdle(token.Identity) ?? (isTokenFull ? null : _waiting.TakeIdle(null));
             if (isNodeFull && !isTokenFull && agent is { IsDry: false, IsMoving: false })
-                displaced ??= Sites.TakeIdle(token.Site);
+                displaced ??= Sites.TakeIdle(token.Site, SiteTunnels.IsSpare(agent));
             if (isNodeFull && displaced is null)
                 return Full(Limit.Tunnels, agent, token, $"Server {node.Id} has reached its limit of {options.MaxTunnels} tunnels.");
             if (isTokenFull && displaced is null)
@@ -236,9 +236,7 @@ internal sealed class TunnelAdmission(
     private TunnelEnd Full(Limit limit, TunnelHello agent, VerifiedToken token, string message)
     {
         metrics.Hit(limit, agent.Name);
-        // Only the operator may learn of other sites.
-        var why = limit == Limit.Tunnels && Sites.FindLargestSite() is { } site ? $"{message} Largest user: {site.Describe()}." : message;
-        TellRefused(agent.Name, why, token.Endpoints.Items, token, address: "");
+        TellRefused(agent.Name, message, token.Endpoints.Items, token, address: "");
         return new TunnelEnd(TunnelError.TooManyTunnels, message);
     }
 }

@@ -73,6 +73,21 @@ public sealed class SiteTunnelsTests
     }
 
     [Fact(Timeout = 120_000)]
+    public async Task SpareTunnel_DisplacesOnlyASpareOne()
+    {
+        await using var scene = await SiteScene.StartAsync(1, options => options.Upstream.MaxTunnels = 4);
+        var second = new TunnelHello { Id = "", HeldNodes = ["another-server"] };
+        var spare = await scene.ConnectAsync("big", hello: second);
+        TestAgent[] only = [await scene.ConnectAsync("big"), await scene.ConnectAsync("big"), await scene.ConnectAsync("big")];
+
+        await scene.ConnectAsync("small", hello: second);
+
+        await spare.Tunnel.Completion;
+        await Assert.ThrowsAsync<TunnelException>(() => scene.ConnectAsync("third", hello: second));
+        Assert.All(only, agent => Assert.True(agent.Tunnel.IsOpen));
+    }
+
+    [Fact(Timeout = 120_000)]
     public async Task Tunnels_WithStreams_StayAndOnlyTheOperatorLearnsWhoseTheyAre()
     {
         await using var scene = await SiteScene.StartAsync(1, options => options.Upstream.MaxTunnels = 2);
@@ -83,7 +98,8 @@ public sealed class SiteTunnelsTests
         await Task.WhenAll(first.EchoAsync(), second.EchoAsync());
         Assert.DoesNotContain("big", refusal.Message, StringComparison.Ordinal);
         var told = scene.OfAgents.Get<EventLog>().ReadLast(EventLog.Capacity).Items.Single(each => each.Kind == EventKind.AgentRefused);
-        Assert.Contains("Largest user: workload cluster big.", told.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("big", told.Message, StringComparison.Ordinal); // its reason also goes into a PicoEndpoint's status
+        Assert.Contains("Largest user: workload cluster big,", Assert.Single(SiteScene.LimitEventsOf(scene.OfAgents)), StringComparison.Ordinal);
     }
 
     private static async Task<Stream> ConnectBusyAsync(SiteScene scene, string endpoint = "big-db")
