@@ -55,6 +55,11 @@ internal sealed class EndpointNames<T>(int capacity, Func<string, T> create, Rou
         }
     }
 
+    /// <summary>True if clients of an offline endpoint have lately failed. Its counters must not begin again in the middle of that outage.</summary>
+    public bool IsStillRequested(string endpointId) =>
+        routes.Offline.Find(endpointId)?.KnownTraffic?.Read(time.GetTimestamp(), time.TimestampFrequency) is { FailingFor: not null } figures
+        && figures.SinceLastError < EndpointSeries.Memory;
+
     // This method and the next need the lock.
     private bool TryMakeRoom()
     {
@@ -80,5 +85,5 @@ internal sealed class EndpointNames<T>(int capacity, Func<string, T> create, Rou
     }
 
     // An endpoint is still routed while its agent restarts.
-    private bool IsGone(string endpointId) => !routes.TryRoute(endpointId, out _) && !routes.IsDeclared(endpointId);
+    private bool IsGone(string endpointId) => !routes.TryRoute(endpointId, out _) && !routes.IsDeclared(endpointId) && !IsStillRequested(endpointId);
 }

@@ -39,17 +39,12 @@ internal sealed class EndpointSeries(RouteTable routes, TimeProvider time)
         }
     }
 
-    // Its counters would otherwise begin again at zero in the middle of an outage.
-    private bool IsStillRequested(string endpointId, long now) =>
-        routes.Offline.Find(endpointId)?.KnownTraffic?.Read(now, time.TimestampFrequency) is { FailingFor: not null } figures
-        && figures.SinceLastError < Memory;
-
     private void Forget()
     {
         var now = time.GetTimestamp();
         foreach (var (id, counters) in _endpoints.All)
         {
-            if (routes.TryGet(id, out _) || IsStillRequested(id, now))
+            if (routes.TryGet(id, out _) || _endpoints.IsStillRequested(id))
                 counters.GoneSince = 0;
             else if (counters.GoneSince == 0)
                 counters.GoneSince = Math.Max(1, now);

@@ -58,6 +58,20 @@ public sealed class SharedListTests
     }
 
     [Fact(Timeout = 120_000)]
+    public async Task MetricName_OfAnEndpointWhoseClientsFail_StaysDuringItsOutage()
+    {
+        await using var scene = await SiteScene.StartAsync();
+        var names = new EndpointNames<string>(1, id => id, scene.Routes, PacedClock.Shared);
+        scene.Routes.Withdraw(scene.AddUpstream("big-till"));
+        names.Find("big-till");
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { { "x-pico-endpoint", "big-till" } } };
+        using var failed = await client.GetAsync($"http://{scene.OfClients.Server.ProxyAddress}/", TestContext.Current.CancellationToken);
+        await Eventually.TrueAsync(() => names.IsStillRequested("big-till"));
+
+        Assert.Null(names.Find("small-web"));
+    }
+
+    [Fact(Timeout = 120_000)]
     public async Task MetricName_OfAnEndpointThatIsServed_Restarts_OrIsAnItem_Stays()
     {
         await using var scene = await SiteScene.StartAsync(1, options => options.Proxy.RestartWait = TimeSpan.FromMinutes(5));
