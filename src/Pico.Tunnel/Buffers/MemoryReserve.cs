@@ -35,7 +35,7 @@ public sealed class MemoryReserve(TimeProvider time)
             var began = time.GetTimestamp();
             // A flood does not wait for the next collection.
             if (began < _nextCollection)
-                return _live - _freed + extra >= _threshold || GC.GetTotalMemory(forceFullCollection: false) + extra >= Limit / 4 * 3;
+                return WasReachedByLiveData(extra) || GC.GetTotalMemory(forceFullCollection: false) + extra >= Limit / 4 * 3;
             BlockPool.Medium.Clear();
             BlockPool.Large.Clear();
             GC.Collect();
@@ -44,6 +44,14 @@ public sealed class MemoryReserve(TimeProvider time)
             _live = GC.GetTotalMemory(forceFullCollection: false);
             return _live + extra >= _threshold;
         }
+    }
+
+    /// <summary>True if <see cref="IsReached"/> holds for what the last collection left, and not merely because of garbage.</summary>
+    /// <param name="extra">Bytes to add to the memory in use.</param>
+    public bool WasReachedByLiveData(long extra)
+    {
+        lock (_collecting)
+            return _live - _freed + extra >= _threshold;
     }
 
     /// <summary>Records that the caller has released <paramref name="bytes"/>, so that clients need not wait for the next collection.</summary>

@@ -17,6 +17,7 @@ using Pico.Server.Proxy.General.Upgrades;
 using Pico.Server.Proxy.General.Uploads;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Routing;
+using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Tunnel.Protocol;
 
@@ -138,12 +139,18 @@ internal sealed partial class GeneralPath(
         IPAddress? client = access.Limits.ProxiesToAsk(connection) is { } proxies ? ContextObservation.FindClient(context, proxies) : null;
         var use = UseOf(context);
         var error = access.TryEnter(admitted.Endpoint!, connection, client, admitted.Pass, use, out permit);
-        var hasBody = context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true;
         if (use is { IsRefused: true })
             context.Response.OnStarting(AskToClose, context.Response);
-        else if (error == ProxyError.None && hasBody && UpgradeRequest.Of(context) is null)
-            use?.BeginUpload();
+        else if (error == ProxyError.None && use is not null && IsPlainUpload(context, admitted.Endpoint!))
+            use.BeginUpload();
         return error;
+    }
+
+    // An upload to an HTTP/2 service has no stream of its own, so nothing shows whether it moves.
+    private static bool IsPlainUpload(HttpContext context, EndpointUpstreams endpoint)
+    {
+        var hasBody = context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true;
+        return hasBody && endpoint.Protocol != EndpointProtocol.H2C && UpgradeRequest.Of(context) is null;
     }
 
     private Task<ForwardResult> ForwardAsync(HttpContext context, in ContextAdmission admitted, RequestWatch? watch)

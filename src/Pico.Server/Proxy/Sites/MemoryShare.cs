@@ -91,9 +91,11 @@ internal sealed class MemoryShare(MemoryReserve memory, UnreadBytes unread, Open
     private bool IsShortageReal(SiteShare share)
     {
         var isUnchanged = _confirmed is var (before, at) && share.Held >= before.Held / 8 * 7 && time.GetElapsedTime(at) < ConfirmedFor;
-        if (!isUnchanged)
-            _confirmed = memory.IsReached(Margin) ? (share, time.GetTimestamp()) : null;
-        return _confirmed is not null;
+        if (isUnchanged)
+            return true;
+        var isReached = memory.IsReached(Margin);
+        _confirmed = isReached && memory.WasReachedByLiveData(Margin) ? (share, time.GetTimestamp()) : null;
+        return isReached;
     }
 
     private bool ResetStalledUploads(SiteShare share)
