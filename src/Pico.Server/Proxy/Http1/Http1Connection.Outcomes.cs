@@ -25,6 +25,9 @@ internal sealed partial class Http1Connection
 
     private ProxyError OnNotConnected(in ConnectResult found)
     {
+        // Nobody reads a connection whose upload has filled the read-ahead, so its reset has gone unnoticed.
+        if (!_intake.Body.IsComplete && IsSocketClosed)
+            return ProxyError.ClientGone;
         _outcome = ExchangeRules.Judge(found);
         if (_intake.Endpoint!.MayLogFault(found.Error, _path.Heartbeat.Time))
             _path.LogNotConnected(_intake.Endpoint.EndpointId, found.Error, found.Detail);

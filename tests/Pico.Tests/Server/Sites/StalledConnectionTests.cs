@@ -37,6 +37,31 @@ public sealed class StalledConnectionTests
         await received.Task;
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Upload_ThatIsResetWhileItWaitsForItsAgent_IsNoFailureOfTheEndpoint()
+    {
+        await using var scene = await SiteScene.StartAsync();
+        var agent = await scene.ConnectAsync("big");
+        agent.Handler.AutoAccept = false;
+        Assert.Null(await agent.RegisterAsync("big-web", EndpointProtocol.Http));
+        await using var client = await ConnectAsync(scene.OfClients.Server.ProxyAddress.Port);
+        var head = $"PUT / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: big-web\r\nContent-Length: {Size}\r\n\r\n";
+        await client.WriteAsync(Encoding.ASCII.GetBytes(head.PadRight(2 * ProxyLimits.ReadAhead)), Stop);
+        var (stream, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+
+        client.Socket.Close(timeout: 0);
+        stream.Refuse(StreamError.ServiceUnreachable, "It is down.");
+
+        await Eventually.TrueAsync(async () => (await ReadMetricsAsync()).Contains("status=\"499\"", StringComparison.Ordinal));
+        Assert.DoesNotContain("status=\"502\"", await ReadMetricsAsync(), StringComparison.Ordinal);
+
+        async Task<string> ReadMetricsAsync()
+        {
+            using var page = await scene.OfClients.AdminAsync("/metrics");
+            return await page.Content.ReadAsStringAsync(Stop);
+        }
+    }
+
     [Theory(Timeout = 120_000)]
     [InlineData("")]
     [InlineData(SiteScene.ToGeneralPath)]
