@@ -42,7 +42,7 @@ internal enum DialCause
     /// <summary>The token lacks the audience that the server expects.</summary>
     TokenAudience,
 
-    /// <summary>Something in front of the server answers 401, 403 or 407.</summary>
+    /// <summary>Something in front of the server answers 401, 403 or 407, or as nginx does for a bad client certificate: 400, 495 or 496.</summary>
     GatewayDenied,
 
     /// <summary>The proxy answers 403, or redirects to a block page.</summary>

@@ -86,7 +86,7 @@ internal static class UpgradeRefusal
         var software = answer.Header("server") is { Length: > 0 } name ? $" ({Cut(name)})" : "";
         return DialRefusalException.Create(
             answer.Status == "503" ? TunnelError.Draining : TunnelError.TransportLost,
-            answer.Status is "401" or "403" or "407" ? DialCause.GatewayDenied : null,
+            answer.Status is "400" or "401" or "403" or "407" or "495" or "496" ? DialCause.GatewayDenied : null,
             $"a proxy, firewall or load balancer{software} returned HTTP {answer.Status} in place of the Pico server at {server.Authority}: {advice}");
     }
 

@@ -23,12 +23,16 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
     /// <summary>How long a renewal waits for a look at the server's certificate, which serves only the server's status.</summary>
     private static readonly TimeSpan CertificateTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>How many rejected tokens are offered until the tunnel adopts one. The node's pause then stays well below <see cref="AnswerTimeout"/>.</summary>
+    private const int MaxRejectedOffers = 2;
+
     private readonly TaskCompletionSource _notRenewed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly bool _hasTls = first.FindCertificateEnd(server) is not null;
     private volatile Credential _current = first;
     private volatile Task _asking = Task.CompletedTask;
     private readonly Lock _offering = new();
     private (string Token, Task<string?> Answer)? _dryRun; // the last one; under _offering
+    private int _rejectedOffers; // under _offering
 
     /// <summary>The credential that the node has last accepted for this tunnel.</summary>
     public Credential Current => _current;
@@ -63,8 +67,13 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
     /// <summary>Offers <paramref name="candidate"/> as a dry run, unless this tunnel has done so already.</summary>
     public void OfferOnce(Credential candidate)
     {
-        if (tunnel.Remote.TakesRenewals)
+        lock (_offering)
+        {
+            if (!tunnel.Remote.TakesRenewals || _dryRun?.Token == candidate.Token || _rejectedOffers == MaxRejectedOffers)
+                return;
+            _rejectedOffers++;
             _ = OfferAsync(candidate, isValid: false);
+        }
     }
 
     /// <summary>True if the node says that it would adopt <paramref name="candidate"/>. An answer that comes too late counts for the next call.</summary>
@@ -149,6 +158,8 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
 
         next.Accept();
         _current = next;
+        lock (_offering)
+            _rejectedOffers = 0;
         LogRenewed(tunnel.Remote.Id);
     }
 

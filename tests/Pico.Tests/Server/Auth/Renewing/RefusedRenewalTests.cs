@@ -47,6 +47,20 @@ public sealed class RefusedRenewalTests
     }
 
     [Fact(Timeout = Patience)]
+    public async Task SeveralWrongTokens_DoNotDelayTheRightOne()
+    {
+        await using var scene = await RotationScene.StartAsync();
+        await using var client = await scene.ConnectAsync();
+        for (var i = 0; i < 5; i++)
+            await scene.FailToRenewAsync(scene.Token(_newKey));
+
+        await scene.RenewAsync(scene.Token());
+
+        Assert.Equal(2, scene.InvalidOffers);
+        Assert.All(scene.RenewalPauses, pause => Assert.InRange(pause, TimeSpan.Zero, TimeSpan.FromSeconds(4)));
+    }
+
+    [Fact(Timeout = Patience)]
     public async Task Key_ThatIsAddedFirst_RaisesNothing()
     {
         await using var scene = await RotationScene.StartAsync();

@@ -65,6 +65,7 @@ public sealed class RenewalWithoutConnectionTests : IAsyncLifetime
     }
 
     [Theory(Timeout = Patience)]
+    [InlineData("400 Bad Request")] // nginx, for a revoked client certificate
     [InlineData("401 Unauthorized")]
     [InlineData("403 Forbidden")]
     [InlineData("302 Found\r\nLocation: https://login.example.com/")]
