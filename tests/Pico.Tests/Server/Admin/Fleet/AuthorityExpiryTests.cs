@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Pico.Tests.Agent;
 using Pico.Tests.Cli.Status;
 using Pico.Tests.Server.Auth;
 using Pico.Tests.Server.Hosting.Tls;
@@ -13,8 +14,13 @@ public sealed class AuthorityExpiryTests : IDisposable
 
     private readonly TlsFolder _folder = new();
     private readonly HeldDate _date = new();
+    private readonly RecordingLogger _log = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose()
+    {
+        _folder.Dispose();
+        _log.Dispose();
+    }
 
     [Fact]
     public async Task Root_IsReportedAsTheCa_OnlyBetweenTheNoticeAndItsExpiry()
@@ -40,6 +46,7 @@ public sealed class AuthorityExpiryTests : IDisposable
 
         await server.ShowsAsync("all", NoProblem);
         Assert.Equal([("upstream", 365)], await DaysLeftAsync(server));
+        Assert.DoesNotContain("Agents CA", $"{_log}", StringComparison.Ordinal);
     }
 
     [Fact]
@@ -68,6 +75,7 @@ public sealed class AuthorityExpiryTests : IDisposable
         var certificate = current.Issue("pico.test", TestCertificate.InDays(365));
         await using var server = await StartAsync(certificate, old.CrossSign(current, TestCertificate.InDays(400)), current.Certificate, old.Certificate);
         await server.ShowsAsync("all --output wide", "The CA 'CN=old'");
+        Assert.Contains("CN=old in the chain, issued by CN=old, expires soon", $"{_log}", StringComparison.Ordinal);
 
         _date.Advance(TimeSpan.FromDays(6));
 
@@ -96,6 +104,6 @@ public sealed class AuthorityExpiryTests : IDisposable
     private Task<TestServer> StartAsync(X509Certificate2 certificate, params X509Certificate2[] others)
     {
         _folder.Write(certificate, others);
-        return TestServer.StartAsync(options => _folder.Set(options.Upstream.Tls), time: _date);
+        return TestServer.StartAsync(options => _folder.Set(options.Upstream.Tls), _log, _date);
     }
 }
