@@ -386,7 +386,7 @@ groups:
         annotations:
           summary: 'A port is rejecting tokens ({{ $labels.port }}, {{ $labels.reason }})'
           description: 'Agents (`upstream`), clients (`proxy`) or operators (`admin`) keep getting 401.'
-          cause: 'See the `reason` label. `unknown_key` and `signature` suggest an incomplete [key rotation](security.md#rotate-a-signing-key).'
+          cause: 'See the `reason` label. `unknown_key` and `signature` suggest an incomplete [key rotation](rotation.md#signing-keys).'
           remedy: 'Find the sender in the log, and run `pico token inspect` on its token.'
           runbook_url: 'runbook.md#picotokensrefused'
       - alert: PicoAgentsLost
