@@ -35,6 +35,19 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
     private static DocumentedCommand[] CertificateCommands => CommandsOf("## Server certificates", RotationPage);
 
     [Fact]
+    public async Task Keys_ReadThroughAnotherClustersForwarder_AreNotCopied()
+    {
+        await StartAsync();
+        await Clusters.RunAsync("cp -R clusters/kube clusters/other");
+        await Clusters.RunAsync("kubectl get configmap kube-root-ca.crt -o jsonpath='{.data.ca\\.crt}' > clusters/other/ca.crt");
+
+        var output = await Clusters.RunAsync($"WORKLOAD=other; ! {{ {KeyCommands[0].Text}; }}");
+
+        Assert.Contains("failed to verify certificate", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("picoworkloadcluster", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task SigningKey_ThatIsAddedFirst_RaisesNothing_AndCutsNothing()
     {
         var (tool, node) = await StartAsync();
@@ -186,6 +199,7 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
     private async Task<(NodeTool Tool, string Node)> StartAsync()
     {
         await scene.StartWithTunnelAsync();
+        await Clusters.RunAsync("[ -d clusters/$WORKLOAD ] || cp -R clusters/kube clusters/$WORKLOAD");
         await Workload.UntilRolledOutAsync(Shop, "postgres", Patience);
         return (NodeTool.Require(), $"{Assert.Single(await Workload.ListAsync("", "nodes"))["metadata"]!["name"]}");
     }
@@ -197,7 +211,7 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
 
     // After a restart of the API server or the node, the agents' Service has no address for a moment.
     private Task UntilApiAnswersAsync() => UntilOutputAsync(
-        new(nameof(RotationTests), 0, $"kubectl {Laptop} get --raw /readyz --request-timeout=10s || true"), "the API answers", answer => answer == "ok");
+        new(nameof(RotationTests), 0, $"kubectl {OwnTunnel} get --raw /readyz --request-timeout=10s || true"), "the API answers", answer => answer == "ok");
 
     private async Task<string[]> ListTrustedKeysAsync() => [.. KeyIds($"{(await Servers.FindAsync(Home, "pwc/edge"))!["spec"]!["jwks"]}")];
 
@@ -218,14 +232,15 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
     private async Task FinishKeyRotationAsync(NodeTool tool, string node, DateTimeOffset oldTokensEnd)
     {
         await UntilApiAnswersAsync();
-        await Clusters.FollowAsync(KeyCommands[1..]);
+        await Clusters.RunAsync($"kubectl {OwnTunnel} create token deployer > token && mv token clusters/$WORKLOAD");
+        await TestConnectionAsync();
         await Eventually.TrueAsync("every tunnel has a new token", Patience, async _ => (await ListTokenExpiriesAsync()).Min() > oldTokensEnd);
         await tool.DropOldSigningKeysAsync(node);
         await CopyKeysAsync(expected: 1);
         await TestConnectionAsync();
     }
 
-    private Task<string> TestConnectionAsync() => Clusters.FollowAsync(KeyCommands[1..2]);
+    private Task<string> TestConnectionAsync() => Clusters.FollowAsync(KeyCommands[1..]);
 
     private async Task ReplaceAuthorityAsync(string name, string hostnames)
     {
@@ -256,7 +271,7 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
     private async Task UpdateAgentsAsync()
     {
         var start = TimeProvider.System.GetTimestamp();
-        await Clusters.FollowAsync(CommandsOf("## Update the agents", RotationPage));
+        await Clusters.FollowAsync(CommandsOf("## Update the agents", RotationPage).Select(command => command.Replace("deployment/web", "deployments")));
 
         var authority = JsonValue.Create((await Clusters.RunAsync("cat new.pem")).Trim()).ToJsonString().Trim('"');
         await Workload.UntilAsync("every agent has the new CA", "", "pods -l pico.dev/agent", Patience, pods => pods.All(IsUpdated));

@@ -220,7 +220,8 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         await scene.StartWithEndpointsAsync();
         await using var clients = await TestNamespace.CreateAsync(scene.Pico);
 
-        await scene.FollowAsync(DirectCommandsOf("## Update the agents").Select(command => command.Replace("-f workload.yaml", "-f workload.yaml -f proxy.yaml")));
+        var update = DirectCommandsOf("## Update the agents");
+        await scene.FollowAsync(update.Select(command => command.Replace("-f workload.yaml", "-f workload.yaml -f proxy.yaml")));
         await scene.Workload.UntilAsync("the sample's agents have the proxy", Shop, "pods -l app!=echo", Patience, pods =>
             pods.All(pod => PicoRelease.IsReady(pod) && pod.ToJsonString().Contains("PICO_HTTP_PROXY", StringComparison.Ordinal)));
 

@@ -23,8 +23,11 @@ public sealed class WorkloadScene : IAsyncDisposable
     internal const string Chart =
         "pico-$VERSION.tgz -f workload.yaml --set-string clusterName=$WORKLOAD --set-file injector.agent.config.server-tls.ca=ca.pem";
 
-    /// <summary>The option with which a page's command reaches the workload cluster through its own tunnel.</summary>
+    /// <summary>The option with which docs/reach-clusters.md reaches the workload cluster through its own tunnel.</summary>
     internal const string Laptop = "--kubeconfig clusters/kube/config";
+
+    /// <summary>The same option in <see cref="RotationPage"/>, whose reader has a kubeconfig for each cluster.</summary>
+    internal const string OwnTunnel = "--kubeconfig clusters/$WORKLOAD/config";
 
     /// <summary>The name that a hardened scene <see cref="PublishNameAsync">publishes</see> for its agents.</summary>
     internal const string FirstName = "servers";
@@ -92,8 +95,8 @@ public sealed class WorkloadScene : IAsyncDisposable
     internal static DocumentedCommand[] DirectCommandsOf(string heading) =>
     [
         .. CommandsOf(heading, RotationPage).Select(command => command
-            .Replace($"helm {Laptop}", "helm --kube-context $WORKLOAD")
-            .Replace($"kubectl {Laptop}", "kubectl --context $WORKLOAD")),
+            .Replace($"helm {OwnTunnel}", "helm --kube-context $WORKLOAD")
+            .Replace($"kubectl {OwnTunnel}", "kubectl --context $WORKLOAD")),
     ];
 
     /// <summary>The addresses of a cluster's nodes.</summary>

@@ -7,8 +7,11 @@
 {{- $isOfController := eq (dig "metadata" "labels" "app.kubernetes.io/managed-by" "" $existing) "pico-controller" }}
 {{- /* existingSecret may name the Secret that Helm has generated. Helm would delete it if it left the release without the policy "keep". */}}
 {{- $isOfRelease := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $existing) .Release.Name }}
+{{- /* A parent chart belongs to the same release, and may render a Secret of that name itself. */}}
+{{- $labels := dig "metadata" "labels" dict $existing }}
+{{- $isOfChart := and (eq (get $labels "app.kubernetes.io/name") (include "pico.name" .)) (eq (get $labels "app.kubernetes.io/component") "server") }}
 {{- $isKept := eq (dig "metadata" "annotations" "helm.sh/resource-policy" "" $existing) "keep" }}
-{{- $handsOver := and $isNamed $isOfRelease (not $isKept) }}
+{{- $handsOver := and $isNamed $isOfRelease $isOfChart (not $isKept) }}
 {{- if or $handsOver (and $generates (not $isOfController) (or $existing (include "pico.hasCluster" .))) }}
 {{- $annotations := dict }}
 {{- if $handsOver }}{{ $_ := set $annotations "helm.sh/resource-policy" "keep" }}{{ end }}
