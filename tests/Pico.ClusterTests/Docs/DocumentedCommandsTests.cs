@@ -65,6 +65,8 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
             foreach (var page in SamplePages)
                 await FollowAsync(terminal, page, Commands(page));
             await FollowAsync(terminal, FirstPage, Commands(FirstPage).Skip(setUp.Length));
+            // The next pages create private keys, which git clean would delete from the clone.
+            await terminal.RunAsync(new(FirstPage, 0, """[[ -d $CLONE/charts && $PWD/ != "$CLONE"/* ]]"""));
             foreach (var page in ProductionPages)
             {
                 await terminal.StopJobsAsync();
