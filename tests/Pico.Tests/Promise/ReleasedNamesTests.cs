@@ -26,6 +26,7 @@ public sealed class ReleasedNamesTests
     [InlineData("agentOptions/status/options/json")]
     [InlineData("agentOptions/install/options/if-wider")]
     [InlineData("metrics/server/pico_requests_total")]
+    [InlineData("logCategories")]
     [InlineData("chart/clusterName")]
     [InlineData("resources/PicoCustomer/shortNames")]
     [InlineData("picoCustomer/v1alpha1/spec.suspended")]
