@@ -18,13 +18,6 @@ namespace Pico.Kubernetes.Customers;
 internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
 {
     /// <summary>
-    /// Returns the customer in the PicoEndpoint's label. Returns null if there is no label, or the name is not <c>CUSTOMER-ENTRY</c>, as with a renamed copy.
-    /// </summary>
-    public static string? CustomerOf(PicoEndpoint endpoint) =>
-        endpoint.GetLabel(PicoNames.Customer) is { } customer && endpoint.Key.Name.LastIndexOf('-') == customer.Length
-        && endpoint.Key.Name.StartsWith(customer, StringComparison.Ordinal) ? customer : null;
-
-    /// <summary>
     /// Deletes the PicoEndpoints whose entry or port is gone, or whose Service would now lead to a workload cluster.
     /// An invalid entry's PicoEndpoint stays, so that its Service keeps its address. The record becomes that PicoEndpoint's owner.
     /// </summary>
@@ -55,7 +48,7 @@ internal sealed class CustomerEndpoints(ObjectWriter writer, ClusterView view)
             return null;
 
         var existing = view.Endpoints.Get(key);
-        var stranger = existing is null ? owner : CustomerOf(existing) == customer.Key.Name ? null : existing;
+        var stranger = existing is null ? owner : EndpointMetadata.CustomerOf(existing) == customer.Key.Name ? null : existing;
         if (stranger is not null)
         {
             var canHandOver = stranger is { IsRemote: true } && stranger.Key == key;

@@ -46,7 +46,7 @@ internal sealed class CustomerView
         if (key.Namespace == _home)
             _endpointsByCustomer.Note(key, Customers(before), Customers(after));
 
-        static string[] Customers(PicoEndpoint? endpoint) => endpoint is not null && CustomerEndpoints.CustomerOf(endpoint) is { } name ? [name] : [];
+        static string[] Customers(PicoEndpoint? endpoint) => endpoint is not null && EndpointMetadata.CustomerOf(endpoint) is { } name ? [name] : [];
     }
 
     private static string[] HashesOf(PicoCustomer? customer) => [.. (customer?.Record.Credentials ?? []).Select(credential => credential.Sha256)];

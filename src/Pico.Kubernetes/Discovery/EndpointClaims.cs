@@ -135,7 +135,7 @@ public sealed partial class EndpointClaims
 
     private static (string Uid, long? Generation, DateTime? Deleted, int? Port, DateTime? Since, string? Customer) Essence(PicoEndpoint endpoint) =>
         (endpoint.Metadata.Uid, endpoint.Metadata.Generation, endpoint.Metadata.DeletionTimestamp, endpoint.Status?.TargetPort, endpoint.ClaimedSince,
-            CustomerEndpoints.CustomerOf(endpoint));
+            EndpointMetadata.CustomerOf(endpoint));
 
     private void Renew(string endpointId)
     {
@@ -143,7 +143,7 @@ public sealed partial class EndpointClaims
         {
             var policy = _index.Policy(endpointId);
             if (_index.Owner(endpointId) is { IsRemote: true } owner)
-                _remotes[endpointId] = (owner.Spec.Protocol == "TCP", owner.Status?.TargetPort ?? 0, CustomerEndpoints.CustomerOf(owner) is not null);
+                _remotes[endpointId] = (owner.Spec.Protocol == "TCP", owner.Status?.TargetPort ?? 0, EndpointMetadata.CustomerOf(owner) is not null);
             else
                 _remotes.TryRemove(endpointId, out _);
 

@@ -28,7 +28,7 @@ public sealed class AgentTemplate
     public string Server { get; set; } = "ws://pico-upstream.pico.svc:8001";
 
     /// <summary>
-    /// Whom agents trust for <c>wss://</c> servers (<see cref="ServerAuthorities"/>): <c>configmap/NAME</c> or <c>secret/NAME</c> of the agent's own namespace. Empty, the
+    /// Whom agents trust for <c>wss://</c> servers (<c>ServerAuthorities</c>): <c>configmap/NAME</c> or <c>secret/NAME</c> of the agent's own namespace. Empty, the
     /// default: the system's authorities. It is for <see cref="Server"/> only: who names another server names its authorities too.
     /// </summary>
     public string ServerCa { get; set; } = "";
@@ -36,7 +36,7 @@ public sealed class AgentTemplate
     /// <summary>The name that agents expect in the certificate of <see cref="Server"/>, and of no other server. Empty, the default: the URL's host.</summary>
     public string ServerName { get; set; } = "";
 
-    /// <summary>Default agent options by name, such as <c>log.level</c> (<see cref="AgentDefaults"/>). Default: none.</summary>
+    /// <summary>Default agent options by name, such as <c>log.level</c> (<c>AgentDefaults</c>). Default: none.</summary>
     public IReadOnlyDictionary<string, string> Config { get; set; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>Tolerations for the agents of a <c>serviceRef</c>. Default: none.</summary>

@@ -70,8 +70,8 @@ internal static class ForwardAnnotation
             return null;
         if (earlier.Exists(other => other.IsForAll))
             return ForwardedPort.OneForAll;
-        return (pod.Volumes ?? []).Any(volume => volume.Name == ForwardTargets.Volume)
-            ? $"the pod's volume {ForwardTargets.Volume} has a name reserved for the sidecar, so rename the volume"
+        return (pod.Volumes ?? []).Any(volume => volume.Name == SidecarLayout.PortsVolume)
+            ? $"the pod's volume {SidecarLayout.PortsVolume} has a name reserved for the sidecar, so rename the volume"
             : null;
     }
 

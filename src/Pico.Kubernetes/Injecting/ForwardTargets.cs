@@ -10,9 +10,6 @@ namespace Pico.Kubernetes.Injecting;
 /// </summary>
 internal static class ForwardTargets
 {
-    /// <summary>The volume that keeps the targets' local addresses across a restart of the sidecar. No other container sees it.</summary>
-    public const string Volume = "pico-forward-ports";
-
     private const string Folder = "/var/lib/pico";
 
     /// <summary>Changes <paramref name="sidecar"/>, which is not in the pod yet, and patches the pod's own containers.</summary>
@@ -24,8 +21,8 @@ internal static class ForwardTargets
     public static void Add(JsonPatch patch, V1Pod pod, V1Container sidecar, string address, string key)
     {
         // A memory-backed volume works even if the node's disk is full, and does not keep the cluster autoscaler from removing the node.
-        patch.AddItem(["spec", "volumes"], new V1Volume { Name = Volume, EmptyDir = new() { Medium = "Memory", SizeLimit = new("16Mi") } });
-        sidecar.VolumeMounts.Add(new() { Name = Volume, MountPath = Folder });
+        patch.AddItem(["spec", "volumes"], new V1Volume { Name = SidecarLayout.PortsVolume, EmptyDir = new() { Medium = "Memory", SizeLimit = new("16Mi") } });
+        sidecar.VolumeMounts.Add(new() { Name = SidecarLayout.PortsVolume, MountPath = Folder });
         sidecar.Env.Add(new() { Name = AgentOptionRules.Variable("ports-file"), Value = $"{Folder}/ports" });
         sidecar.Env.Add(new() { Name = AgentOptionRules.Variable("ports-key"), Value = key });
 

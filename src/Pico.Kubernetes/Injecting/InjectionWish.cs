@@ -68,7 +68,7 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
                 + "expose it through a PicoEndpoint with serviceRef");
         if (IsForWindows(pod.Spec))
             return new(SkipReason.Windows, "it runs on Windows, and the agent's image is for Linux: expose it through a PicoEndpoint with serviceRef");
-        if (pod.Spec.Volumes?.FirstOrDefault(v => PodInjector.IsAgentVolume(v.Name)) is { } volume)
+        if (pod.Spec.Volumes?.FirstOrDefault(v => SidecarLayout.IsAgentVolume(v.Name)) is { } volume)
             return new(SkipReason.NameTaken, $"its volume {volume.Name} has a name reserved for the agent: rename the volume");
         if (Value(pod.Metadata.Annotations, Skipped) is { } shortage)
             return new(SkipReason.NoRoom, shortage);

@@ -23,8 +23,6 @@ namespace Pico.Kubernetes.Injecting;
 internal sealed class PodInjector(
     AgentTemplate template, InjectionPolicy policy, AgentOptionRules rules, Func<string> newKey, ClusterName clusterName = default)
 {
-    private const string EndpointsVolume = "pico-endpoints";
-    private const string PodVolume = "pico-pod";
     private const string EndpointsFolder = "/etc/pico/endpoints";
     private const string PodFolder = "/etc/pico/pod";
     private const string LabelsFile = "labels";
@@ -45,9 +43,6 @@ internal sealed class PodInjector(
 
     /// <summary>False if the controller may not patch pods. Agents then do not wait for <see cref="PicoNames.Ready"/>.</summary>
     public bool WritesReadiness { get; init; } = true;
-
-    /// <summary>True if an injected agent may have a volume of that name.</summary>
-    public static bool IsAgentVolume(string name) => name is EndpointsVolume or PodVolume || SidecarLayout.Agent.HasVolume(name);
 
     /// <summary>What to do with a pod that is being created.</summary>
     /// <param name="document">The pod.</param>
@@ -216,12 +211,12 @@ internal sealed class PodInjector(
             patch.AddItem(["spec", "volumes"], volume);
         patch.AddItem(["spec", "volumes"], new V1Volume
         {
-            Name = EndpointsVolume,
+            Name = SidecarLayout.EndpointsVolume,
             ConfigMap = new V1ConfigMapVolumeSource { Name = PicoNames.ConfigMap, Optional = true },
         });
         patch.AddItem(["spec", "volumes"], new V1Volume
         {
-            Name = PodVolume,
+            Name = SidecarLayout.PodVolume,
             DownwardAPI = new V1DownwardAPIVolumeSource
             {
                 Items =
@@ -250,9 +245,9 @@ internal sealed class PodInjector(
                 agent.Env.Add(new V1EnvVar { Name = name, Value = value });
         }
 
-        agent.VolumeMounts.Add(SidecarContainer.Mount(EndpointsVolume, EndpointsFolder));
-        agent.VolumeMounts.Add(SidecarContainer.Mount(PodVolume, PodFolder));
-        agent.VolumeMounts.Add(SidecarContainer.Mount(PodVolume, SidecarContainer.ApiTokenFolder));
+        agent.VolumeMounts.Add(SidecarContainer.Mount(SidecarLayout.EndpointsVolume, EndpointsFolder));
+        agent.VolumeMounts.Add(SidecarContainer.Mount(SidecarLayout.PodVolume, PodFolder));
+        agent.VolumeMounts.Add(SidecarContainer.Mount(SidecarLayout.PodVolume, SidecarContainer.ApiTokenFolder));
         var isMeshed = ServiceMesh.Intercepts(pod, settings.Port);
         if (isMeshed)
             AgentProbes.ByCommand(agent, HasProbeCommand(agent));

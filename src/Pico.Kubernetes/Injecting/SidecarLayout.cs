@@ -10,10 +10,19 @@ namespace Pico.Kubernetes.Injecting;
 /// <param name="CaFolder">Maps a CA source such as <c>configmap/NAME</c> to its mount path.</param>
 internal sealed record SidecarLayout(string Container, string TokenVolume, string CaVolume, Func<string, string> CaFolder)
 {
+    public const string EndpointsVolume = "pico-endpoints";
+    public const string PodVolume = "pico-pod";
+
+    /// <summary>The volume that keeps the targets' local addresses across a restart of the sidecar. No other container sees it.</summary>
+    public const string PortsVolume = "pico-forward-ports";
+
     public static SidecarLayout Agent { get; } = new(PicoNames.AgentContainer, "pico-token", "pico-server-ca", static _ => "/etc/pico/server-ca");
 
     /// <summary>The forwarder's layout. The CA path includes the source, so an error about a missing file shows which object to create.</summary>
     public static SidecarLayout Forwarder { get; } = new("pico-forward", "pico-forward-token", "pico-forward-ca", static source => $"/etc/pico/{source}");
+
+    /// <summary>True if an injected agent may have a volume of that name.</summary>
+    public static bool IsAgentVolume(string name) => name is EndpointsVolume or PodVolume || Agent.HasVolume(name);
 
     /// <summary>The pod's container of this kind; null if it has none.</summary>
     public V1Container? Find(V1PodSpec? pod) => (pod?.Containers ?? []).Concat(pod?.InitContainers ?? []).FirstOrDefault(c => c.Name == Container);

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using k8s.Models;
@@ -35,11 +34,8 @@ internal static class AgentConfigWriter
     public static string HashFor(IReadOnlyDictionary<string, string> labels, IEnumerable<PicoEndpoint> endpoints)
     {
         var mine = string.Concat(endpoints.Where(e => LabelSelectors.Matches(e.Spec.Selector!, labels)).Select(Entry).Order(StringComparer.Ordinal));
-        return mine.Length == 0 ? "" : Hash(mine);
+        return mine.Length == 0 ? "" : Hashing.Hash(mine);
     }
-
-    /// <summary>A short name for a text.</summary>
-    public static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 8));
 
     private static AgentFiles Files(IEnumerable<(PicoEndpointSpec Spec, string Address)> endpoints)
     {

@@ -160,7 +160,7 @@ internal sealed class ClusterView
     public AgentReport? ReportOf(AgentPod pod) => Reports.Get(pod.Key) is { } report && report.PodUid == pod.Uid ? report : null;
 
     /// <summary>The agent Deployment with the endpoint's name; null if there is none.</summary>
-    public GatewayState? GatewayOf(PicoEndpoint endpoint) => Gateways.Get(new(endpoint.Key.Namespace, Gateway.NameFor(endpoint.Key.Name)));
+    public GatewayState? GatewayOf(PicoEndpoint endpoint) => Gateways.Get(new(endpoint.Key.Namespace, GatewayNames.NameFor(endpoint.Key.Name)));
 
     /// <summary>The pods behind the endpoint's Service; null if they are not known, or the Service selects none.</summary>
     public ServiceBackends? BackendsOf(PicoEndpoint endpoint) =>
@@ -192,7 +192,7 @@ internal sealed class ClusterView
     private static PicoEndpoint Read(PicoEndpoint endpoint, ClusterName clusterName)
     {
         clusterName.Resolve(endpoint);
-        endpoint.SetsProtocol = endpoint.IsForService && AppProtocols.IsProtocolInManifest(endpoint);
+        endpoint.SetsProtocol = endpoint.IsForService && EndpointMetadata.IsProtocolInManifest(endpoint);
         endpoint.Metadata.ManagedFields = null;
         endpoint.Metadata.Annotations = null;
         return endpoint;

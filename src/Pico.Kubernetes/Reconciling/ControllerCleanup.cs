@@ -203,7 +203,7 @@ public sealed partial class ControllerCleanup : IDisposable
         {
             var wasServed = endpoint.IsRemote
                 ? endpoint.Status?.Release == Release.NameOf(_options)
-                : removed.Contains(new(endpoint.Key.Namespace, endpoint.IsForService ? Gateway.NameFor(endpoint.Key.Name) : PicoNames.ConfigMap));
+                : removed.Contains(new(endpoint.Key.Namespace, endpoint.IsForService ? GatewayNames.NameFor(endpoint.Key.Name) : PicoNames.ConfigMap));
             if (!wasServed)
                 continue;
             var status = StatusWriter.Write(

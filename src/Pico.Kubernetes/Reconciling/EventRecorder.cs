@@ -70,7 +70,7 @@ internal sealed partial class EventRecorder(KubeClient client, string identity, 
 
     private async Task WriteAsync(Entry entry, CancellationToken stop)
     {
-        var name = $"{entry.Target.Key.Name[..Math.Min(entry.Target.Key.Name.Length, MaxTargetInName)]}.{AgentConfigWriter.Hash($"{entry.Target.Uid} {entry.Reason} {entry.Message}")}";
+        var name = $"{entry.Target.Key.Name[..Math.Min(entry.Target.Key.Name.Length, MaxTargetInName)]}.{Hashing.Hash($"{entry.Target.Uid} {entry.Reason} {entry.Message}")}";
         var count = _written.GetValueOrDefault(entry).Count;
         if (!IsDue(entry))
             return;

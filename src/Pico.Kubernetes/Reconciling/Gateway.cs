@@ -5,57 +5,14 @@ using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Reconciling;
 
-/// <summary>What the controller keeps of an agent Deployment of its own.</summary>
-/// <param name="Key">Where it stands.</param>
-/// <param name="Uid">Its UID.</param>
-/// <param name="OwnerUid">The UID of its PicoEndpoint; empty if it has none.</param>
-/// <param name="Generation">Changes with its spec, whoever changes it.</param>
-/// <param name="Trouble">Why it cannot make pods; empty if it can.</param>
-/// <param name="Mark">The release that made it; empty if it has no mark.</param>
-/// <param name="ConnectsTo">The release that its agents connect to; empty if that is not known.</param>
-internal sealed record GatewayState(ObjectKey Key, string Uid, string OwnerUid, long Generation, string Trouble, string Mark, string ConnectsTo)
-{
-    /// <summary>True if it has the name and the kind of owner that a controller gives. A user's copy has not.</summary>
-    public bool IsOriginal { get; private init; }
-
-    /// <summary>The UID of the PicoEndpoint that its label names; empty if it has no such label.</summary>
-    public string EndpointUid { get; private init; } = "";
-
-    public static GatewayState Of(V1Deployment deployment) => new(
-        ObjectKey.Of(deployment.Metadata),
-        deployment.Metadata.Uid ?? "",
-        (deployment.Metadata.OwnerReferences ?? []).FirstOrDefault(o => o.Kind == ResourceTypes.PicoEndpoints.Kind)?.Uid ?? "",
-        deployment.Metadata.Generation ?? 0,
-        (deployment.Status?.Conditions ?? []).FirstOrDefault(c => c is { Type: "ReplicaFailure", Status: "True" })?.Message ?? "",
-        Release.MarkOf(deployment.Metadata),
-        Release.Behind(deployment))
-    {
-        IsOriginal = LeftoverRules.IsOriginal(deployment),
-        EndpointUid = deployment.GetLabel(PicoNames.EndpointUid) ?? "",
-    };
-}
-
 /// <summary>Writes the agent Deployment and the ServiceAccount of a PicoEndpoint with a <c>serviceRef</c>: the same text for the same resource.</summary>
 internal static class Gateway
 {
-    /// <summary>What the name of every agent Deployment begins with.</summary>
-    public const string Prefix = "pico-agent-";
-
     private const string FilesVolume = "pico-endpoints";
     private const string FilesFolder = "/etc/pico/endpoints";
-    private const int MaxName = 63;
     private const int DefaultReplicas = 2; // a node's drain takes one away
     private const int DefaultGraceSeconds = 60;
     private const int ReserveSeconds = 10; // what the agent needs around its grace period
-
-    /// <summary>The name of both. Long ones are cut and told apart by a hash.</summary>
-    public static string NameFor(string endpointName)
-    {
-        var name = Prefix + endpointName.Replace('.', '-');
-        return name.Length <= MaxName && !endpointName.Contains('.', StringComparison.Ordinal)
-            ? name
-            : $"{name[..Math.Min(name.Length, MaxName - 9)]}-{AgentConfigWriter.Hash(endpointName)[..8]}";
-    }
 
     public static V1ServiceAccount ServiceAccount(PicoEndpoint endpoint) => new()
     {
@@ -150,7 +107,7 @@ internal static class Gateway
             AgentProbes.RequireServer(agent);
         return new V1PodSpec
         {
-            ServiceAccountName = NameFor(endpoint.Key.Name),
+            ServiceAccountName = GatewayNames.NameFor(endpoint.Key.Name),
             AutomountServiceAccountToken = false,
             EnableServiceLinks = false,
             NodeSelector = new Dictionary<string, string>(template.NodeSelector) { ["kubernetes.io/os"] = "linux" },
@@ -176,7 +133,7 @@ internal static class Gateway
 
     private static V1ObjectMeta Metadata(PicoEndpoint endpoint) => new()
     {
-        Name = NameFor(endpoint.Key.Name),
+        Name = GatewayNames.NameFor(endpoint.Key.Name),
         NamespaceProperty = endpoint.Key.Namespace,
         Labels = Labels(endpoint),
         OwnerReferences = [ResourceTypes.PicoEndpoints.AsOwner(endpoint.Metadata)],

@@ -7,7 +7,7 @@ using Pico.Options.Endpoints;
 
 namespace Pico.Kubernetes.Reconciling;
 
-/// <summary>Reads back the <c>access</c> that <see cref="Gateway"/> gave a pod. During a rollout, it can differ from the resource's.</summary>
+/// <summary>Reads back the <c>access</c> that <c>Gateway</c> gave a pod. During a rollout, it can differ from the resource's.</summary>
 internal static partial class GatewayAccess
 {
     /// <summary>The pod's rule; <see cref="AccessRule.OfPort"/> if it has none that can be read.</summary>

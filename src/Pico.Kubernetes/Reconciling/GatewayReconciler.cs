@@ -6,36 +6,6 @@ using Pico.Kubernetes.Resources.Client;
 
 namespace Pico.Kubernetes.Reconciling;
 
-/// <summary>What stands for a PicoEndpoint in the cluster so far: whether its agents have been told, and if not, why.</summary>
-internal sealed record Programming(bool IsDone, string Reason, string Message)
-{
-    /// <summary>The reason when somebody else's object has the name.</summary>
-    public const string NameTaken = "NameTaken";
-
-    /// <summary>The reason when the API server does not admit what the controller writes.</summary>
-    public const string Refused = "AdmissionRefused";
-
-    /// <summary>The reason when the condition Accepted is false.</summary>
-    public const string NotAccepted = "NotAccepted";
-
-    /// <summary>The reason when the range for Services is used up.</summary>
-    public const string NoFreePort = "NoFreePort";
-
-    /// <summary>The reason while the controller is at work on it.</summary>
-    public const string Pending = "Pending";
-
-    /// <summary>The controller runs no agents for Services.</summary>
-    public static readonly Programming Disabled = new(false, "ServiceRefDisabled", "This installation does not run agents for Services: "
-        + "use spec.selector, or set the chart value controller.serviceRefs to true.");
-
-    /// <summary>The agents of a Service stay as they are (<see cref="Verdict.KeepsAgents"/>).</summary>
-    public static readonly Programming Kept = new(
-        true, "AgentsDeployed", "The agents' Deployment is left unchanged until the chart value clusterName is corrected.");
-
-    /// <summary>Nothing is done for a resource that is not accepted. The message repeats why, so that each condition names the cause.</summary>
-    public static Programming Of(Verdict refusal) => new(false, NotAccepted, refusal.Message);
-}
-
 /// <summary>
 /// The agent Deployment and ServiceAccount of each <c>serviceRef</c>. Applied when the wish differs from what was applied last, or when somebody else changed the
 /// Deployment; deleted when the resource no longer wants them (with the resource itself, they go by their owner reference).
@@ -68,14 +38,14 @@ internal sealed partial class GatewayReconciler(
             return new Programming(false, "PortNotFound", $"No pod of the headless Service {reference.Name} has a port named {found.Target}: "
                 + "start a pod with that port, or use a numeric targetPort.");
 
-        var key = new ObjectKey(endpoint.Key.Namespace, Gateway.NameFor(endpoint.Key.Name));
+        var key = new ObjectKey(endpoint.Key.Namespace, GatewayNames.NameFor(endpoint.Key.Name));
         var existing = view.Gateways.Get(key);
         var uid = endpoint.Metadata.Uid;
         if (existing?.OwnerUid != uid && await MakeRoomAsync(key, existing, uid, stop) is { } obstacle)
             return obstacle;
 
         // Quotas are not watched. They are read for each apply, and again while pods are refused.
-        var hash = AgentConfigWriter.Hash(KubeJson.Serialize(Gateway.Deployment(endpoint, port, template)));
+        var hash = Hashing.Hash(KubeJson.Serialize(Gateway.Deployment(endpoint, port, template)));
         if (existing is null || existing.Mark != view.Releases.Own || existing.Trouble.Length > 0
             || !_applied.TryGetValue(uid, out var applied) || applied.Hash != hash || applied.Generation != existing.Generation || time.GetElapsedTime(applied.At) > Trusted)
         {
@@ -111,7 +81,7 @@ internal sealed partial class GatewayReconciler(
     public async Task RemoveAsync(PicoEndpoint endpoint, CancellationToken stop)
     {
         _applied.TryRemove(endpoint.Metadata.Uid, out _);
-        var key = new ObjectKey(endpoint.Key.Namespace, Gateway.NameFor(endpoint.Key.Name));
+        var key = new ObjectKey(endpoint.Key.Namespace, GatewayNames.NameFor(endpoint.Key.Name));
         if (view.Gateways.Get(key) is not { } existing || existing.OwnerUid != endpoint.Metadata.Uid)
             return;
         if (await client.GetAsync(ResourceTypes.ServiceAccounts, key.Namespace, key.Name, stop) is { } account && IsOf(endpoint.Metadata.Uid, account.Metadata.OwnerReferences))

@@ -30,7 +30,9 @@ internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> en
     /// </summary>
     public static bool IsOriginal(V1Deployment deployment)
     {
-        var given = deployment.GetAnnotation(PicoNames.MadeFor) is { } endpoint ? Gateway.NameFor(endpoint) : DeploymentOf(deployment.Spec?.Template?.Spec);
+        var given = deployment.GetAnnotation(PicoNames.MadeFor) is { } endpoint
+            ? GatewayNames.NameFor(endpoint)
+            : DeploymentOf(deployment.Spec?.Template?.Spec);
         return deployment.Metadata.Name == given && IsManaged(deployment.Metadata)
             && Owners(deployment.Metadata).All(o => o.Kind == ResourceTypes.PicoEndpoints.Kind);
     }
@@ -42,7 +44,8 @@ internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> en
 
     public bool IsLeftover(GatewayState deployment)
     {
-        var isCopy = !deployment.IsOriginal || (_namesByUid.TryGetValue(deployment.EndpointUid, out var name) && Gateway.NameFor(name) != deployment.Key.Name);
+        var isCopy = !deployment.IsOriginal
+            || (_namesByUid.TryGetValue(deployment.EndpointUid, out var name) && GatewayNames.NameFor(name) != deployment.Key.Name);
         return !isCopy && deployment.Mark == release && !_namesByUid.ContainsKey(deployment.OwnerUid);
     }
 
@@ -74,7 +77,7 @@ internal sealed class LeftoverRules(string release, IEnumerable<PicoEndpoint> en
     private static IList<V1OwnerReference> Owners(V1ObjectMeta item) => item.OwnerReferences ?? [];
 
     private static string? DeploymentOf(V1PodSpec? pod) =>
-        pod?.ServiceAccountName is { } name && name.StartsWith(Gateway.Prefix, StringComparison.Ordinal) ? name : null;
+        pod?.ServiceAccountName is { } name && name.StartsWith(GatewayNames.Prefix, StringComparison.Ordinal) ? name : null;
 
     // An empty UID does not count as gone. Somebody has removed that label to detach the pod from its ReplicaSet for debugging.
     private bool IsGone(string endpointUid) => endpointUid.Length > 0 && !_namesByUid.ContainsKey(endpointUid);

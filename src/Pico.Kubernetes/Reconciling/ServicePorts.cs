@@ -1,5 +1,6 @@
 using System.Globalization;
 using k8s.Models;
+using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Reconciling;
 
@@ -46,5 +47,5 @@ internal sealed record ServiceBackends(string Service, bool HasReady, IReadOnlyL
         slices[0].Service,
         slices.Any(s => s.HasReady),
         [.. slices.SelectMany(s => s.Ports)],
-        AgentConfigWriter.Hash(string.Join(' ', slices.Select(s => s.Version).Order(StringComparer.Ordinal))));
+        Hashing.Hash(string.Join(' ', slices.Select(s => s.Version).Order(StringComparer.Ordinal))));
 }

@@ -59,7 +59,7 @@ internal sealed class WorkPlanner
             workloads.Changed += OnWorkload;
         view.Gateways.Changed += (key, _, _) =>
         {
-            AddWhere(key.Namespace, e => Gateway.NameFor(e.Key.Name) == key.Name);
+            AddWhere(key.Namespace, e => GatewayNames.NameFor(e.Key.Name) == key.Name);
             AddLeftovers(key.Namespace);
         };
         view.ConfigMaps.Changed += (key, _, _) =>

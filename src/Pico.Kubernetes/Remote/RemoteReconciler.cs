@@ -86,7 +86,7 @@ internal sealed class RemoteReconciler(KubeClient client, ClusterView view, Serv
         patch["metadata"] = new JsonObject { ["resourceVersion"] = endpoint.Metadata.ResourceVersion };
         await client.MergeAsync(ResourceTypes.PicoEndpoints, endpoint.Key, "status", patch, stop);
         _written[endpoint.Key] = (endpoint.Metadata.ResourceVersion, status);
-        if (CustomerEndpoints.CustomerOf(endpoint) is null) // else the customer gets the Events
+        if (EndpointMetadata.CustomerOf(endpoint) is null) // else the customer gets the Events
             Tell(endpoint, status);
     }
 

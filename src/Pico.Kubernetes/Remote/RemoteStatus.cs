@@ -48,7 +48,7 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
         var absence = $"No agent has registered {endpoint.Spec.EndpointId}";
         if (Cluster is not null)
             return $"{absence}: see the PicoWorkloadCluster {Cluster}.";
-        if (CustomerEndpoints.CustomerOf(endpoint) is { } customer)
+        if (EndpointMetadata.CustomerOf(endpoint) is { } customer)
         {
             return endpoint.Metadata.OwnerReferences is { Count: > 0 }
                 ? $"{absence}: see the PicoCustomer {customer}."
