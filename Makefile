@@ -74,7 +74,7 @@ test-slow: tools-slow build
 	@$(call run_tests,$(PARTS))
 
 ## test-unit: the quick loop; the faster namespaces of Pico.Tests, without fuzzing
-QUICK := Agent Configuration Promise Resilience Server.Limits Server.Observing Server.Upstreams Tunnel
+QUICK := Agent Codebase Compatibility Configuration Fixtures Options Resilience Server.Limits Server.Observing Server.Tunnels Server.Upstreams Tunnel
 test-unit: build-basic
 	@ArtifactsPath="$(UNCHECKED)" bash tests/run basic $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') \
 		--filter-not-class '*FuzzTests' --filter-not-trait 'Runs=*' $(ARGS)
@@ -191,7 +191,7 @@ endif
 
 ## released-images: pico-server:COMMIT and pico-agent:COMMIT of each release, into the same folder, for UpgradeTests
 released-images:
-	@tests/images released $(shell sed -nE 's/.* const string .* = "([0-9a-f]{7})";/\1/p' tests/Pico.IntegrationTests/Released/ReleasedPrograms.cs)
+	@tests/images released $(shell sed -nE 's/.* const string .* = "([0-9a-f]{7})";/\1/p' tests/Pico.IntegrationTests/MixedVersions/ReleasedPrograms.cs)
 
 ## released-names: at a release, adds the names in docs/reference.json to those that all later versions must keep; needs jq
 released-names:

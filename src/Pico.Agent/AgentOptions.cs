@@ -1,6 +1,6 @@
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Memory;
 using Pico.Options;
 using Pico.Options.Addresses;
 

@@ -1,11 +1,14 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
+using Pico.Agent.AuditLog;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Health;
 using Pico.Agent.Local;
+using Pico.Agent.Memory;
 using Pico.Agent.Proxying;
+using Pico.Agent.Serving;
+using Pico.Agent.Sockets;
 using Pico.Agent.Tunnels;
 using Pico.Options;
 using Pico.Options.Addresses;

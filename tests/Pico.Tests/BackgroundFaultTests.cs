@@ -2,8 +2,8 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Watching;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Customers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
 using Pico.Tunnel;
 
 namespace Pico.Tests;

@@ -4,7 +4,7 @@ using System.Net;
 using System.Text.Json;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.AuditLog;
 
 /// <summary>The connection log's data for one connection, filled in while the connection lasts.</summary>
 /// <param name="endpoint">The endpoint's ID.</param>

@@ -5,7 +5,7 @@ using Pico.Agent.Endpoints;
 using Pico.Options;
 using Pico.Options.Files;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.AuditLog;
 
 /// <summary>
 /// The agent's audit log. It has one line for each connection to a service, written in the background when the connection ends.

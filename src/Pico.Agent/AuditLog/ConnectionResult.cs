@@ -1,4 +1,4 @@
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.AuditLog;
 
 /// <summary>How a connection to a service ended, or why there was none. The connection log has these names in lower case.</summary>
 internal enum ConnectionResult

@@ -1,9 +1,10 @@
+using Pico.Agent.Sockets;
 using Pico.Options;
 using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.AuditLog;
 
 /// <summary>Formats a verdict of <see cref="EndTable"/> for the agent's connection log and for <c>forward</c>.</summary>
 internal static class EndWords

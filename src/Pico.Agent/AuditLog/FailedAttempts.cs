@@ -1,4 +1,4 @@
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.AuditLog;
 
 /// <summary>
 /// Delays the log lines of refused streams, so that a connection gets one line however often a node retries.

@@ -1,4 +1,4 @@
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.AuditLog;
 
 /// <summary>
 /// Tracks the open connections that have no log line yet, oldest first.

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Memory;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Pico.Agent.ClientPorts.Targets;
 using Pico.Agent.Net;
 using Pico.Options.Addresses;
 using Pico.Tunnel.Protocol;

@@ -1,10 +1,15 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Pico.Agent.AuditLog;
+using Pico.Agent.ClientPorts.Sessions;
+using Pico.Agent.ClientPorts.Targets;
 using Pico.Agent.Dialing;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Local;
+using Pico.Agent.Memory;
 using Pico.Agent.Net;
+using Pico.Agent.Serving;
+using Pico.Agent.Sockets;
 using Pico.Options;
 using Pico.Options.Addresses;
 using Pico.Tunnel;

@@ -1,5 +1,6 @@
-using Pico.Agent.Forwarding;
+using Pico.Agent.ClientPorts.Targets;
 using Pico.Agent.Local;
+using Pico.Agent.Serving;
 using Pico.Options;
 using Pico.Options.Addresses;
 

@@ -1,4 +1,5 @@
-using Pico.Agent.Forwarding;
+using Pico.Agent.Memory;
+using Pico.Agent.Sockets;
 using Pico.Tunnel;
 using Pico.Tunnel.Resuming;
 using Pico.Tunnel.Streams;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
 
 namespace Pico.Agent.Endpoints;
 

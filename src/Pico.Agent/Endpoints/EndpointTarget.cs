@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Proxying;
+using Pico.Agent.Serving;
 
 namespace Pico.Agent.Endpoints;
 

@@ -2,8 +2,8 @@ using System.Buffers;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
+using Pico.Agent.Sockets;
 using Pico.Options;
 using Pico.Options.Net;
 

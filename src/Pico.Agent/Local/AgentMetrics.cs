@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
 using Pico.Agent.Tunnels;
 using Pico.Options.Net;
 using Pico.Tunnel.Protocol;

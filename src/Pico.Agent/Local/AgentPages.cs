@@ -1,9 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Pico.Agent.AuditLog;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
 using Pico.Agent.Tunnels;
 using Pico.Options.Net;
 

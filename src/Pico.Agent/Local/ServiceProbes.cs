@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Health;
+using Pico.Agent.Serving;
 using Pico.Options;
 using Pico.Tunnel.Protocol;
 

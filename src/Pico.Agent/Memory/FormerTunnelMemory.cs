@@ -1,7 +1,7 @@
 using Pico.Tunnel;
 using Pico.Tunnel.Relaying;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Memory;
 
 /// <summary>Charges replaced tunnels to the agent's or forwarder's memory plan while they finish their streams. Thread-safe.</summary>
 /// <param name="plan">How the memory is divided.</param>

@@ -1,6 +1,6 @@
 using Pico.Tunnel.Buffers;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Memory;
 
 /// <summary>
 /// Divides the heap of an agent or <c>forward</c>, so that memory suffices even if all streams stall at once. Pure.

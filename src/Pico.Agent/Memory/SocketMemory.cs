@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Tunnel.Relaying;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Memory;
 
 /// <summary>Creates the socket memory budget of an agent or <c>forward</c>, and logs when the budget resets stalled transfers.</summary>
 internal static partial class SocketMemory

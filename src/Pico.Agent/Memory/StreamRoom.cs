@@ -1,6 +1,6 @@
 using Pico.Tunnel.Buffers;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Memory;
 
 /// <summary>
 /// Admits streams by available memory. Under a memory limit, each stream reserves its worst case, because idle streams can all wake at once.

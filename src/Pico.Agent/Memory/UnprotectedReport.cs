@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Tunnel.Sessions;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Memory;
 
 /// <summary>Warns when an agent or forwarder drops the replay data of stalled transfers. Thread-safe.</summary>
 /// <param name="time">The clock.</param>

@@ -3,9 +3,10 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Sockets;
 using Pico.Tunnel.Splicing;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>A sidecar's connections to the application in its pod. Thread-safe, but only one caller may use <see cref="TakeSenders"/>.</summary>
 internal sealed class ApplicationConnections

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>
 /// Bounds the connects that are under way. An endpoint gets half of them, so that a service that hangs holds up no other endpoint.

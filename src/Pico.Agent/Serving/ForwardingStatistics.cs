@@ -1,4 +1,4 @@
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>What went through, since the start. Plain counters, read by the agent's own port.</summary>
 internal sealed class ForwardingStatistics

@@ -1,4 +1,4 @@
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>
 /// Turns <c>:scheme: http</c> into <c>https</c> in the requests of one HTTP/2 connection. A node speaks HTTP/2 without TLS and the agent adds TLS,

@@ -1,6 +1,6 @@
 using Pico.Tunnel;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>A service in the agent's own process. It takes each stream as a connection, so no socket lies between.</summary>
 internal interface IInProcessService

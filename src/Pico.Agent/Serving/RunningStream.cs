@@ -1,4 +1,4 @@
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>
 /// Counts one stream in a tunnel's <see cref="RunningStreams"/> until disposed. A session moves the count to the tunnel of its next leg. Thread-safe.

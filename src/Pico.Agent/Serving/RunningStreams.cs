@@ -1,6 +1,6 @@
 using Pico.Options;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>What an agent that stops needs to know of a stream.</summary>
 /// <param name="RegistrationId">The registration that it was opened for.</param>

@@ -3,12 +3,13 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
+using Pico.Agent.Sockets;
 using Pico.Options;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>Connects to one service. Its name is resolved again after a short while, and <see cref="AddressPreference"/> chooses among its addresses.</summary>
 internal sealed class ServiceConnector(ServiceTarget service, EndpointSpec spec, TimeProvider time, ILogger? logger = null)

@@ -2,7 +2,7 @@ using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>The agent's sessions, keyed by number. A resume looks up its session here, and never opens a new service connection. Thread-safe.</summary>
 /// <param name="agentId">The identity in the agent's HELLO, by which nodes find it again.</param>

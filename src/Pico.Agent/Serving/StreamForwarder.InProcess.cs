@@ -2,7 +2,7 @@ using Pico.Agent.Endpoints;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 internal sealed partial class StreamForwarder
 {

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging;
+using Pico.Agent.AuditLog;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Sockets;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -7,7 +9,7 @@ using Pico.Tunnel.Proxying;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 internal sealed partial class StreamForwarder
 {

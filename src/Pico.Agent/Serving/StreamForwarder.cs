@@ -1,8 +1,11 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Pico.Agent.AuditLog;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Memory;
 using Pico.Agent.Net;
 using Pico.Agent.Proxying;
+using Pico.Agent.Sockets;
 using Pico.Options;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
@@ -13,7 +16,7 @@ using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>Takes what servers open: connects to the service, accepts or refuses the stream, and moves its bytes.</summary>
 internal sealed partial class StreamForwarder(

@@ -1,11 +1,12 @@
 using System.Net;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Sockets;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Serving;
 
 /// <summary>Resets one stream when its <see cref="Lease"/> ends. A proxy's stream passes to the next lease instead, if that allows its destination.</summary>
 internal sealed class StreamLease : IDisposable

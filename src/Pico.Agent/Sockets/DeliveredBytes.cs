@@ -1,7 +1,7 @@
 using Pico.Tunnel;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>
 /// Counts the bytes delivered to a service. When the service closes the connection, delivery stops and the node gets the count. If a request raced

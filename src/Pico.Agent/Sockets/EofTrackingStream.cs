@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>The stream below a service's TLS. TLS returns the same EOF for close_notify as for the socket's EOF, and only this stream can tell which.</summary>
 /// <param name="socket">The connection, which this stream owns.</param>

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Pico.Tunnel;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>One stream's state in a <see cref="FairPace{T}"/>. A stream queues one piece of data at a time.</summary>
 internal class PacedFlow

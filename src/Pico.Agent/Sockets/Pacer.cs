@@ -1,6 +1,6 @@
 using Pico.Options;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>Delays the streams of one direction as scheduled by a <see cref="FairPace{T}"/>. The timer exists only while a stream waits. Thread-safe.</summary>
 /// <param name="bitsPerSecond">The rate for all streams together.</param>

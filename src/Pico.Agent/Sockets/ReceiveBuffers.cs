@@ -1,6 +1,6 @@
 using Pico.Tunnel.Buffers;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>
 /// The memory that all connections read into. Each asks for the size that its reads fill (<see cref="ReceiveSize"/>); what is lent at one time beyond the

@@ -1,7 +1,7 @@
 using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>How large a block one connection reads into: a step larger when a read filled it, up to 120 KiB, a step smaller when one would have done with a quarter of that.</summary>
 internal struct ReceiveSize

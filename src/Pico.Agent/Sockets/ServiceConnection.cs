@@ -5,7 +5,7 @@ using System.Runtime.CompilerServices;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>
 /// A plain or encrypted TCP connection to a service (or, in <c>forward</c>, to a client): one reader and one writer at a time. It tells a break from an end.

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>A plain TCP connection. The socket's own value tasks allocate nothing per call.</summary>
 internal sealed class SocketConnection : ServiceConnection

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Serving;
 using Pico.Tunnel;
 using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
@@ -8,7 +9,7 @@ using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>How the splice of a TCP connection has ended.</summary>
 /// <param name="Facts">The facts from which <see cref="EndTable"/> determines why the connection ended.</param>

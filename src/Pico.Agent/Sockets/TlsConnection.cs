@@ -2,11 +2,13 @@ using System.Buffers;
 using System.Net.Security;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Pico.Agent.Memory;
+using Pico.Agent.Serving;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Agent.Forwarding;
+namespace Pico.Agent.Sockets;
 
 /// <summary>
 /// TLS over a TCP connection. The kernel counts encrypted bytes, not payload. So the latest writes count as undelivered only if the acknowledged

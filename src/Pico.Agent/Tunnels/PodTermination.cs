@@ -1,5 +1,5 @@
 using System.Net;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
 using Pico.Options;
 
 namespace Pico.Agent.Tunnels;

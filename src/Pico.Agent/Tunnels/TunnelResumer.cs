@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Pico.Agent.AuditLog;
 using Pico.Agent.Dialing;
-using Pico.Agent.Forwarding;
 using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

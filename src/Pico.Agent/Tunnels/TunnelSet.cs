@@ -1,8 +1,9 @@
 using Microsoft.Extensions.Logging;
+using Pico.Agent.AuditLog;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
+using Pico.Agent.Serving;
 using Pico.Options.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

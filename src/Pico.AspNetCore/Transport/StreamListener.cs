@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

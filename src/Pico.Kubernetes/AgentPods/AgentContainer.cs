@@ -1,7 +1,8 @@
 using System.Globalization;
 using k8s.Models;
+using Pico.Kubernetes.Injecting;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>The agent's container and the credential's volume, the same beside a pod and alone.</summary>
 internal static class AgentContainer

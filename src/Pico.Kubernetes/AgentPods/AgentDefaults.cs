@@ -1,6 +1,7 @@
+using Pico.Kubernetes.Injecting;
 using Pico.Options;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Decides which options of <see cref="AgentTemplate.Config"/> apply to an agent.</summary>
 internal static class AgentDefaults

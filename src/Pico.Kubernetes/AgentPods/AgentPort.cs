@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using k8s.Models;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Chooses the agent's own port. The agent often starts first, so a port that it shares with the application would crash the application.</summary>
 internal static partial class AgentPort

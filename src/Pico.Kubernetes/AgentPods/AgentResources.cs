@@ -1,7 +1,8 @@
 using k8s.Models;
-using static Pico.Kubernetes.Injecting.PodResources;
+using Pico.Kubernetes.Injecting;
+using static Pico.Kubernetes.AgentPods.PodResources;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
 /// Chooses an agent's requests and limits so that its pod still passes admission, and a Guaranteed pod stays Guaranteed. The agent is never left out:

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Finds the line that the author of a misspelt or incomplete annotation meant.</summary>
 internal static partial class AnnotationAdvice

@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
+using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Options;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
 /// Reads a pod's <c>pico.dev/*</c> annotations. An invalid annotation never blocks the pod: the default applies, and <see cref="PicoNames.Problems"/>

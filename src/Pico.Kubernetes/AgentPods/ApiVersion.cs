@@ -1,9 +1,10 @@
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>The API server's version, asked for again from time to time, since clusters are upgraded under a running controller.</summary>
 internal sealed partial class ApiVersion(KubeClient client, TimeProvider time, ILogger logger)

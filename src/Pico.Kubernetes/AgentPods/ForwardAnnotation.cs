@@ -1,9 +1,10 @@
 using System.Globalization;
 using k8s.Models;
+using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Options.Addresses;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Reads the annotation by which a pod asks for ports that lead to endpoints.</summary>
 internal static class ForwardAnnotation

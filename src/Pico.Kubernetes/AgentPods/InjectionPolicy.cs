@@ -1,7 +1,8 @@
 using k8s.Models;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Which pods get a sidecar. The webhook and the controller's audit ask the same question here.</summary>
 internal sealed class InjectionPolicy(IReadOnlyList<string> excludedNamespaces, bool hasLocalServers = true)

@@ -1,7 +1,8 @@
 using k8s.Models;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Whether a pod asks for a sidecar, and whether it is one that can have it, whatever the API server's version.</summary>
 /// <param name="Asks">By <see cref="PicoNames.Inject"/> as label or annotation, by <see cref="PicoNames.Endpoints"/>, or by a misspelt attempt at either.</param>

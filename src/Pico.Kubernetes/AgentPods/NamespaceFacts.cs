@@ -1,7 +1,7 @@
 using k8s.Models;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>The objects of a namespace that an agent must fit in with.</summary>
 /// <param name="Quotas">Its ResourceQuotas.</param>

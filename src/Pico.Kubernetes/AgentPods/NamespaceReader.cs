@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Reads <see cref="NamespaceFacts"/> from the API server. It keeps no cache, because a quota's usage changes with every pod.</summary>
 internal sealed partial class NamespaceReader(KubeClient client, TimeProvider time, ILogger logger)

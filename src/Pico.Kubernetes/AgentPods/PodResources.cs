@@ -1,6 +1,6 @@
 using k8s.Models;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Reads a pod's requests and limits as Kubernetes counts them: CPU in cores, memory in bytes.</summary>
 internal static class PodResources

@@ -1,4 +1,5 @@
 using k8s.Models;
+using Pico.Kubernetes.AgentPods;
 
 namespace Pico.Kubernetes.Injecting;
 

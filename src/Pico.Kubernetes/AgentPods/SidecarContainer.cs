@@ -1,8 +1,9 @@
 using k8s.Models;
+using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Options.Net;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Builds the parts common to agent and forwarder containers. Both satisfy the restricted Pod Security Standard.</summary>
 internal static class SidecarContainer

@@ -1,7 +1,7 @@
 using k8s.Models;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>The container and volume names of one kind of sidecar. They differ by kind, so a pod can have both.</summary>
 /// <param name="Container">The container's name.</param>

@@ -1,4 +1,6 @@
-namespace Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injecting;
+
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>The settings of one pod's agent: the template with the pod's annotations applied.</summary>
 internal sealed record SidecarSettings
@@ -22,10 +24,10 @@ internal sealed record SidecarSettings
     /// <summary>A Secret with the credential under <see cref="Resources.PicoNames.TokenKey"/>; empty: the ServiceAccount's token.</summary>
     public string TokenSecret { get; init; } = "";
 
-    /// <summary>For whom the ServiceAccount's token is (<see cref="Injecting.TokenAudience"/>).</summary>
+    /// <summary>For whom the ServiceAccount's token is (<see cref="AgentPods.TokenAudience"/>).</summary>
     public required string TokenAudience { get; init; }
 
-    /// <summary>How long the ServiceAccount's token is valid (<see cref="Injecting.TokenLifetime"/>).</summary>
+    /// <summary>How long the ServiceAccount's token is valid (<see cref="AgentPods.TokenLifetime"/>).</summary>
     public required TimeSpan TokenLifetime { get; init; }
 
     /// <summary>False if its container is to name no seccomp profile.</summary>

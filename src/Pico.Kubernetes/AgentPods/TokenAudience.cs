@@ -1,4 +1,6 @@
-namespace Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injecting;
+
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
 /// For whom an agent's ServiceAccount token is. The template's servers take the template's audience. A token for that in the hands of another server's operator would let

@@ -1,4 +1,4 @@
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
 /// How long a sidecar's token must be valid. The kubelet renews a token when a fifth of its life is left, or when it is a day old.

@@ -1,5 +1,5 @@
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Auditing;

@@ -1,6 +1,5 @@
-using Pico.Kubernetes.Checking;
-using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Auditing;

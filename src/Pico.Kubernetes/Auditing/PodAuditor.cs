@@ -1,6 +1,6 @@
-using Pico.Kubernetes.Checking;
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Auditing;

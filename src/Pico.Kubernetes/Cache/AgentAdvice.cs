@@ -1,7 +1,7 @@
 using Pico.Kubernetes.Resources;
 using Pico.Options.Net;
 
-namespace Pico.Kubernetes.Checking;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>
 /// Advises on an agent's failure to connect, by its code. The agent's own advice names command-line options, which a pod or a PicoEndpoint does not have.

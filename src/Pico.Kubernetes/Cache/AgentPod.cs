@@ -1,12 +1,11 @@
 using System.Net;
 using k8s.Models;
-using Pico.Kubernetes.Auditing;
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Resources;
 using Pico.Options;
 using Pico.Options.Endpoints;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>What the controller keeps of a pod that has a sidecar or asks for one: a few hundred bytes instead of its whole description.</summary>
 /// <param name="Key">Where it stands.</param>

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Pico.Options;
 using Pico.Options.Net;
 
-namespace Pico.Kubernetes.Checking;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>Why a request would fail: the reason of a condition, and words for people.</summary>
 internal sealed record Fault(string Reason, string Text)

@@ -1,9 +1,10 @@
 using k8s.Models;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Options.Addresses;
 
-namespace Pico.Kubernetes.Auditing;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>Compares a pod's annotations with what its sidecars got when the pod was created. Later edits do not reach them.</summary>
 internal static class AnnotationDrift

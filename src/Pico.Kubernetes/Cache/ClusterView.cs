@@ -1,16 +1,11 @@
 using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Auditing;
-using Pico.Kubernetes.Checking;
-using Pico.Kubernetes.Customers;
-using Pico.Kubernetes.Releases;
-using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>What a leading controller knows of the cluster, kept by informers: all namespaces, or those that are watched.</summary>
 internal sealed class ClusterView

@@ -2,7 +2,7 @@ using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
 using Pico.Model.Customers;
 
-namespace Pico.Kubernetes.Customers;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>The leader's cache of PicoCustomers, with indexes of the credentials and PicoEndpoints in the release's namespace. Thread-safe.</summary>
 internal sealed class CustomerView

@@ -3,11 +3,11 @@ using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Customers;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>What an Event is about.</summary>
 internal readonly record struct EventTarget(string ApiVersion, string Kind, ObjectKey Key, string Uid)

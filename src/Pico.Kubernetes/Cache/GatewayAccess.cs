@@ -1,11 +1,10 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using k8s.Models;
-using Pico.Kubernetes.Auditing;
 using Pico.Kubernetes.Resources;
 using Pico.Options.Endpoints;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>Reads back the <c>access</c> that <c>Gateway</c> gave a pod. During a rollout, it can differ from the resource's.</summary>
 internal static partial class GatewayAccess

@@ -1,8 +1,7 @@
 using k8s.Models;
-using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>What the controller keeps of an agent Deployment of its own.</summary>
 /// <param name="Key">Where it stands.</param>

@@ -1,8 +1,7 @@
 using k8s.Models;
-using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>
 /// Tells which objects of a Service's agents are left over: this release made them for a PicoEndpoint that no longer exists. A restore leaves such objects,

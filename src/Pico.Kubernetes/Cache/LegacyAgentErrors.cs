@@ -1,6 +1,6 @@
 using Pico.Options.Net;
 
-namespace Pico.Kubernetes.Checking;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>Derives a code from the error message of an agent before 0.10.0, which reports none. Sidecars keep their version until their pods end.</summary>
 internal static class LegacyAgentErrors

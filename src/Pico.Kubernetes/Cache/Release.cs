@@ -4,7 +4,7 @@ using k8s.Models;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Releases;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>An installation of Pico, read from its cluster-scoped objects. Every version of the chart has them, and no tenant can make them.</summary>
 /// <param name="Name">Its name, as in the label <see cref="PicoNames.Release"/>.</param>

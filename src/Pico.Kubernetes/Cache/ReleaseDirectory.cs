@@ -4,7 +4,7 @@ using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 
-namespace Pico.Kubernetes.Releases;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>
 /// Decides which release looks after something, by a rule that gives every controller the same answer: (1) the release that the namespace's label names;

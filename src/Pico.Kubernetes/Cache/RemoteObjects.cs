@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using k8s.Models;
-using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>Builds the Service and the NetworkPolicy of a remote endpoint, and compares them with those in the cluster.</summary>
 internal sealed class RemoteObjects(RemoteOptions options, string release)

@@ -2,12 +2,13 @@ using System.Globalization;
 using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache.Servers;
+using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>What a leader knows of its own namespace for remote endpoints: servers, Services, NetworkPolicies and ports. No other work waits for it.</summary>
 internal sealed class RemoteView

@@ -2,7 +2,7 @@ using System.Globalization;
 using k8s.Models;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>A port of a Service; <paramref name="Target"/> is the number or name of the pods' port.</summary>
 internal sealed record ServicePort(string Name, int Number, string Target, string? AppProtocol = null);

@@ -1,9 +1,9 @@
 using k8s.Models;
-using Pico.Kubernetes.Checking;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injecting;
 using Pico.Options.Net;
 
-namespace Pico.Kubernetes.Auditing;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>A sidecar's settings for reaching its servers. They are fixed at pod creation, so a later change to the Helm release can make them stale.</summary>
 /// <param name="Layout">Which sidecar it is.</param>

@@ -1,9 +1,8 @@
 using k8s.Models;
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Auditing;
+namespace Pico.Kubernetes.Cache;
 
 /// <summary>What the controller keeps of a Deployment, StatefulSet or DaemonSet whose pods are meant to have an agent.</summary>
 /// <param name="Target">Which one it is.</param>

@@ -7,8 +7,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
+using Pico.Kubernetes.Observing;
 
-namespace Pico.Kubernetes.Hosting;
+namespace Pico.Kubernetes.Controller;
 
 /// <summary>The controller's own port: <c>/health</c>, <c>/ready</c>, <c>/metrics</c>.</summary>
 internal sealed class AdminHost : IAsyncDisposable

@@ -2,12 +2,12 @@ using System.Security.Cryptography;
 using System.Text;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Controller;
 
 /// <summary>Makes the servers' gossip key if there is none, since a tool that only renders the chart cannot. It never reads or changes a key.</summary>
 internal sealed partial class GossipKeyMaker(KubeClient client, ControllerOptions options, TimeProvider time, ILogger logger)

@@ -1,10 +1,11 @@
 using k8s.Models;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Leading;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Resilience;
 
-namespace Pico.Kubernetes.Leading;
+namespace Pico.Kubernetes.Controller;
 
 /// <summary>
 /// One of several by a Lease. (1) Try to take it: it is nobody's, was given back, or its record has not changed for the lease's duration by this

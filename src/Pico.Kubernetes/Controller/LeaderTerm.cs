@@ -1,16 +1,19 @@
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Auditing;
-using Pico.Kubernetes.Checking;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Customers;
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Injecting.Certificates;
-using Pico.Kubernetes.Releases;
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.Endpoints;
+using Pico.Kubernetes.Endpoints.ServiceAgents;
+using Pico.Kubernetes.Endpoints.Sidecars;
+using Pico.Kubernetes.Injector.Certificates;
+using Pico.Kubernetes.Observing;
+using Pico.Kubernetes.RemoteEndpoints;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 using Pico.Kubernetes.WorkloadClusters;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Controller;
 
 /// <summary>
 /// The work of one term as leader, made anew for each, so that nothing of an older term acts: (1) informers; (2) when they know everything, workers; (3) all

@@ -1,8 +1,9 @@
-using Pico.Kubernetes.Auditing;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Controller;
 
 /// <summary>Knows what a change concerns: turns what the informers report into work.</summary>
 internal sealed class WorkPlanner

@@ -1,8 +1,7 @@
 using System.Text.Json;
 using k8s.Models;
-using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Releases;
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.RemoteEndpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Model.Customers;

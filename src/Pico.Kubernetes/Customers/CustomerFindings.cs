@@ -1,7 +1,8 @@
 using System.Globalization;
 using k8s.Models;
-using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.Cache.Servers;
+using Pico.Kubernetes.Endpoints;
+using Pico.Kubernetes.RemoteEndpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Model;
 using Pico.Model.Customers;

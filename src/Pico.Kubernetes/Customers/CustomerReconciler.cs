@@ -1,6 +1,7 @@
 using k8s.Models;
-using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Endpoints;
+using Pico.Kubernetes.RemoteEndpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Model;

@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Customers;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
 using Pico.Model.Customers;

@@ -2,11 +2,11 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
 
-namespace Pico.Kubernetes.Checking;
+namespace Pico.Kubernetes.Endpoints;
 
 /// <summary>
 /// Asks agents at their own port whether they are registered and reach their services, and keeps the answers in <see cref="ClusterView.Reports"/>.

@@ -1,7 +1,7 @@
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Auditing;
+namespace Pico.Kubernetes.Endpoints;
 
 /// <summary>Finds a <c>serviceRef</c> that defaults to HTTP although its Service port declares another <c>appProtocol</c>.</summary>
 internal static class AppProtocols

@@ -1,7 +1,7 @@
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Checking;
+namespace Pico.Kubernetes.Endpoints;
 
 /// <summary>Whether a request for a PicoEndpoint would be answered: the content of the condition Ready.</summary>
 /// <param name="Reason">The condition's reason.</param>

@@ -1,10 +1,11 @@
 using k8s.Models;
-using Pico.Kubernetes.Auditing;
-using Pico.Kubernetes.Checking;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Endpoints.ServiceAgents;
+using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints;
 
 /// <summary>
 /// One PicoEndpoint: (1) is it valid, and the ID its own; (2) agents for a Service, or the namespace's ConfigMap; (3) whether a request would be answered; (4) the status, written

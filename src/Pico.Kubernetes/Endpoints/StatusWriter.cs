@@ -1,10 +1,9 @@
 using System.Text.Json.Nodes;
 using k8s.Models;
-using Pico.Kubernetes.Checking;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints;
 
 /// <summary>Writes down how a PicoEndpoint is: no clock and no API server in it. A condition keeps its time while its status stays.</summary>
 internal static class StatusWriter

@@ -1,9 +1,11 @@
 using System.Globalization;
 using k8s.Models;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Options.Addresses;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Injector;
 
 /// <summary>
 /// The sidecar of <see cref="ForwardAnnotation"/>: <c>pico-agent forward</c> with a token for the clients' audience. It listens on loopback only, so the

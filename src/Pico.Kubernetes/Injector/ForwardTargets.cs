@@ -1,8 +1,10 @@
 using System.Globalization;
 using k8s.Models;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Injecting;
 using Pico.Options.Addresses;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Injector;
 
 /// <summary>
 /// Prepares a pod for <c>PORT=*</c>, where the application asks the sidecar for a local address per target.

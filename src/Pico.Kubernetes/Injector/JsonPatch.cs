@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Injector;
 
 /// <summary>A JSON Patch (RFC 6902). What it adds never replaces what is there; objects and lists on the way are made when missing.</summary>
 /// <param name="document">What the patch is for; it is changed along.</param>

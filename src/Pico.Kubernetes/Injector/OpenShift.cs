@@ -1,7 +1,8 @@
 using k8s.Models;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Injector;
 
 /// <summary>
 /// Decides which sidecar settings are left to OpenShift. OpenShift assigns a security context constraint (SCC) before injection, and validates the pod again

@@ -1,12 +1,15 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using k8s.Models;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Options;
 using Pico.Options.Addresses;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Injector;
 
 /// <summary>
 /// Pod in, JSON Patch out: no clock, no API server. (1) Leave alone what does not ask, is settled or cannot be granted, but mend the sidecars

@@ -1,7 +1,8 @@
 using System.Globalization;
 using k8s.Models;
+using Pico.Kubernetes.AgentPods;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Injector;
 
 /// <summary>
 /// Recognises the proxies of Istio and Linkerd, which intercept a pod's inbound connections. A proxy may refuse the kubelet's connections,

@@ -1,10 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
-using Pico.Kubernetes.Auditing;
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Reconciling;
 
-namespace Pico.Kubernetes;
+namespace Pico.Kubernetes.Observing;
 
 /// <summary>What the controller counts: verbs outside, instruments inside. From any thread.</summary>
 internal sealed class ControllerMetrics

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
 
-namespace Pico.Kubernetes.Hosting;
+namespace Pico.Kubernetes.Observing;
 
 /// <summary>One port with an application of its own.</summary>
 internal static class HostPort

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Observing;
 
 /// <summary>What became of a pod at the webhook.</summary>
 internal enum InjectionOutcome

@@ -1,4 +1,4 @@
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Observing;
 
 /// <summary>Why a pod that asks for an agent cannot have one.</summary>
 internal enum SkipReason

@@ -1,4 +1,4 @@
-namespace Pico.Kubernetes.Auditing;
+namespace Pico.Kubernetes.Observing;
 
 /// <summary>What the controller can find wrong in a cluster. Each is a condition of its Deployment, the reason of an Event, and a label of a metric.</summary>
 internal enum ProblemKind

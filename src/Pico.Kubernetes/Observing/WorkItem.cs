@@ -1,6 +1,6 @@
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Observing;
 
 /// <summary>What a worker looks at.</summary>
 internal enum WorkKind

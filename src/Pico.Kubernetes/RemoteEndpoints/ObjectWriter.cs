@@ -2,12 +2,11 @@ using System.Text.Json.Nodes;
 using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.RemoteEndpoints;
 
 /// <summary>Writes and deletes the objects that a release keeps for remote endpoints, and never those of somebody else.</summary>
 internal sealed partial class ObjectWriter(KubeClient client, string release, ILogger logger)

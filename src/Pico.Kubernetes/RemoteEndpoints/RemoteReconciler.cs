@@ -1,12 +1,11 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
-using Pico.Kubernetes.Checking;
-using Pico.Kubernetes.Customers;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Endpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.RemoteEndpoints;
 
 /// <summary>One remote PicoEndpoint: (1) remove what is no longer wanted, (2) check that it can be served, (3) keep its Service, (4) write the status if it differs.</summary>
 internal sealed class RemoteReconciler(KubeClient client, ClusterView view, ServiceReconciler services, EventRecorder events, ControllerOptions options, TimeProvider time)

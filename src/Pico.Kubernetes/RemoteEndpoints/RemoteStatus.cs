@@ -1,11 +1,10 @@
 using System.Globalization;
-using Pico.Kubernetes.Checking;
-using Pico.Kubernetes.Customers;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache.Servers;
+using Pico.Kubernetes.Endpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Model;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.RemoteEndpoints;
 
 /// <summary>What was found out about an accepted remote endpoint, and the status that follows from it.</summary>
 /// <param name="Programming">Whether its Service is written.</param>

@@ -1,10 +1,11 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using Pico.Kubernetes.Remote;
 using Pico.Model;
 using Pico.Options.Files;
 using Pico.Resilience;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.RemoteEndpoints;
 
 /// <summary>
 /// Follows a server's ports and customers at its admin port.

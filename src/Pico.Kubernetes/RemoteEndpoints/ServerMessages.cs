@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Pico.Model;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.RemoteEndpoints;
 
 /// <summary>
 /// Reads the server-sent events of <c>/status/ports</c>. A <c>status</c> event has the full state, and a <c>change</c> event a delta.

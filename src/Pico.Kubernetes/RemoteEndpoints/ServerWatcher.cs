@@ -1,9 +1,11 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Cache.Servers;
 using Pico.Model;
 using Pico.Resilience;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.RemoteEndpoints;
 
 /// <summary>
 /// Watches every server while a resource needs their reports, and passes these to <see cref="ServerSurvey"/>. A silent server delays no other.

@@ -1,12 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Cache.Servers;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.RemoteEndpoints;
 
 /// <summary>
 /// Keeps the Service of a remote endpoint: (1) check that it may exist, (2) assign the port, (3) write the NetworkPolicy, (4) write the Service.

@@ -1,8 +1,6 @@
-using Pico.Kubernetes.Customers;
-using Pico.Kubernetes.Resources;
 using Pico.Options.Endpoints;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Resources;
 
 /// <summary>
 /// Who claims which endpoint ID. The resource that has named the ID for longest wins (<see cref="PicoEndpoint.ClaimedSince"/>). Ties go by creation,

@@ -2,10 +2,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using k8s;
 using k8s.Models;
-using Pico.Kubernetes.Resources;
 using Pico.Model.Customers;
 
-namespace Pico.Kubernetes.Customers;
+namespace Pico.Kubernetes.Resources;
 
 /// <summary>A customer's record in the release's namespace. The schema is charts/pico/files/picocustomers.yaml.</summary>
 internal sealed class PicoCustomer : IKubernetesObject<V1ObjectMeta>

@@ -1,6 +1,6 @@
 using k8s.Models;
 
-namespace Pico.Kubernetes.Customers;
+namespace Pico.Kubernetes.Resources;
 
 /// <summary>A customer's status. Only the controller writes it, and only on a change. It holds no secret.</summary>
 internal sealed class PicoCustomerStatus

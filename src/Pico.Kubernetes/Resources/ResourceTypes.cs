@@ -1,5 +1,4 @@
 using k8s.Models;
-using Pico.Kubernetes.Customers;
 
 namespace Pico.Kubernetes.Resources;
 

@@ -1,6 +1,4 @@
-using Pico.Kubernetes.Resources;
-
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Resources;
 
 /// <summary>Whether a PicoEndpoint takes part, and if not, what to change.</summary>
 internal sealed record Verdict(bool IsAccepted, string Reason, string Message)

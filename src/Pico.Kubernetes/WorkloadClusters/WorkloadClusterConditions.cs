@@ -1,5 +1,5 @@
 using k8s.Models;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Endpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Model;
 using static Pico.Kubernetes.Resources.PicoWorkloadClusterStatus;

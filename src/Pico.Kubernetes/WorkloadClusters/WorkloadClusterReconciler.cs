@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
-using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Cache.Servers;
+using Pico.Kubernetes.Endpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Model;

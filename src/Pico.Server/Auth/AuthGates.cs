@@ -1,6 +1,9 @@
 using Microsoft.Extensions.Logging;
 using Pico.Model;
+using Pico.Server.Auth.Claims;
+using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Auth.Platform;
 using Pico.Server.Errors;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Options.Files;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth;
 

@@ -1,3 +1,5 @@
+using Pico.Server.Auth.Claims;
+
 namespace Pico.Server.Auth;
 
 /// <summary>Decides whether one verified credential may take the place of another in an open tunnel.</summary>

@@ -1,4 +1,5 @@
 using Pico.Options.Definitions;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth;
 

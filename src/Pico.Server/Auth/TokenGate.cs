@@ -6,6 +6,7 @@ using Pico.Options.Customers;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Platform;
+using Pico.Server.Auth.Revocation;
 using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth;

@@ -3,7 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth;
 

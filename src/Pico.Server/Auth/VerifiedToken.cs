@@ -1,5 +1,7 @@
 using Pico.Model;
 using Pico.Options.Customers;
+using Pico.Server.Auth.Claims;
+using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth;

@@ -1,5 +1,5 @@
 using Pico.Server.Errors;
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Pooling;
 
 namespace Pico.Server.Proxy;
 

@@ -2,6 +2,7 @@ using Pico.Options;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Limits;
 using Pico.Server.Observing.AccessLogs;
 using Pico.Server.Proxy.Ports;

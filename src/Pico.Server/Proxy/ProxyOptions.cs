@@ -4,6 +4,7 @@ using Pico.Server.Observing.AccessLogs;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Tls;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
 
 namespace Pico.Server.Proxy;
 

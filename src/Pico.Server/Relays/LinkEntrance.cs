@@ -6,6 +6,7 @@ using Pico.Server.Observing.Tracing;
 using Pico.Server.Proxy.Sites;
 using Pico.Server.Relays.Legs;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;

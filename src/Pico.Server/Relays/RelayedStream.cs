@@ -5,6 +5,7 @@ using Pico.Server.Observing;
 using Pico.Server.Relays.Legs;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;
 

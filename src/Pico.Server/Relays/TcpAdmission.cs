@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Options;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Customers;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Observing;
@@ -14,6 +15,7 @@ using Pico.Server.Relays.Legs;
 using Pico.Server.Relays.Outcomes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Relays;

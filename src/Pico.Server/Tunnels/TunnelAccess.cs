@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Options;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Revocation;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

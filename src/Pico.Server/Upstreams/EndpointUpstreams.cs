@@ -4,6 +4,7 @@ using Pico.Options;
 using Pico.Options.Endpoints;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel.Protocol;
 

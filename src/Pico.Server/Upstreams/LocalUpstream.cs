@@ -3,6 +3,7 @@ using Pico.Model;
 using Pico.Server.Auth.WorkloadClusters;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Pico.Model;
 using Pico.Server.Auth.Ownership;
+using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Policies;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel.Protocol;

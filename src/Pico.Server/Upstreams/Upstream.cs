@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Pico.Options.Endpoints;
 using Pico.Server.Errors;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

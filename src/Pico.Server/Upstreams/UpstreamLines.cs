@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -3,6 +3,7 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Metrics;
+using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Policies;
 
 namespace Pico.Server.Upstreams;

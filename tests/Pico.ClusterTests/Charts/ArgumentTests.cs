@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.AgentCommands;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.ClusterTests.Charts;
 

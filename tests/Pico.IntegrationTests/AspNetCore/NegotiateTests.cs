@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.AspNetCore;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Released;
+using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.AspNetCore;
 

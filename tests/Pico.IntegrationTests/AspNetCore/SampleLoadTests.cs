@@ -1,7 +1,7 @@
 using System.Net.WebSockets;
 using Pico.IntegrationTests.Cluster;
+using Pico.IntegrationTests.Failures;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Trouble;
 
 namespace Pico.IntegrationTests.AspNetCore;
 

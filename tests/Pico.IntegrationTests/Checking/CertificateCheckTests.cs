@@ -5,7 +5,7 @@ using Pico.AgentCommands;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.Checking;
 
 /// <summary>What <c>check</c> says of certificates and CA files that are wrong.</summary>
 public sealed class CertificateCheckTests : IAsyncDisposable

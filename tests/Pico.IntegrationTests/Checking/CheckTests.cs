@@ -2,7 +2,7 @@ using Pico.AgentCommands;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.Checking;
 
 /// <summary><c>pico-agent check</c> against a real server, with each fault that an administrator meets.</summary>
 public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTests.Vendor>
@@ -185,7 +185,7 @@ public sealed class CheckTests(CheckTests.Vendor vendor) : IClassFixture<CheckTe
         {
             var authority = new TestAuthority("vendor-authority");
             Certificate = authority.Issue("localhost").WriteTo(_folder);
-            var customers = Customers.Record("acme", Secret, ["web"]) + Customers.Record("globex", SuspendedSecret, ["web"], isSuspended: true);
+            var customers = Fixtures.Customers.Record("acme", Secret, ["web"]) + Fixtures.Customers.Record("globex", SuspendedSecret, ["web"], isSuspended: true);
             Server = await ServerProcess.StartAsync(
                 "--upstream.auth.customers-file", _folder.Write("customers.yaml", customers),
                 "--upstream.tls.certificate-file", Certificate.Certificate, "--upstream.tls.key-file", Certificate.Key);

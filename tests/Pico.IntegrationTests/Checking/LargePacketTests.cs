@@ -1,6 +1,6 @@
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.Checking;
 
 /// <summary>A line that drops the customer's packets above 1,300 bytes, or the vendor's, and tells nobody.</summary>
 [Slow(OnlyWaits = true)]

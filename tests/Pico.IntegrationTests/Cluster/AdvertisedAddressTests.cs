@@ -1,4 +1,3 @@
-using Pico.IntegrationTests.Controls;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Cluster;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
+using Pico.IntegrationTests.Failures;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Trouble;
 
 namespace Pico.IntegrationTests.Cluster;
 

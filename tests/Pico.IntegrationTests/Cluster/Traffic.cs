@@ -1,5 +1,5 @@
+using Pico.IntegrationTests.Failures;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Trouble;
 
 namespace Pico.IntegrationTests.Cluster;
 

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Released;
+using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.Customers;
 

@@ -3,7 +3,7 @@ using Pico.IntegrationTests.Customers;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Page;
 
-namespace Pico.IntegrationTests.Voices;
+namespace Pico.IntegrationTests.Diagnostics;
 
 /// <summary>Brings about each situation of <c>voices.txt</c>, and checks what every voice of Pico then says.</summary>
 public sealed class EveryVoiceTests(Browser browser) : IAsyncDisposable

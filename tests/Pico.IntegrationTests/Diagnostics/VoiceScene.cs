@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Metrics;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.IntegrationTests.Voices;
+namespace Pico.IntegrationTests.Diagnostics;
 
 /// <summary>
 /// Pico's main job in real processes, at a vendor who has only ServiceAccounts. A real Prometheus watches the nodes with the chart's rules.

@@ -3,9 +3,9 @@ using System.Text.RegularExpressions;
 using Pico.AgentCommands;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Page;
-using static Pico.IntegrationTests.Voices.VoiceTable;
+using static Pico.IntegrationTests.Diagnostics.VoiceTable;
 
-namespace Pico.IntegrationTests.Voices;
+namespace Pico.IntegrationTests.Diagnostics;
 
 /// <summary>Asks each voice of a <see cref="VoiceScene"/>, and compares its answer with a row of <c>voices.txt</c>, which explains the voices.</summary>
 internal sealed class VoiceSurvey(VoiceScene scene, Browser browser)

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Pico.IntegrationTests.Voices;
+namespace Pico.IntegrationTests.Diagnostics;
 
 /// <summary>The format of the tables of voices, which <c>voices.txt</c> explains.</summary>
 internal static class VoiceTable
@@ -16,7 +16,7 @@ internal static class VoiceTable
 
     /// <summary>For each situation in the file, the pattern for each voice.</summary>
     public static IReadOnlyDictionary<string, Dictionary<string, string>> Read(string file) => File
-        .ReadAllText(Path.Combine(Repository.Root, "tests", "Pico.IntegrationTests", "Voices", file)).Split("\n\n").Skip(1)
+        .ReadAllText(Path.Combine(Repository.Root, "tests", "Pico.IntegrationTests", "Diagnostics", file)).Split("\n\n").Skip(1)
         .Select(row => row.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => !line.StartsWith('#')).ToArray())
         .ToDictionary(
             lines => lines[0],

@@ -4,9 +4,9 @@ using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Metrics;
 using Pico.IntegrationTests.Page;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.IntegrationTests.Voices;
+namespace Pico.IntegrationTests.Diagnostics;
 
 /// <summary>
 /// One application, exposed in each of four ways. Servers, agents, the controller and Prometheus are real processes.

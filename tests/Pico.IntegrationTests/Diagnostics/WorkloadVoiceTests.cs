@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Page;
-using static Pico.IntegrationTests.Voices.VoiceTable;
+using static Pico.IntegrationTests.Diagnostics.VoiceTable;
 
-namespace Pico.IntegrationTests.Voices;
+namespace Pico.IntegrationTests.Diagnostics;
 
 /// <summary>Brings about each situation of <c>workloads.txt</c>, and checks what every voice says about each kind of endpoint.</summary>
 [Slow]

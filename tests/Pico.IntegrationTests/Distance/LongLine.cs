@@ -1,7 +1,7 @@
 using Pico.IntegrationTests.Apps;
 using Pico.IntegrationTests.Cluster;
+using Pico.IntegrationTests.Failures;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Trouble;
 using Pico.TestSupport.Lines;
 
 namespace Pico.IntegrationTests.Distance;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Pico.IntegrationTests.Controls;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Door;

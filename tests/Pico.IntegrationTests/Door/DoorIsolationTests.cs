@@ -1,4 +1,4 @@
-using Pico.IntegrationTests.Released;
+using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.Door;
 

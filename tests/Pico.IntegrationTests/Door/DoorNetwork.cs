@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Pico.IntegrationTests.Controls;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 
@@ -145,7 +144,7 @@ internal sealed class DoorNetwork : IAsyncDisposable
         WikiTls = TestCertificate.WriteSelfSigned(Vendor.Folder, "wiki.corp");
         foreach (var name in customers)
             _secrets[name] = CustomerSecret.Create();
-        Vendor.Folder.Write("customers.yaml", string.Concat(_secrets.Select(secret => Controls.Customers.Record(secret.Key, secret.Value, ["net"]))));
+        Vendor.Folder.Write("customers.yaml", string.Concat(_secrets.Select(secret => Fixtures.Customers.Record(secret.Key, secret.Value, ["net"]))));
         Vendor.Folder.Write("revoked.txt", "");
         await AddNodeAsync("door", "127.0.0.1:8000", options: "--proxy.send-subject");
         await AddNodeAsync("hub", "127.0.0.1:8100");

@@ -1,5 +1,4 @@
 using Pico.Configuration.Loading;
-using Pico.IntegrationTests.Controls;
 using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Model.Customers;

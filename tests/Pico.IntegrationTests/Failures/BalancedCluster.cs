@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 /// <summary>Three nodes, each with a key file of its own, and an agent of nginx, behind HAProxy with its default checks of <c>/ready</c>.</summary>
 internal sealed class BalancedCluster : IAsyncDisposable

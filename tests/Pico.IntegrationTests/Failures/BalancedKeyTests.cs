@@ -1,6 +1,6 @@
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 [Collection(nameof(Alone))]
 public sealed class BalancedKeyTests(ITestOutputHelper output)

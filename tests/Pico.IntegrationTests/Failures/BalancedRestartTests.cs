@@ -1,6 +1,6 @@
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 /// <summary>Nodes end and start behind HAProxy. With PICO_TEST_FULL_SIZE set there are more rounds and more requests.</summary>
 [Collection(nameof(Alone))]

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 /// <summary>Clients that connect, perhaps send something, and then stay idle.</summary>
 internal sealed class Crowd : IDisposable

@@ -1,6 +1,6 @@
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 /// <summary>Idle clients use up what a process has. What worked before goes on working.</summary>
 public sealed class ExhaustionTests(ITestOutputHelper output)

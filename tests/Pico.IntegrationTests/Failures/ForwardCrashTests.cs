@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 /// <summary>Which connections of <c>forward</c> survive the crash of their only server.</summary>
 public sealed class ForwardCrashTests

@@ -1,7 +1,7 @@
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 [Collection(nameof(Alone))]
 public sealed class FrozenAgentTests(ITestOutputHelper output)

@@ -5,7 +5,7 @@ using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Customers;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 /// <summary>Nodes get no CPU for a while, as on a machine that is overloaded or migrated. All clients are at one node, and the agent is at another.</summary>
 [Slow(OnlyWaits = true)]

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Released;
+using Pico.IntegrationTests.MixedVersions;
 using Pico.Tunnel.Relaying;
 
 namespace Pico.IntegrationTests.Failures;

@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
+using Pico.IntegrationTests.MixedVersions;
 using Pico.IntegrationTests.Peers;
-using Pico.IntegrationTests.Released;
 
 namespace Pico.IntegrationTests.Failures;
 

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 /// <summary>Nobody probes the agents of a quiet endpoint, so the next request itself has to find out. The test prints times, and asserts none.</summary>
 [Slow(OnlyWaits = true)]

@@ -1,7 +1,7 @@
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Released;
+using Pico.IntegrationTests.MixedVersions;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 public sealed class RefusedNodeTests
 {

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 /// <summary>One customer's service hangs under HTTP/1.1 uploads, at a server with a heap of 128 MiB.</summary>
 [Collection(nameof(Alone))]

@@ -1,6 +1,6 @@
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Trouble;
+namespace Pico.IntegrationTests.Failures;
 
 /// <summary>The agent gets little from the system that starts it.</summary>
 public sealed class SmallMachineTests

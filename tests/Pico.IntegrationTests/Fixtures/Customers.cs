@@ -1,6 +1,6 @@
 using Pico.Options.Customers;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.Fixtures;
 
 /// <summary>Writes the records of a customers file.</summary>
 internal static class Customers

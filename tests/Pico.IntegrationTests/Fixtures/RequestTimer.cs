@@ -1,4 +1,4 @@
-using Pico.IntegrationTests.Trouble;
+using Pico.IntegrationTests.Failures;
 
 namespace Pico.IntegrationTests.Fixtures;
 

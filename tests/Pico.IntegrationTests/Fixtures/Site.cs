@@ -1,6 +1,4 @@
-using Pico.IntegrationTests.Fixtures;
-
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.Fixtures;
 
 /// <summary>
 /// A network of its own, with its own host names: a vendor's or a customer's. It has no link to this machine's network,

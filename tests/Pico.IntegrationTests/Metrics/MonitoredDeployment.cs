@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.IntegrationTests.Metrics;
 

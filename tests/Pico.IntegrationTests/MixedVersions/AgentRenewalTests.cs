@@ -1,6 +1,6 @@
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>If the agent or the server does not know RENEW, a new token replaces the tunnel.</summary>
 [Slow(OnlyWaits = true)]

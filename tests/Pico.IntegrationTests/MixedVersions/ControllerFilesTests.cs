@@ -1,9 +1,9 @@
 using Pico.IntegrationTests.Fixtures;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>Agents of every release stay beside their pods when the controller is upgraded.</summary>
 [Slow(OnlyWaits = true)]

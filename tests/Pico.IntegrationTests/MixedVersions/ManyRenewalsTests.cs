@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>A forwarder gets more tokens than it keeps former tunnels, and each token opens a connection that stays in a pool.</summary>
 [Slow]

@@ -1,7 +1,7 @@
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>An endpoint's access rule in a cluster that still has a node of a release.</summary>
 [Slow(OnlyWaits = true)]

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Page;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary><c>forward</c> and the list of connections, in a cluster that has a node of 0.3.0.</summary>
 [Slow(OnlyWaits = true)]

@@ -2,7 +2,7 @@ using System.Net;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.WorkloadClusters;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>A workload cluster's items among servers of which one is of an earlier release. 0.10.0 knows no items.</summary>
 [Slow(OnlyWaits = true)]

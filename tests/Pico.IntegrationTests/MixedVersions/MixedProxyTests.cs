@@ -1,8 +1,8 @@
-using Pico.IntegrationTests.Controls;
 using Pico.IntegrationTests.Fixtures;
-using static Pico.IntegrationTests.Controls.SocksEcho;
+using Pico.IntegrationTests.ProxyEndpoints;
+using static Pico.IntegrationTests.ProxyEndpoints.SocksEcho;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>A proxy endpoint's own port while agents or nodes of 0.2.0, which know no destination in OPEN, are in the way.</summary>
 [Slow(OnlyWaits = true)]

@@ -1,7 +1,7 @@
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>From 0.4.0 on, a server opens a new tunnel in place of a resume. With an earlier release, the agent is refused and dials again.</summary>
 [Slow(OnlyWaits = true)]

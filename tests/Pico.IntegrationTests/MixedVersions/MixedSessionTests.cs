@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>A connection of <c>forward</c> whose server is killed or replaced, with a program of an earlier release in one place.</summary>
 [Slow(OnlyWaits = true)]

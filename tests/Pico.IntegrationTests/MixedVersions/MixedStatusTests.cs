@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Page;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>The cluster's view while one node is still a released one, or does not answer.</summary>
 [Slow(OnlyWaits = true)]

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>The first two releases know neither RETURN nor resuming, and the third knows no RECLAIM. Today's programs use only what a release knows.</summary>
 [Slow(OnlyWaits = true)]

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>Programs of each release beside today's, as they meet while somebody upgrades.</summary>
 [Slow(OnlyWaits = true)]

@@ -1,6 +1,6 @@
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>
 /// The programs of the releases, as their users still run them. The script <c>tests/released</c> unpacks or builds them once.

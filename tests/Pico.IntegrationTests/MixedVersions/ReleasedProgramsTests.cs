@@ -1,6 +1,6 @@
 using Xunit.Sdk;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>A fresh clone builds an old release for minutes, which no quick test may cause.</summary>
 public sealed class ReleasedProgramsTests

@@ -2,9 +2,9 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Customers;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>From 0.4.0 on, a record lists the ServiceAccounts that may reach its customer. Today's servers admit the same ones.</summary>
 [Slow(OnlyWaits = true)]

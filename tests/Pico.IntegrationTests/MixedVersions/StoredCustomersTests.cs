@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Customers;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>The customers file, the revoked list, the invitations and the tokens that a release has written serve today's servers as they are.</summary>
 [Slow(OnlyWaits = true)]

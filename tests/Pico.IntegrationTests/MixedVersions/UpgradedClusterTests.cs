@@ -1,7 +1,7 @@
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Released;
+namespace Pico.IntegrationTests.MixedVersions;
 
 /// <summary>A cluster of a release becomes one of today's, node by node, while its traffic goes on.</summary>
 [Collection(nameof(Alone))]

@@ -17,7 +17,7 @@ public sealed class ConnectionsPageTests(Browser browser, ITestOutputHelper outp
         (await PicoProgram.RunAsync("token", "key", "--out", folder.File("keys"))).Succeeded();
         await using var server = await ServerProcess.StartAsync(
             "--node-id", "pico-0", "--proxy.auth.public-key-files", Directory.GetFiles(folder.File("keys"), "*.pub").Single(),
-            "--upstream.auth.customers-file", folder.Write("customers.yaml", Controls.Customers.Record("acme", secret, ["net"])));
+            "--upstream.auth.customers-file", folder.Write("customers.yaml", Fixtures.Customers.Record("acme", secret, ["net"])));
         await using var service = RawService.Start(connection => connection.ReadToEndAsync());
         var target = $"127.0.0.1:{service.Port}";
         await using var agent = await AgentProcess.StartAsync(server.Upstream, $"acme-net/proxy://?allow={target}", "--token", secret);

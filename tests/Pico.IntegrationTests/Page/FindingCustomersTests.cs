@@ -1,6 +1,6 @@
+using Pico.IntegrationTests.Failures;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Released;
-using Pico.IntegrationTests.Trouble;
+using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.Page;
 

@@ -1,6 +1,6 @@
 using Microsoft.Playwright;
+using Pico.IntegrationTests.Failures;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Trouble;
 
 namespace Pico.IntegrationTests.Page;
 

@@ -6,7 +6,7 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.IntegrationTests.Page;
 

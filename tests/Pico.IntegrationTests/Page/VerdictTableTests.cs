@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Released;
+using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.Page;
 

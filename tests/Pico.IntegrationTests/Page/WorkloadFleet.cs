@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Tests.Kubernetes;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.IntegrationTests.Page;
 

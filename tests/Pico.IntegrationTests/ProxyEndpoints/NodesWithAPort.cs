@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.ProxyEndpoints;
 
 /// <summary>Three nodes at 127.0.0.1, 127.0.0.2 and 127.0.0.3, each of which gives the endpoint <c>net</c> a port at its own address.</summary>
 internal sealed class NodesWithAPort : IAsyncDisposable

@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Pico.IntegrationTests.Apps;
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.ProxyEndpoints;
 
 /// <summary>Real clients of one proxy endpoint, each by SOCKS5 and by CONNECT.</summary>
 public sealed class ProxyClientTests

@@ -1,9 +1,9 @@
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
-using static Pico.IntegrationTests.Controls.SocksEcho;
+using static Pico.IntegrationTests.ProxyEndpoints.SocksEcho;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.ProxyEndpoints;
 
 /// <summary>A proxy endpoint's own port, at which the node reads the destination.</summary>
 public sealed class ProxyFailoverTests
@@ -17,7 +17,7 @@ public sealed class ProxyFailoverTests
         await using var good = await Site.CreateAsync("", "10.2.0.5");
         await using var bad = await Site.CreateAsync();
         var secret = CustomerSecret.Create();
-        await vendor.StartServerAsync(Customers.Record("acme", secret, ["net"]), ("acme-net", 1080));
+        await vendor.StartServerAsync(Fixtures.Customers.Record("acme", secret, ["net"]), ("acme-net", 1080));
         await good.StartAsync("Listening", Tool.Nc.Require(), "-lknv", "10.2.0.5", "5432");
         foreach (var site in new[] { bad, good })
         {

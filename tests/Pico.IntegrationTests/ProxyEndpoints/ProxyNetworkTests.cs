@@ -2,7 +2,7 @@ using System.Text.Json;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.ProxyEndpoints;
 
 /// <summary>Proxy endpoints between a vendor's network and its customers', with names and subnets that only the customers have.</summary>
 public sealed class ProxyNetworkTests
@@ -21,7 +21,7 @@ public sealed class ProxyNetworkTests
         await using var globex = await Site.CreateAsync(Hosts, "10.2.0.5");
         var (ofAcme, ofGlobex) = (CustomerSecret.Create(), CustomerSecret.Create());
         await vendor.StartServerAsync(
-            Customers.Record("acme", ofAcme, ["net"]) + Customers.Record("globex", ofGlobex, ["net"]), ("acme-net", 1080), ("globex-net", 1081));
+            Fixtures.Customers.Record("acme", ofAcme, ["net"]) + Fixtures.Customers.Record("globex", ofGlobex, ["net"]), ("acme-net", 1080), ("globex-net", 1081));
         var agent = await StartCustomerAsync(vendor, acme, "acme", ofAcme);
         await StartCustomerAsync(vendor, globex, "globex", ofGlobex);
 
@@ -69,7 +69,7 @@ public sealed class ProxyNetworkTests
 
         (await acme.RunAsync($"{script} initiate")).Succeeded();
         var secret = CustomerSecret.Create();
-        await vendor.StartServerAsync(Customers.Record("acme", secret, ["net"]), ("acme-net", 1080));
+        await vendor.StartServerAsync(Fixtures.Customers.Record("acme", secret, ["net"]), ("acme-net", 1080));
         await acme.StartAgentAsync($$"""
             server: ws://{{await vendor.ConnectAsync(acme)}}:8001
             token: {{secret}}

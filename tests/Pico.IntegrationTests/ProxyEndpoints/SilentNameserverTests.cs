@@ -1,6 +1,7 @@
+using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.ProxyEndpoints;
 
 /// <summary>The first of two nameservers is silent, so each look-up takes glibc's 5 s.</summary>
 public sealed class SilentNameserverTests
@@ -15,7 +16,7 @@ public sealed class SilentNameserverTests
         await (await site.StartAsync("started", [.. resolver, "--listen-address=127.0.0.2"])).FreezeAsync();
         await site.StartAsync("started", [.. resolver, "--listen-address=127.0.0.3"]);
         var secret = CustomerSecret.Create();
-        await site.StartServerAsync(Customers.Record("acme", secret, ["app", "net", "checked"]), ("acme-app", 1080), ("acme-net", 1081));
+        await site.StartServerAsync(Fixtures.Customers.Record("acme", secret, ["app", "net", "checked"]), ("acme-app", 1080), ("acme-net", 1081));
         var nameservers = site.Folder.Write("resolv.conf", "nameserver 127.0.0.2\nnameserver 127.0.0.3\n");
         (await site.RunAsync($"mount --bind {nameservers} /etc/resolv.conf")).Succeeded();
 

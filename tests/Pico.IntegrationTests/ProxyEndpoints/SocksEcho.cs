@@ -1,6 +1,6 @@
 using Pico.IntegrationTests.Fixtures;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.ProxyEndpoints;
 
 /// <summary>A service that echoes, and a client of SOCKS5 that sends its greeting, its request and its data without waiting for an answer.</summary>
 internal static class SocksEcho

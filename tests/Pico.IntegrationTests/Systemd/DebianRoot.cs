@@ -1,4 +1,4 @@
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.Systemd;
 
 /// <summary>
 /// Debian's least system and systemd, booted by systemd-nspawn in a folder of the test. It shares this machine's loopback, and nothing else of it.

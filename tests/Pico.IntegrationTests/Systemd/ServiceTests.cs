@@ -3,10 +3,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Released;
+using Pico.IntegrationTests.MixedVersions;
 using Pico.Options.Customers;
 
-namespace Pico.IntegrationTests.Controls;
+namespace Pico.IntegrationTests.Systemd;
 
 /// <summary>
 /// The commands of docs/customers.md, with the release's archive on a bare Debian. It downloads and boots a system,
@@ -35,7 +35,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         var certificate = TestCertificate.WriteSelfSigned(_folder, "localhost");
         _web = await NginxService.StartAsync("return 200 web;");
         _server = await ServerProcess.StartAsync(
-            "--upstream.auth.customers-file", _folder.Write("customers.yaml", Customers.Record("acme", _secret, ["web"])),
+            "--upstream.auth.customers-file", _folder.Write("customers.yaml", Fixtures.Customers.Record("acme", _secret, ["web"])),
             "--proxy.ports", $"acme-web=127.0.0.1:{_port}",
             "--upstream.tls.certificate-file", certificate.Certificate, "--upstream.tls.key-file", certificate.Key);
         _root = await DebianRoot.BootAsync();
@@ -178,7 +178,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("sleep 1; pico-agent status acme", exitCode: 1, "NOT CONNECTED");
         await RunAsync($"old=$({Process}); ./pico-agent install acme.yaml; test $old != $({Process})");
 
-        _folder.Write("customers.yaml", Customers.RecordOfHashes("acme", [hash], ["web"]));
+        _folder.Write("customers.yaml", Fixtures.Customers.RecordOfHashes("acme", [hash], ["web"]));
 
         await RunAsync("until pico-agent status >/dev/null; do sleep 0.5; done; pico-agent check --config acme.yaml");
         await RequestAsync();
@@ -224,7 +224,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RequestAsync();
 
         var secret = CustomerSecret.Create();
-        _folder.Write("customers.yaml", Customers.RecordOfHashes("acme", [CustomerSecret.Hash(_secret), CustomerSecret.Hash(secret)], ["web"]));
+        _folder.Write("customers.yaml", Fixtures.Customers.RecordOfHashes("acme", [CustomerSecret.Hash(_secret), CustomerSecret.Hash(secret)], ["web"]));
         await RunAsync($"echo {secret} >acme.token; until pico-agent install acme.token; do sleep 1; done; grep -q {secret} {Installed}", part: "until 2099");
         await RunAsync($"grep -q {_secret} /etc/pico-agent/previous/acme.yaml");
         await StopWithARunningRequestAsync();

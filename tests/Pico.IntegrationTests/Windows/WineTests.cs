@@ -95,13 +95,13 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
     public async Task File_WithoutASecret_GetsOne_AndTheInstalledProgramCanRemoveItself()
     {
         var web = _peers.Add(await NginxService.StartAsync("return 200 web;"));
-        var records = _folder.Write("customers.yaml", Controls.Customers.RecordOfHashes("initech", [new string('0', 64)], ["web"]));
+        var records = _folder.Write("customers.yaml", Fixtures.Customers.RecordOfHashes("initech", [new string('0', 64)], ["web"]));
         var server = _peers.Add(await ServerProcess.StartAsync("--upstream.auth.customers-file", records));
         await File.WriteAllTextAsync(
             Path.Combine(wine.Drive, "initech.yaml"), $"server: ws://{server.Upstream.Authority}\nendpoints: [initech-web/{web.Port}]\n");
 
         var hash = Hash().Match(await InstallAsync("initech.yaml")).Groups[1].Value;
-        _folder.Write("customers.yaml", Controls.Customers.RecordOfHashes("initech", [hash], ["web"]));
+        _folder.Write("customers.yaml", Fixtures.Customers.RecordOfHashes("initech", [hash], ["web"]));
 
         await Eventually.TrueAsync("it is connected", TimeSpan.FromMinutes(2), async _ => (await wine.RunAsync(Agent, "status", "initech")).ExitCode == 0);
 

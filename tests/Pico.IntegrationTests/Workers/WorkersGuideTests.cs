@@ -1,5 +1,5 @@
-using Pico.IntegrationTests.Controls;
 using Pico.IntegrationTests.Door;
+using Pico.IntegrationTests.Fixtures;
 using static Pico.IntegrationTests.Workers.WorkersNetwork;
 
 namespace Pico.IntegrationTests.Workers;

@@ -1,4 +1,3 @@
-using Pico.IntegrationTests.Controls;
 using Pico.IntegrationTests.Door;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
@@ -31,7 +30,7 @@ internal sealed class WorkersNetwork(Site site) : IAsyncDisposable
     public async Task StartAsync()
     {
         var (secret, pico) = (CustomerSecret.Create(), string.Join(' ', PicoProgram.Pico));
-        Folder.Write("customers.yaml", Controls.Customers.Record("acme", secret, ["db"]));
+        Folder.Write("customers.yaml", Fixtures.Customers.Record("acme", secret, ["db"]));
         var tls = TestCertificate.WriteSelfSigned(Folder, "pico.example.com");
         (await site.RunAsync($"""
             set -e

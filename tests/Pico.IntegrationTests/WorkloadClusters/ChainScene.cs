@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.Peers;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.IntegrationTests.WorkloadClusters;
 

@@ -2,8 +2,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
+using Pico.IntegrationTests.MixedVersions;
 using Pico.IntegrationTests.Page;
-using Pico.IntegrationTests.Released;
 
 namespace Pico.IntegrationTests.WorkloadClusters;
 

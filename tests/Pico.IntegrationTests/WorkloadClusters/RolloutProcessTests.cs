@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.Released;
-using Pico.Tests.Kubernetes;
+using Pico.IntegrationTests.MixedVersions;
+using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.IntegrationTests.WorkloadClusters;
 

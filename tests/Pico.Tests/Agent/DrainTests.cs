@@ -1,7 +1,8 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Pico.Agent;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Agent;

@@ -4,7 +4,8 @@ using Pico.Agent;
 using Pico.Agent.Local;
 using Pico.Agent.Tunnels;
 using Pico.AgentCommands.Endpoints;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Agent;
 

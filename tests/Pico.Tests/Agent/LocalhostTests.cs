@@ -6,6 +6,7 @@ using Pico.Agent.ClientPorts;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
 using Pico.Agent.Net;
+using Pico.Tests.Fixtures.Agent;
 
 namespace Pico.Tests.Agent;
 

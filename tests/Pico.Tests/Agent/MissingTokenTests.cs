@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Agent;
+
 namespace Pico.Tests.Agent;
 
 public sealed class MissingTokenTests

@@ -2,9 +2,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Agent.TestService;
 
 namespace Pico.Tests.Agent;
 

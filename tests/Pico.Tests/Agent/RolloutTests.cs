@@ -2,8 +2,10 @@ using System.Net;
 using Pico.Agent;
 using Pico.Agent.Local;
 using Pico.Agent.Tunnels;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Agent.TestService;
 
 namespace Pico.Tests.Agent;
 

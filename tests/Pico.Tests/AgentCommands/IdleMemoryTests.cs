@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Pico.AgentCommands;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.AgentCommands;
 
 /// <summary>An agent at rest returns memory to the system.</summary>
 public sealed class IdleMemoryTests

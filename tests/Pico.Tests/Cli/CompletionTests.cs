@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Cli;

@@ -3,6 +3,7 @@ using Pico.AgentCommands;
 using Pico.Cli.Bench;
 using Pico.Cli.Verbs;
 using Pico.Configuration.Commands;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli;
 

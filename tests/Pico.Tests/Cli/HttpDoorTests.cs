@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli;
 

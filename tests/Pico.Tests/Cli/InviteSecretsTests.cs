@@ -4,8 +4,8 @@ using Pico.AgentCommands.Installing;
 using Pico.Configuration.Loading;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
-using Pico.Tests.Agent;
-using Pico.Tests.Agent.Controls;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli;
 

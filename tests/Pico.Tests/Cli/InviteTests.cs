@@ -3,6 +3,7 @@ using Pico.Agent.Endpoints;
 using Pico.Configuration.Loading;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli;
 

@@ -5,10 +5,10 @@ using Pico.Cli.Settings;
 using Pico.Options.Customers;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Kubernetes;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Cli;
 

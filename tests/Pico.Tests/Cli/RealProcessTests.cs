@@ -3,8 +3,9 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Pico.Tests.Fixtures.Cli;
 using Pico.TestSupport.Programs;
-using TestService = Pico.Tests.Agent.TestService;
+using TestService = Pico.Tests.Fixtures.Agent.TestService;
 
 namespace Pico.Tests.Cli;
 

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.Cli.Metrics;
 using Pico.Server.Admin.Metrics;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli;
 

@@ -4,12 +4,12 @@ using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Kubernetes;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Cluster;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Cli;
 

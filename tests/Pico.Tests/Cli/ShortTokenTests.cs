@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli;
 

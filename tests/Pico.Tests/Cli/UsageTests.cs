@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Cli;
+
 namespace Pico.Tests.Cli;
 
 public sealed class UsageTests

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Codebase;
 
 /// <summary>Keeps the arrows between the rooms true: which project may reference which, and which namespace of the server which other.</summary>
 public sealed partial class ArrowsTests

@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Codebase;
 
 /// <summary>CI does not build the Dockerfiles. These tests hold what they copy in step with the projects.</summary>
 public sealed class DockerfileTests

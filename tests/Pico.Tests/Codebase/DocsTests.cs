@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Codebase;
 
 /// <summary>Whatever a reader can click in the manual, and each address of it that a program prints, leads somewhere.</summary>
 public sealed partial class DocsTests

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Codebase;
 
 /// <summary>Keeps event ids unique, so that a log line can be found and filtered by its number.</summary>
 public sealed partial class EventIdTests

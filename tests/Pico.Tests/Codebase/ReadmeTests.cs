@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Codebase;
 
 /// <summary>The README's figures follow the benchmarks, and its manifests the sample. Whether the figures are a fair choice, no test can tell.</summary>
 public sealed partial class ReadmeTests

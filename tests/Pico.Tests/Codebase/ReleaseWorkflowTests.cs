@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using System.Xml.Linq;
 using YamlDotNet.RepresentationModel;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Codebase;
 
 /// <summary>A release can be built again to the same bytes only with the same SDK and the same runtime.</summary>
 public sealed class ReleaseWorkflowTests

@@ -3,7 +3,7 @@ using Pico.Server.Node;
 using Pico.Tests.Docs;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Codebase;
 
 /// <summary>docs/runbook.md has whatever Pico can say, and by the words in which it says it.</summary>
 public sealed partial class RunbookTests

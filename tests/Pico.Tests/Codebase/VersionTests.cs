@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Codebase;
 
 public sealed class VersionTests
 {

@@ -1,4 +1,4 @@
-namespace Pico.Tests;
+namespace Pico.Tests.Codebase;
 
 /// <summary>The workflows of GitHub Actions, beyond what actionlint checks.</summary>
 public sealed class WorkflowTests

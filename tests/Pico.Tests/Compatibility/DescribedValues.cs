@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Pico.Tests.Promise;
+namespace Pico.Tests.Compatibility;
 
 /// <summary>Compares two descriptions of an option's default or allowed values by the values in them, so that the prose can be reworded.</summary>
 internal static partial class DescribedValues

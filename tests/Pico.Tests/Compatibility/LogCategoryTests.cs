@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Pico.Cli.Reference;
 
-namespace Pico.Tests.Promise;
+namespace Pico.Tests.Compatibility;
 
 /// <summary>docs/reference.json lists the categories that the code logs with, so <see cref="ReleasedNamesTests"/> notices one that a move changes.</summary>
 public sealed partial class LogCategoryTests

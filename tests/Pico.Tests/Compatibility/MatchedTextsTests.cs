@@ -1,11 +1,11 @@
 using Pico.Agent.Net;
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.AgentPods;
 using Pico.Model;
 using Pico.Options.Net;
 using Pico.Server.Admin.Api;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Promise;
+namespace Pico.Tests.Compatibility;
 
 /// <summary>
 /// Texts that one Pico process writes and another matches. The other process may be a released version, so rewording both sides is not enough.

@@ -1,6 +1,6 @@
 using Pico.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Compatibility;
 
 /// <summary>What applications may use of the agent is chosen, and does not grow by accident.</summary>
 public sealed class PublicApiTests

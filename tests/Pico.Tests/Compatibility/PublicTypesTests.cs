@@ -1,4 +1,4 @@
-namespace Pico.Tests.Promise;
+namespace Pico.Tests.Compatibility;
 
 /// <summary>
 /// A public type keeps its full name, also if its file moves to another folder. public-types.txt lists them all, and <c>PICO_TEST_ACCEPT=1</c> only adds
@@ -6,7 +6,7 @@ namespace Pico.Tests.Promise;
 /// </summary>
 public sealed class PublicTypesTests
 {
-    private const string List = "tests/Pico.Tests/Promise/public-types.txt";
+    private const string List = "tests/Pico.Tests/Compatibility/public-types.txt";
 
     [Fact]
     public void PublicTypes_KeepTheirFullNames()

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Pico.Agent.Endpoints;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Promise;
+namespace Pico.Tests.Compatibility;
 
 /// <summary>
 /// What users have written against a released version keeps its meaning. released-names.jsonl has the names of all releases, as docs/reference.json
@@ -78,7 +78,7 @@ public sealed class ReleasedNamesTests
     private static string[] FindBroken(JsonNode now)
     {
         var broken = new List<string>();
-        foreach (var line in File.ReadLines(Path.Combine(Repository.Root, "tests", "Pico.Tests", "Promise", "released-names.jsonl")))
+        foreach (var line in File.ReadLines(Path.Combine(Repository.Root, "tests", "Pico.Tests", "Compatibility", "released-names.jsonl")))
         {
             var parts = JsonNode.Parse(line)!.AsArray();
             var then = parts.Reverse().Skip(1).Aggregate(parts[^1]?.DeepClone(), (value, key) => new JsonObject { [$"{key}"] = value });

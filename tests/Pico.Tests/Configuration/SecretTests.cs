@@ -1,6 +1,6 @@
 using Pico.Options;
-using Pico.Tests.Inputs;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Configuration;
 
@@ -97,7 +97,7 @@ public sealed class SecretTests : IDisposable
     [Fact]
     public async Task Flag_WithItsValueInOneWord_SaysSoWithoutTheValue()
     {
-        var (exitCode, _, error) = await Cli.CommandLine.RunAsync("agent", "a/1", "--token hunter2");
+        var (exitCode, _, error) = await Fixtures.Cli.CommandLine.RunAsync("agent", "a/1", "--token hunter2");
 
         Assert.Equal(2, exitCode);
         Assert.Contains("--token and its value as separate arguments", error, StringComparison.Ordinal);

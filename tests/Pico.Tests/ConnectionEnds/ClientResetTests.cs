@@ -3,14 +3,13 @@ using System.IO.Pipelines;
 using System.Threading.Channels;
 using Pico.Server.Tcp;
 using Pico.Server.Tunnels.Http;
-using Pico.Tests.Tunnel;
-using Pico.Tests.Tunnel.Relaying;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.DeadEnds;
+namespace Pico.Tests.ConnectionEnds;
 
 /// <summary>A client resets its connection while one hop still holds some of its bytes.</summary>
 public sealed class ClientResetTests : IAsyncLifetime

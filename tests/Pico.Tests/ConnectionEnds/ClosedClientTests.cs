@@ -1,12 +1,12 @@
 using System.Net.Sockets;
 using Pico.Agent.ClientPorts;
-using Pico.Tests.Agent;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.DeadEnds;
+namespace Pico.Tests.ConnectionEnds;
 
 /// <summary>A client has sent its FIN, and its service says nothing. The minutes pass in simulated time.</summary>
 public sealed class ClosedClientTests

@@ -2,13 +2,13 @@ using System.Net.Sockets;
 using System.Text;
 using Pico.Agent.ClientPorts;
 using Pico.Agent.Net;
-using Pico.Tests.Agent;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.DeadEnds;
+namespace Pico.Tests.ConnectionEnds;
 
 /// <summary>Clients end while their service is sending. A send and a read then race for a reset's error, so each path gets many connections.</summary>
 [Slow]

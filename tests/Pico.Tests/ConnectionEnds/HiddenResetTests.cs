@@ -2,21 +2,21 @@ using System.Buffers;
 using System.Net.Security;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
+using Pico.Agent.Sockets;
 using Pico.Server.Hosting;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Tcp;
 using Pico.Server.Tls;
 using Pico.Server.Tunnels.Http;
-using Pico.Tests.Agent;
-using Pico.Tests.Tunnel.Relaying;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;
-using static Pico.Tests.Tunnel.Relaying.SocketPair;
+using static Pico.Tests.Fixtures.Tunnel.SocketPair;
 
-namespace Pico.Tests.DeadEnds;
+namespace Pico.Tests.ConnectionEnds;
 
 /// <summary>A peer resets, with or without an orderly end before. The tests consume the socket's error, as a partial send does, so reads return EOF.</summary>
 public sealed class HiddenResetTests

@@ -8,20 +8,19 @@ using Microsoft.IdentityModel.Tokens;
 using Pico.Agent;
 using Pico.Agent.ClientPorts;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
 using Pico.Server.Auth;
 using Pico.Server.Proxy.General.Upgrades;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Door;
-using Pico.Tests.Server.Tcp;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Server.Tcp.Sni;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Transports;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.DeadEnds;
+namespace Pico.Tests.ConnectionEnds;
 
 /// <summary>A client's message has passed two servers, and waits in the agent for a busy service. The agent's clock stands still.</summary>
 public sealed class LastMessageTests : IAsyncDisposable

@@ -1,13 +1,13 @@
 using System.Net.Sockets;
-using Pico.Agent.Forwarding;
-using Pico.Tests.Tunnel;
-using Pico.Tests.Tunnel.Relaying;
+using Pico.Agent.Serving;
+using Pico.Agent.Sockets;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.DeadEnds;
+namespace Pico.Tests.ConnectionEnds;
 
 /// <summary>When the agent passes a client's reset on without waiting for the service to acknowledge the last bytes.</summary>
 public sealed class PromptResetTests

@@ -1,9 +1,9 @@
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
-namespace Pico.Tests.DeadEnds;
+namespace Pico.Tests.ConnectionEnds;
 
 /// <summary>A client behind <c>forward</c> or another node, whose service has broken.</summary>
 public sealed class RelayedStandstillTests

@@ -1,4 +1,4 @@
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Docs;
 

@@ -1,4 +1,4 @@
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>
 /// Asserts that warm code allocates nothing, by waiting for a round without allocations. The runtime itself allocates now and then, on whatever thread is there.

@@ -1,4 +1,4 @@
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>Tests that measure time, or what the whole process allocates: they run one after the other, when no others of this project run.</summary>
 [Slow]

@@ -1,4 +1,4 @@
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>The base of a clock that differs from the <see cref="PacedClock"/> in one respect.</summary>
 internal abstract class DelegatingClock : TimeProvider

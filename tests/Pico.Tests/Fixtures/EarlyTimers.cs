@@ -1,4 +1,4 @@
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>A clock whose timers fire 2 ms early. The system's timers do that, because they count in the kernel's ticks and timestamps do not.</summary>
 internal sealed class EarlyTimers(TestClock clock) : TimeProvider

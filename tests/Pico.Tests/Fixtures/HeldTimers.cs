@@ -1,4 +1,4 @@
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>A clock for real servers. The timers of <paramref name="owner"/> stand still until the test advances <see cref="Clock"/>.</summary>
 internal sealed class HeldTimers(TimerOwner owner) : DelegatingClock

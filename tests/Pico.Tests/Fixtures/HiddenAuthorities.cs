@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>Hides the system's certificate authorities. No test needs them, and .NET parses them every five minutes while all TLS handshakes wait.</summary>
 internal static class HiddenAuthorities

@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 public sealed class HiddenAuthoritiesTests
 {

@@ -1,15 +1,14 @@
-using Pico.Tests;
 using Xunit.Sdk;
 using Xunit.v3;
 
 [assembly: TestCollectionOrderer(typeof(LongClassesFirst))]
 
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>Starts the namespaces with the longest classes first. A class runs its tests in turn, so a long one that starts late would end alone.</summary>
 public sealed class LongClassesFirst : ITestCollectionOrderer
 {
-    private static readonly string[] Namespaces = [".Server.Legs.", ".Server.Door.", ".Server.Policies."];
+    private static readonly string[] Namespaces = [".Server.Relays.Legs.", ".Server.Tcp.Door.", ".Server.Policies."];
 
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)
         where T : ITestCollection =>

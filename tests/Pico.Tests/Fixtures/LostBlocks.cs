@@ -1,6 +1,6 @@
 using Pico.Tunnel.Buffers;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>Finds blocks that do not return to their pool. It counts for the whole process, so its tests belong to the collection <see cref="Alone"/>.</summary>
 internal static class LostBlocks

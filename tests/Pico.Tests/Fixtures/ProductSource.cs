@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>Reads the product's C# source, for tests that look for a text in it.</summary>
 internal static class ProductSource

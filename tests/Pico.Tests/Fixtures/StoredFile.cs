@@ -1,4 +1,4 @@
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>A file of the repository that holds what a test gets. With <c>PICO_TEST_ACCEPT=1</c>, the test writes the file.</summary>
 internal static class StoredFile

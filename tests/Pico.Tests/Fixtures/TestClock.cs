@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>
 /// The clock of the tests. It stands still until a test advances it, and it knows which timers are armed.

@@ -1,4 +1,4 @@
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>A plain <c>dotnet test</c> runs only the tests that need nothing and change nothing.</summary>
 public sealed class TestRequestTests
@@ -6,7 +6,7 @@ public sealed class TestRequestTests
     [Theory]
     [InlineData("Pico.Tests.Tunnel.StressTests", true, null, "test-slow")]
     [InlineData("Pico.IntegrationTests.Apps.SshTests", false, "", "test-full")]
-    [InlineData("Pico.IntegrationTests.Controls.ServiceTests", true, "quick", "test-slow")]
+    [InlineData("Pico.IntegrationTests.Systemd.ServiceTests", true, "quick", "test-slow")]
     [InlineData("Pico.ClusterTests.Charts.PodTests", false, null, "test-full")]
     [InlineData("Pico.ClusterTests.Scenarios.InstallationTests", false, "quick slow", "test-cluster")]
     [InlineData("Pico.ClusterTests.Load.UpgradeTests", true, "slow no-cluster", "test-cluster")]

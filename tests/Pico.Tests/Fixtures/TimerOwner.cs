@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Pico.Resilience;
 
-namespace Pico.Tests;
+namespace Pico.Tests.Fixtures;
 
 /// <summary>The code that has created a timer. A test passes <c>typeof(Linger)</c>, and adds the method only if the type has other timers too.</summary>
 /// <param name="Type">The outermost type, without its type arguments.</param>

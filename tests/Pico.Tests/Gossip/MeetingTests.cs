@@ -2,6 +2,7 @@ using Pico.Gossip;
 using Pico.Gossip.Core;
 using Pico.Gossip.State;
 using Pico.Gossip.Wire;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Gossip;
 

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Pico.Gossip;
 using Pico.Gossip.Core;
 using Pico.Gossip.Sealing;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Gossip;
 

@@ -1,6 +1,6 @@
 using Pico.Options;
 
-namespace Pico.Tests.Server.Hosting;
+namespace Pico.Tests.Options;
 
 public sealed class BindAddressTests
 {

@@ -2,7 +2,7 @@ using System.Net;
 using Pico.Options;
 using Pico.Options.Endpoints;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Options;
 
 public sealed class IpNetworksTests
 {

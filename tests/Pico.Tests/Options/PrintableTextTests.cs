@@ -1,8 +1,9 @@
 using Pico.Options;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Cli;
+namespace Pico.Tests.Options;
 
 public sealed class PrintableTextTests
 {

@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Pico.Options;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Options;
 
 /// <summary>The timers of an agent at rest. They run in real time, so the tests assert order and least times only.</summary>
 public sealed class TimerThreadTests

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Transports;
 

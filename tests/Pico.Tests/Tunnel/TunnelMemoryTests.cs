@@ -1,3 +1,4 @@
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Tls;

@@ -2,7 +2,7 @@ using Pico.Agent.Dialing;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Sessions;
 
 /// <summary>
 /// State shared by the sessions that try to resume at one agent. Thread-safe.

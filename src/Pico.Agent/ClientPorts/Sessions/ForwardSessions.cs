@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Memory;
 using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -8,7 +8,7 @@ using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Sessions;
 
 /// <summary>
 /// Opens a forwarder's connections as sessions, if the agent and the nodes on the route support sessions.

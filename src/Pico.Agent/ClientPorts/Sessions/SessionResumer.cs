@@ -7,7 +7,7 @@ using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Splicing;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Sessions;
 
 /// <summary>
 /// Opens the next leg of a forwarder's session when its leg is lost. It also replaces a leg through a draining or silent node, which is called a move.

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>
 /// The <c>ports-file</c>, which keeps addresses across the forwarder's restarts. Not thread-safe, and calls may block.

@@ -4,7 +4,7 @@ using System.Text;
 using Pico.Agent.Dialing;
 using Pico.Options.Addresses;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>What a <c>ports-file</c> holds.</summary>
 /// <param name="Counter">The counter from which addresses are generated; null if the file has no intact counter line.</param>

@@ -3,7 +3,7 @@ using System.Net;
 using System.Text;
 using Pico.Agent.Dialing;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>
 /// Turns a counter into an address in 127.0.0.0/8 that nobody can guess without the key. No two values of 24 bits give the same address,

@@ -2,7 +2,7 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>Keeps an <see cref="AddressTable"/> in sync with its optional file, and handles file errors. Not thread-safe.</summary>
 internal sealed partial class AddressStore

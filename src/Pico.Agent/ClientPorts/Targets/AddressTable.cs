@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>The counter from which addresses are made.</summary>
 /// <param name="Seed">The permutation's seed. It is kept when the <c>ports-key</c> changes, since another permutation would repeat deleted addresses.</param>

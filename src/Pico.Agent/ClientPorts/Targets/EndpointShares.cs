@@ -1,4 +1,4 @@
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>
 /// Keeps one endpoint of <c>PORT=*</c> from using all connection capacity, as connection pools would if its service hangs.

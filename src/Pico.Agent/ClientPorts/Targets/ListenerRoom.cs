@@ -1,9 +1,9 @@
 using System.Net.Sockets;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Memory;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>
 /// Counts the listeners of <c>PORT=*</c> in the memory plan. They get only a part of the memory, and half of the file descriptors,

@@ -3,7 +3,7 @@ using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>What became of the last connection at an address of <c>PORT=*</c>. Its client sees only a reset, and can ask for the reason. Any thread.</summary>
 internal sealed class PortOutcome

@@ -1,4 +1,4 @@
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>Thrown when a target of <c>PORT=*</c> cannot get an address.</summary>
 /// <param name="message">The cause and the remedy.</param>

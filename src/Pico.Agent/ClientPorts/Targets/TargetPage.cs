@@ -4,7 +4,7 @@ using Pico.Agent.Local;
 using Pico.Options;
 using Pico.Options.Addresses;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>
 /// The page <c>/ports/KEY/TARGET</c> of <c>PORT=*</c>. POST returns the target's address, GET reports on its last connection, and DELETE closes its listener.

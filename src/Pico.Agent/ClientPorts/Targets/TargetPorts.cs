@@ -3,12 +3,12 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Memory;
 using Pico.Agent.Net;
 using Pico.Options.Addresses;
 using Pico.Tunnel;
 
-namespace Pico.Agent.ClientPorts;
+namespace Pico.Agent.ClientPorts.Targets;
 
 /// <summary>
 /// The listeners of <c>PORT=*</c>: one for each target, on a loopback address of its own. Any thread.

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Pico.Options;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.Cache.Servers;
 
 /// <summary>Where a port is recorded. The values are weights: of two resources that name one port, the one with the higher sum keeps it.</summary>
 internal enum PortRecord

@@ -2,7 +2,7 @@ using System.Net;
 using k8s.Models;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.Cache.Servers;
 
 /// <summary>What the controller keeps of a server's pod.</summary>
 /// <param name="Name">The pod's name.</param>

@@ -2,7 +2,7 @@ using Pico.Kubernetes.Resources;
 using Pico.Model;
 using Pico.Options;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.Cache.Servers;
 
 /// <summary>A server's last answer, or why there is none.</summary>
 internal sealed record ServerReport(RunningServer Server, PortChanges? Answer, string Failure)

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.Cache.Servers;
 
 /// <summary>
 /// Debounces the state that servers report for each endpoint or customer. An improvement applies at once.

@@ -1,6 +1,6 @@
 using Pico.Model;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.Cache.Servers;
 
 /// <summary>What the controller has observed of one PicoWorkloadCluster.</summary>
 /// <param name="Report">The merged reports of all servers that respond.</param>

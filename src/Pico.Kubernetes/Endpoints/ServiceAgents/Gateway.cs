@@ -1,9 +1,10 @@
 using k8s.Models;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Releases;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 
 /// <summary>Writes the agent Deployment and the ServiceAccount of a PicoEndpoint with a <c>serviceRef</c>: the same text for the same resource.</summary>
 internal static class Gateway

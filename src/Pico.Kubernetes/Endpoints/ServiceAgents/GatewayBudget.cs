@@ -1,9 +1,10 @@
 using k8s.Models;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 
 /// <summary>
 /// Manages an agent Deployment's PodDisruptionBudget, so that node drains evict one agent at a time.

@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 
 /// <summary>
 /// The agent Deployment and ServiceAccount of each <c>serviceRef</c>. Applied when the wish differs from what was applied last, or when somebody else changed the

@@ -1,11 +1,12 @@
 using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 
 /// <summary>
 /// Removes agents that a restore from backup has left without their PicoEndpoint, since they would go on exposing its Service: (1) Deployments,

@@ -4,7 +4,7 @@ using System.Text.Json;
 using k8s.Models;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.Sidecars;
 
 /// <summary>
 /// Writes endpoints as the agent reads them (docs/expose.md, the endpoints file): a YAML list whose items are flow mappings, a line for each, and the

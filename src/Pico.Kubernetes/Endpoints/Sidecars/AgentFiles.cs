@@ -1,6 +1,6 @@
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.Sidecars;
 
 /// <summary>Endpoints as files for agents of every version. Those of the first release drop an entry with a key that they do not know.</summary>
 /// <param name="Plain">The file that every agent is given.</param>

@@ -2,7 +2,7 @@ using System.Globalization;
 using Pico.Kubernetes.Resources;
 using Pico.Options;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.Sidecars;
 
 /// <summary>The settings of an endpoint under the names that the agent has for them, on its command line and in its file.</summary>
 internal static class EndpointSettings

@@ -2,11 +2,11 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.Sidecars;
 
 /// <summary>
 /// One namespace's ConfigMap: (1) what it should hold; (2) none is needed where there is neither an endpoint nor a sidecar; (3) apply it if it differs; (4) then, on

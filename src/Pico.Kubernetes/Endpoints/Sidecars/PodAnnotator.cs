@@ -1,9 +1,10 @@
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.Sidecars;
 
 /// <summary>Writes the controller's annotations on pods with a sidecar. A changed annotation makes the kubelet refresh the pod's volumes at once.</summary>
 /// <remarks>

@@ -1,10 +1,10 @@
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Endpoints.Sidecars;
 
 /// <summary>Keeps copies of the agents' pull secrets in a namespace while it has pods with agents. A Secret of somebody else is never changed.</summary>
 internal sealed partial class PullSecretCopier(KubeClient client, ClusterView view, ControllerOptions options, ILogger logger)

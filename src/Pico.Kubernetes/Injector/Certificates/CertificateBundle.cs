@@ -1,7 +1,7 @@
 using System.Text;
 using k8s.Models;
 
-namespace Pico.Kubernetes.Injecting.Certificates;
+namespace Pico.Kubernetes.Injector.Certificates;
 
 /// <summary>What the controller's Secret holds, all of it PEM.</summary>
 /// <param name="Authorities">The authority in use, and the one before while it may still be met.</param>

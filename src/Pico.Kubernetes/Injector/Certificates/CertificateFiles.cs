@@ -1,8 +1,9 @@
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Injecting;
 using Pico.Options;
 using Pico.Options.Files;
 
-namespace Pico.Kubernetes.Injecting.Certificates;
+namespace Pico.Kubernetes.Injector.Certificates;
 
 /// <summary>A certificate that is given in files, and exchanged there (cert-manager does so): read every few seconds.</summary>
 internal sealed partial class CertificateFiles(WebhookOptions options, ServingCertificate serving, TimeProvider time, ILogger logger)

@@ -1,11 +1,12 @@
 using System.Text;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 
-namespace Pico.Kubernetes.Injecting.Certificates;
+namespace Pico.Kubernetes.Injector.Certificates;
 
 /// <summary>
 /// The leader's care for the webhook's certificate, looked at whenever the Secret or the configuration changes, each minute, and when the certificate is due: (1) what

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Pico.Kubernetes.Injecting.Certificates;
+namespace Pico.Kubernetes.Injector.Certificates;
 
 /// <summary>
 /// Makes the webhook's certificate and the authority behind it, and decides when to make new ones: at two thirds of their life, when names are missing, or when

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Options.Files;
 using Pico.Options.Net;
 
-namespace Pico.Kubernetes.Injecting.Certificates;
+namespace Pico.Kubernetes.Injector.Certificates;
 
 /// <summary>The certificate that the webhook serves with now. From any thread; handshakes under way keep theirs.</summary>
 internal sealed partial class ServingCertificate(ILogger logger)

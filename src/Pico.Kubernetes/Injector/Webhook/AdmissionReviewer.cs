@@ -1,7 +1,8 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Pico.Kubernetes.Observing;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Injector.Webhook;
 
 /// <summary>AdmissionReview (admission.k8s.io/v1) in and out. Every pod is allowed, whatever happens here.</summary>
 internal static class AdmissionReviewer

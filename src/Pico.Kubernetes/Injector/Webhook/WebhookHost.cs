@@ -6,10 +6,12 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Hosting;
-using Pico.Kubernetes.Injecting.Certificates;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injector.Certificates;
+using Pico.Kubernetes.Observing;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Injector.Webhook;
 
 /// <summary>The webhook's HTTPS port: <c>POST /inject</c> with an AdmissionReview. It answers every review with "allowed", also one that it does not understand.</summary>
 internal sealed partial class WebhookHost(

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Pico.Model;
 using Pico.Server.Admin.Events;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 
 namespace Pico.Server.Admin.Api;

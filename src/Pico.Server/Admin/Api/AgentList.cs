@@ -1,9 +1,10 @@
 using Pico.Model;
-using Pico.Server.Admin.Api;
+using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Tunnels;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Api;
 
 /// <summary>Pages of the cluster's agents: those without an open tunnel first, then by name.</summary>
 internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, PeerReports peers)

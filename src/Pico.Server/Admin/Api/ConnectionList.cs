@@ -1,12 +1,13 @@
 using System.Globalization;
-using Pico.Server.Admin.Api;
+using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Node;
 using Pico.Server.Relays;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Api;
 
 /// <summary>
 /// Lists open connections in pages, the oldest first. For a cluster query, each node filters its own connections and returns one page after the same cursor.

@@ -1,5 +1,5 @@
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;

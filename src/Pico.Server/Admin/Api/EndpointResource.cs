@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 
 namespace Pico.Server.Admin.Api;

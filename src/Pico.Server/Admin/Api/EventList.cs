@@ -1,10 +1,10 @@
-using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Events;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Node;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Api;
 
 /// <summary>Lists all nodes' recent events, the newest first. An event that every node reports is listed once.</summary>
 internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook customers, NodeIdentity node)

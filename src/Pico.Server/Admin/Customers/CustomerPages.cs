@@ -1,8 +1,10 @@
 using Pico.Model;
 using Pico.Server.Admin.Api;
+using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Customers;
 
 /// <summary>Pages of the cluster's customers: filtered, searched and sorted.</summary>
 internal sealed class CustomerPages(CustomerReporter customers)

@@ -1,10 +1,12 @@
 using Pico.Model;
 using Pico.Model.Customers;
+using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Customers;
 
 /// <summary>Gathers a customer's facts, and converts the assessed health to the Admin API's types.</summary>
 internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpoints, TimeProvider time)

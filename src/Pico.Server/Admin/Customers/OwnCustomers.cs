@@ -1,10 +1,12 @@
 using Pico.Model;
 using Pico.Model.Customers;
+using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Customers;
 
 /// <summary>What this node knows of the customers: their agents, and what their tunnels have carried. Any thread.</summary>
 internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers, AgentHistory history)

@@ -1,7 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
+using Pico.Server.Admin.WorkloadClusters;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Errors;
@@ -11,6 +14,7 @@ using Pico.Server.Proxy.Access;
 using Pico.Server.Relays.Outcomes;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;

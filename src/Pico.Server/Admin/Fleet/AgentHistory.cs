@@ -8,6 +8,7 @@ using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel.Protocol;
 

@@ -1,4 +1,6 @@
 using Pico.Model;
+using Pico.Server.Admin.Fleet.Reports;
+using Pico.Server.Admin.WorkloadClusters;
 using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;

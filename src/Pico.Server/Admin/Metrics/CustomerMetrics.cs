@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Customers;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams;

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
+using Pico.Server.Admin.WorkloadClusters;
 using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Metrics;

@@ -8,7 +8,7 @@ using Pico.Server.Node;
 namespace Pico.Server.Admin.Page;
 
 /// <summary>
-/// The status page: files of this folder, embedded in the program, and needing nothing from elsewhere. They say nothing of the node, so nobody needs a token for them; what
+/// The status page: the folder Files, embedded in the program, and needing nothing from elsewhere. They say nothing of the node, so nobody needs a token for them; what
 /// they show they ask the Admin API for.
 /// </summary>
 internal static class PageFiles

@@ -1,7 +1,7 @@
 using Pico.Model;
 using Pico.Options;
 using Pico.Server.Admin.Events;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Cluster.Relaying;
 using Pico.Server.Errors;
 using Pico.Server.Node;

@@ -1,6 +1,7 @@
 using Pico.Model;
 using Pico.Server.Admin.Api;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Problems;
+using Pico.Server.Admin.Fleet.Reports;
 
 namespace Pico.Server.Admin.Status;
 

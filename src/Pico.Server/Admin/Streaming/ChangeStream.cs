@@ -3,8 +3,10 @@ using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http;
 using Pico.Model;
 using Pico.Options;
+using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
+using Pico.Server.Admin.WorkloadClusters;
 
 namespace Pico.Server.Admin.Streaming;
 

@@ -1,12 +1,14 @@
 using Pico.Model;
 using Pico.Model.WorkloadClusters;
+using Pico.Server.Admin.Fleet;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.WorkloadClusters;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.WorkloadClusters;
 
 /// <summary>
 /// Takes the endpoints of a deleted PicoWorkloadCluster off the list of offline endpoints, except for IDs that it shared with other clusters.

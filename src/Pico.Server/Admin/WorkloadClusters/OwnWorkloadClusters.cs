@@ -1,10 +1,12 @@
 using Pico.Model;
 using Pico.Server.Admin.Events;
+using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Auth.WorkloadClusters;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.WorkloadClusters;
 
 /// <summary>Follows the workload clusters' tunnels and refusals at this server, and judges the clusters with the other servers' reports. Any thread.</summary>
 internal sealed class OwnWorkloadClusters(

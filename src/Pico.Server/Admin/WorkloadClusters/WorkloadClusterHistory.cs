@@ -1,7 +1,8 @@
 using Pico.Model;
+using Pico.Server.Admin.Fleet;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.WorkloadClusters;
 
 /// <summary>What this server remembers of one workload cluster. <see cref="OwnWorkloadClusters"/> uses it under its lock.</summary>
 internal sealed class WorkloadClusterHistory(WorkloadClusterSetup setup, FleetChanges changes, TimeProvider time)

@@ -1,9 +1,11 @@
 using Pico.Model;
 using Pico.Server.Admin.Api;
+using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.WorkloadClusters;
 
 /// <summary>Pages of the workload clusters: problems first, the latest on top, and then the others by name.</summary>
 internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)

@@ -1,8 +1,9 @@
 using Pico.Model;
+using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.WorkloadClusters;
 
 /// <summary>The workload clusters' part of one overview.</summary>
 internal sealed class WorkloadClusterProblems

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Pico.Options;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Claims;
 
 /// <summary>
 /// Reads what a token's claims restrict. It is pure, and the one reader for the server and for <c>pico token inspect</c>.

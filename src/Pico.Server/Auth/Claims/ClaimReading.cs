@@ -1,4 +1,4 @@
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Claims;
 
 /// <summary>What the claims of a token restrict, in all of their spellings. <see cref="ClaimReader"/> makes it.</summary>
 internal sealed record ClaimReading

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Claims;
 
 /// <summary>
 /// The claim <c>pico.endpoints</c>: endpoint IDs, and prefixes with one <c>*</c> at the end (<c>team-a-*</c>; <c>*</c> alone is every endpoint).

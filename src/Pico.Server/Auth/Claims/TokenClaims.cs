@@ -1,4 +1,4 @@
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Claims;
 
 /// <summary>The names of Pico's own claims: <c>{"pico": {"endpoints": ["orders", "team-a-*"], "maxStreams": 100, "rateLimit": 50}}</c>.</summary>
 internal static class TokenClaims

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Claims;
 
 /// <summary>
 /// One of Pico's claims behind an issuer's prefix, as in <c>custom:pico.endpoints</c>, or inside its wrapper, as in <c>{"ext": {"pico": …}}</c>.

@@ -1,11 +1,12 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Pico.Model.Customers;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Inspecting;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Ownership;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Customers;
 
 /// <summary>
 /// Verifies the tokens of ServiceAccounts that are clients of the door or <c>forward</c>. Such a token counts as explicitly naming the endpoints of each record

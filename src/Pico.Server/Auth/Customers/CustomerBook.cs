@@ -4,6 +4,7 @@ using Pico.Model.Customers;
 using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;
+using Pico.Server.Auth.Claims;
 using Pico.Tunnel;
 
 namespace Pico.Server.Auth.Customers;

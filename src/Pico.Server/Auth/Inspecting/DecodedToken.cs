@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text.Json;
+using Pico.Server.Auth.Claims;
 
 namespace Pico.Server.Auth.Inspecting;
 

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Options.Customers;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.Inspecting;
 

@@ -1,3 +1,5 @@
+using Pico.Server.Auth.Keys;
+
 namespace Pico.Server.Auth.Issuers;
 
 /// <summary>An issuer from a port's options.</summary>

@@ -1,4 +1,5 @@
 using Pico.Options.Definitions;
+using Pico.Server.Auth.Claims;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Auth.Issuers;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.JsonWebTokens;
+using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Platform;
 using Pico.Server.Auth.WorkloadClusters;
 

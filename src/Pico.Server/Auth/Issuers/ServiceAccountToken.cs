@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
+using Pico.Server.Auth.Claims;
 
 namespace Pico.Server.Auth.Issuers;
 

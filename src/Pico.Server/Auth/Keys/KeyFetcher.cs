@@ -2,7 +2,7 @@ using System.Security.Authentication;
 using Pico.Options;
 using Pico.Options.Net;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Keys;
 
 /// <summary>Gets the documents of a key source over HTTP, without any credential. One caller fetches at a time.</summary>
 internal sealed class KeyFetcher : IDisposable

@@ -5,7 +5,7 @@ using System.Text.Json;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options.Files;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Keys;
 
 /// <summary>
 /// Parses verification keys, without I/O. The result can be empty. Invalid input throws a <see cref="FormatException"/> whose message contains no

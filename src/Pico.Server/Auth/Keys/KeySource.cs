@@ -2,7 +2,7 @@ using Microsoft.IdentityModel.Tokens;
 using Pico.Options.Files;
 using Pico.Resilience;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Keys;
 
 /// <summary>One place that verification keys come from, with the last good ones. Read by one caller at a time.</summary>
 internal abstract class KeySource(string name)

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Server.Auth.Issuers;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Keys;
 
 /// <summary>
 /// Warns if two ports trust one key, and neither audience nor issuer tells their tokens apart. A token does not say which port it is for,

@@ -3,7 +3,7 @@ using Microsoft.IdentityModel.Tokens;
 using Pico.Options;
 using Pico.Options.Files;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Keys;
 
 /// <summary>Reads a shared secret: its text as UTF-8, without white space at the end. Where other programs read the same file otherwise, their reading verifies too.</summary>
 internal static class SharedSecret

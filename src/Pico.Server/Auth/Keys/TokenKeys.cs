@@ -4,7 +4,7 @@ using Pico.Options;
 using Pico.Options.Files;
 using Pico.Server.Auth.Platform;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Keys;
 
 /// <summary>
 /// The keys of all sources. Sources are read at start, again at their own <see cref="KeySource.Interval"/>, and when a token needs a key that is not

@@ -1,4 +1,4 @@
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Keys;
 
 /// <summary>A JSON Web Key Set at a URL.</summary>
 internal sealed class UrlKeySource(string name, Uri url, TimeProvider time) : RemoteKeySource(name, time), IDisposable

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options.Files;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.Minting;
 

@@ -4,6 +4,8 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
+using Pico.Server.Auth.Claims;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.Minting;
 

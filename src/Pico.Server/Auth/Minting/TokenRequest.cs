@@ -1,3 +1,5 @@
+using Pico.Server.Auth.Claims;
+
 namespace Pico.Server.Auth.Minting;
 
 /// <summary>What a token is to say.</summary>

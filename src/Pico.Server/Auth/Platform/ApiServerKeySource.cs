@@ -1,4 +1,5 @@
 using Microsoft.IdentityModel.Tokens;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.Platform;
 

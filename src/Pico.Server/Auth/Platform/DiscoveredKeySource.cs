@@ -1,6 +1,7 @@
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.Platform;
 

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.Platform;
 

@@ -1,4 +1,4 @@
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Revocation;
 
 /// <summary>One line of a revoked list, as <see cref="RevokedReader"/> has read it.</summary>
 /// <param name="Number">The line's number, from 1.</param>

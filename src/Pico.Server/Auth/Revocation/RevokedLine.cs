@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Pico.Options.Customers;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Revocation;
 
 /// <summary>
 /// One line of a <c>revoked-file</c>. People paste what they have at hand, and then believe that it is revoked. So a line may hold a token,

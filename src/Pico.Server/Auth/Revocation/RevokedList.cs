@@ -5,7 +5,7 @@ using Pico.Options;
 using Pico.Options.Files;
 using Pico.Server.Auth.Customers;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Revocation;
 
 /// <summary>The tokens that one port refuses although they are valid: one subject, <c>jti</c> or fingerprint in each line of <c>revoked-file</c>.</summary>
 internal sealed partial class RevokedList : IDisposable

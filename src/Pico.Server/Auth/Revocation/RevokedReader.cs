@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Pico.Options;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Revocation;
 
 /// <summary>
 /// Parses a revoked list, without side effects. Any text is a valid subject, so a line in an unexpected form would silently revoke nothing.

@@ -1,4 +1,4 @@
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Revocation;
 
 /// <summary>
 /// Ends a tunnel or a request to the admin port when its token is withdrawn. <see cref="TokenGate.Watch"/> makes it, and its user disposes of it.

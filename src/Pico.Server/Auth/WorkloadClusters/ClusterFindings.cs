@@ -2,6 +2,7 @@ using Pico.Model;
 using Pico.Model.WorkloadClusters;
 using Pico.Options;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.WorkloadClusters;
 

@@ -1,4 +1,5 @@
 using Microsoft.IdentityModel.JsonWebTokens;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.WorkloadClusters;
 

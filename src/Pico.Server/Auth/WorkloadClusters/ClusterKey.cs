@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Microsoft.IdentityModel.Tokens;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.WorkloadClusters;
 

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Model.WorkloadClusters;
 using Pico.Options.Files;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.WorkloadClusters;
 

@@ -1,3 +1,4 @@
+using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Issuers;
 
 namespace Pico.Server.Auth.WorkloadClusters;

@@ -1,6 +1,7 @@
 using Pico.Model;
 using Pico.Model.WorkloadClusters;
 using Pico.Options;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Issuers;
 using Pico.Tunnel.Protocol;
 

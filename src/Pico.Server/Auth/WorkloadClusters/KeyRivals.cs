@@ -1,5 +1,6 @@
 using Pico.Model;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.WorkloadClusters;
 

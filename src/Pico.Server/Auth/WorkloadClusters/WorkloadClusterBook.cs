@@ -2,6 +2,8 @@ using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Pico.Model;
 using Pico.Model.WorkloadClusters;
+using Pico.Server.Auth.Claims;
+using Pico.Server.Auth.Keys;
 using Pico.Tunnel;
 
 namespace Pico.Server.Auth.WorkloadClusters;

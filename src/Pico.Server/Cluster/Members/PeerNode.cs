@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Pico.Gossip;
 using Pico.Server.Cluster.Links;
-using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
+using Pico.Server.Upstreams.Opening;
 
 namespace Pico.Server.Cluster.Members;
 

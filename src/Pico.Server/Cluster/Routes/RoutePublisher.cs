@@ -6,6 +6,7 @@ using Pico.Server.Limits;
 using Pico.Server.Limits.Sites;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
+using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Sites;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;

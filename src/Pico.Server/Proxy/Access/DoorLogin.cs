@@ -1,5 +1,6 @@
 using System.Text;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Customers;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
 using Pico.Tunnel.Protocol;

@@ -11,7 +11,7 @@ using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.General;
 using Pico.Server.Proxy.Ports;
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Pooling;
 
 namespace Pico.Server.Proxy.Connections;
 

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Pico.Server.Proxy.Connections;
 
-/// <summary>The lean way of HTTP/1.1 connections. The connection's features hold its <see cref="Forwarded.ForwardedHop"/> and <see cref="Upstreams.ClientStreams"/>.</summary>
+/// <summary>The lean way of HTTP/1.1 connections. The connection's features hold its <see cref="Forwarded.ForwardedHop"/> and <see cref="Upstreams.Pooling.ClientStreams"/>.</summary>
 internal interface IHttp1Path
 {
     /// <summary>

@@ -6,6 +6,7 @@ using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;

@@ -14,6 +14,8 @@ using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;

@@ -7,8 +7,9 @@ using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Routing;
-using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
 
 namespace Pico.Server.Proxy.Http1;
 

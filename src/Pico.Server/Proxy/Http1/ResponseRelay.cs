@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Wire;
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
 
 namespace Pico.Server.Proxy.Http1;

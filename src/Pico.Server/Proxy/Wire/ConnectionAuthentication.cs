@@ -1,5 +1,5 @@
 using System.Text;
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Pooling;
 
 namespace Pico.Server.Proxy.Wire;
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Pico.Model.Customers;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Upstreams.Access;
 
 namespace Pico.Server.Relays.Legs;

@@ -7,6 +7,7 @@ using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Metrics;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 
 namespace Pico.Server.Relays.Legs;
 

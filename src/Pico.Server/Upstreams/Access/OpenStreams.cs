@@ -5,6 +5,7 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Upstreams.Opening;
 
 namespace Pico.Server.Upstreams.Access;
 

@@ -3,7 +3,7 @@ using Pico.Server.Errors;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>The result of <see cref="UpstreamConnector.ConnectAsync"/>: a stream and its upstream, or an error and its message.</summary>
 internal readonly struct ConnectResult

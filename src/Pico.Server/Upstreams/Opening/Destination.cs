@@ -1,6 +1,6 @@
 using Pico.Server.Upstreams.Access;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>Where an admitted request or connection goes.</summary>
 /// <param name="Endpoint">The endpoint.</param>

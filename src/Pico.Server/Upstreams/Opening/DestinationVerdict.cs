@@ -1,6 +1,6 @@
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>
 /// Combines the agents' answers about one client's destination. Their allow lists can differ, and a client does not retry a forbidden destination.

@@ -1,4 +1,4 @@
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>
 /// Leaves an upstream out of the choice after its opens failed: for 1 s, twice as long after each further failure, 30 s at the most, with

@@ -1,4 +1,4 @@
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>
 /// The hedged opens of one request. A hedged open begins while another is still under way, so that a hung upstream only delays the request.

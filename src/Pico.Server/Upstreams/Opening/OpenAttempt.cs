@@ -1,6 +1,6 @@
 using Pico.Tunnel;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>One open of a <see cref="OpenRace"/>.</summary>
 /// <param name="Upstream">Where.</param>

@@ -3,7 +3,7 @@ using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>
 /// The opens of one request that are under way: usually one, and another for each share of the time in which nobody said anything. Used by one caller at a time.

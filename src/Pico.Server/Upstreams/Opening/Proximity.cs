@@ -1,4 +1,4 @@
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>How far an upstream is from this node. The nearer comes first.</summary>
 internal enum Proximity : byte

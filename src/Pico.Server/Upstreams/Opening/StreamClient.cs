@@ -1,7 +1,7 @@
 using System.Net;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>The client's details in OPEN, for a stream dedicated to one client connection.</summary>
 /// <param name="Address">The client's address.</param>

@@ -1,7 +1,7 @@
 using Pico.Server.Errors;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>Maps between stream errors and request errors.</summary>
 internal static class StreamErrors

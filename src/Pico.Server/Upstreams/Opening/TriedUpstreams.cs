@@ -1,7 +1,7 @@
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>The upstreams that a request has tried already. A value on the stack: the usual request tries one and allocates nothing.</summary>
 internal struct TriedUpstreams

@@ -1,6 +1,6 @@
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>
 /// The choice among the upstreams of an endpoint:

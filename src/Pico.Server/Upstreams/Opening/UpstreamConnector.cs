@@ -3,11 +3,12 @@ using System.Net;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Metrics;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Opening;
 
 /// <summary>
 /// Gets a stream to a service, for every kind of traffic:

@@ -1,4 +1,4 @@
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Pooling;
 
 /// <summary>What a response offers to a client that is to authenticate its connection.</summary>
 internal enum AuthenticationOffer : byte

@@ -1,8 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using Pico.Server.Errors;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Pooling;
 
 /// <summary>
 /// The idle streams that belong to one client connection alone, since the service has authenticated the connection behind them, or is about to: any other client

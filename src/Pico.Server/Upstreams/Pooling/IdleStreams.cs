@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
 
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Pooling;
 
 /// <summary>
 /// Idle HTTP/1.1 streams of one upstream, last in first out, so that those beyond the need grow old and are closed. A timer looks for those while there are

@@ -1,4 +1,4 @@
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Pooling;
 
 /// <summary>What happens to a stream after an HTTP request and its response.</summary>
 internal enum StreamFate : byte

@@ -1,4 +1,4 @@
-namespace Pico.Server.Upstreams;
+namespace Pico.Server.Upstreams.Pooling;
 
 /// <summary>Which idle streams will do for a request.</summary>
 internal enum StreamReuse

@@ -3,6 +3,7 @@ using System.Text;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Scale.Reports;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -1,14 +1,15 @@
 using System.IO.Pipes;
 using System.Text;
-using Pico.Agent.Forwarding;
+using Pico.Agent.AuditLog;
 using Pico.Agent.Local;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Endpoints;
 using Pico.Options.Files;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.AuditLog;
 
 /// <summary>The connection log is whole and the files are in force, or the agent says that they are not.</summary>
 public sealed class AgentProblemsTests : IDisposable

@@ -1,12 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
 using Pico.Agent;
-using Pico.Agent.Forwarding;
+using Pico.Agent.AuditLog;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.AuditLog;
 
 public sealed class ConnectionLogTests
 {

@@ -1,9 +1,10 @@
 using System.Net;
 using System.Text.Json;
-using Pico.Agent.Forwarding;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using Pico.Agent.AuditLog;
+using Pico.Tests.Fixtures.Agent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.AuditLog;
 
 /// <summary>One connection is one line of the connection log, however often the node tries.</summary>
 public sealed class FailedAttemptsTests : IAsyncDisposable

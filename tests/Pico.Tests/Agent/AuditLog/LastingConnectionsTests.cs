@@ -1,10 +1,10 @@
 using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Agent.Forwarding;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using Pico.Agent.AuditLog;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.AuditLog;
 
 /// <summary>The connection log's line with <c>open</c>.</summary>
 public sealed class LastingConnectionsTests

@@ -1,9 +1,10 @@
 using System.Net.Sockets;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.AuditLog;
 
 /// <summary>What the agent does and logs when its caller has left.</summary>
 public sealed class LeftCallerTests

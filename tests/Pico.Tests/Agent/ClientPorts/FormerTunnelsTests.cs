@@ -1,13 +1,14 @@
 using Pico.Agent.ClientPorts;
-using Pico.Agent.Forwarding;
-using Pico.Tests.Server.Legs;
-using Pico.Tests.Tunnel;
+using Pico.Agent.Memory;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.ClientPorts;
 
 /// <summary>The tunnels that a forwarder's former tokens leave behind.</summary>
 public sealed class FormerTunnelsTests
@@ -47,7 +48,7 @@ public sealed class FormerTunnelsTests
         async Task RenewAsync()
         {
             var pair = await TunnelPair.CreateAsync();
-            pair.ServerHandler.Serve = Server.TestAgent.EchoAsync;
+            pair.ServerHandler.Serve = Fixtures.Server.TestAgent.EchoAsync;
             open.Add((pair, await pair.Client.OpenAsync(new StreamOpen { EndpointId = "db", Protocol = EndpointProtocol.Tcp }, Stop)));
             clock.Advance(TimeSpan.FromHours(1));
             former.Add(pair.Client);

@@ -3,12 +3,14 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.ClientPorts;
 using Pico.Options.Addresses;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Agent.TestService;
 
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.ClientPorts;
 
 /// <summary>A forwarder behind a balancer, whose server falls silent, is slow or fails.</summary>
 public sealed class ForwardOutageTests : IAsyncDisposable

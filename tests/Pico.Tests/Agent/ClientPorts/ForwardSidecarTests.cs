@@ -3,13 +3,14 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.ClientPorts;
 using Pico.Agent.Dialing;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Local;
+using Pico.Agent.Serving;
 using Pico.Options.Addresses;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.ClientPorts;
 
 /// <summary>A forwarder in a pod: its token is renewed, its servers roll, and the kubelet asks it.</summary>
 public sealed class ForwardSidecarTests : IAsyncDisposable

@@ -3,9 +3,10 @@ using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.ClientPorts;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.ClientPorts;
 
 /// <summary>A forwarder against a node whose handler serves the streams.</summary>
 public sealed class PortForwarderTests : IAsyncDisposable

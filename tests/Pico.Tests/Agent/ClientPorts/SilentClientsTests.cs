@@ -1,7 +1,8 @@
 using Pico.Agent.ClientPorts;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Tunnel;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.ClientPorts;
 
 /// <summary>When a forwarder suspects that its endpoint lacks <c>tcp://</c>.</summary>
 public sealed class SilentClientsTests

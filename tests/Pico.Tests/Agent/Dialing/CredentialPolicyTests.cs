@@ -4,7 +4,8 @@ using Pico.Agent.ClientPorts;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Options.Customers;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

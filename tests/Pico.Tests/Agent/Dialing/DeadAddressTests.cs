@@ -6,6 +6,7 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Agent.Proxying;
 using Pico.Options.Addresses;
+using Pico.Tests.Fixtures.Agent;
 
 namespace Pico.Tests.Agent.Dialing;
 

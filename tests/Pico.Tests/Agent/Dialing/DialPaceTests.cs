@@ -1,6 +1,6 @@
 using Pico.Agent.Dialing;
 using Pico.Agent.Tunnels;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

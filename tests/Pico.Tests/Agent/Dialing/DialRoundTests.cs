@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Pico.Agent.Dialing;
 using Pico.Agent.Net;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

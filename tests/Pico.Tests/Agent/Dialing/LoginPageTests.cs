@@ -1,8 +1,9 @@
 using System.Net.Sockets;
 using Pico.Agent.Net;
 using Pico.AgentCommands.Checking;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Dialing;
 
 /// <summary>What the agent and its check advise when a hotel's login page answers in the server's place.</summary>
 public sealed class LoginPageTests

@@ -4,9 +4,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Tunnels;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using HttpService = Pico.Tests.Server.Proxy.General.TestService;
+using HttpService = Pico.Tests.Fixtures.Proxy.TestService;
 
 namespace Pico.Tests.Agent.Dialing;
 

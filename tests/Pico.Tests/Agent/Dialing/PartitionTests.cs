@@ -1,6 +1,5 @@
 using Pico.Agent.Tunnels;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -4,10 +4,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Options.Net;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Dialing;
 
 /// <summary>The ways to a server: TLS with certificates on both sides, and HTTP proxies.</summary>
 public sealed class ServerRouteTests : IDisposable

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Pico.Agent.Dialing;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Dialing;
 
 public sealed class Sha1Tests
 {

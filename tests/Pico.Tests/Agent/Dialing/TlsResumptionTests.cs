@@ -2,8 +2,9 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Hosting.Tls;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
+using TestService = Pico.Tests.Fixtures.Agent.TestService;
 
 namespace Pico.Tests.Agent.Dialing;
 

@@ -5,9 +5,10 @@ using Pico.Agent.Dialing;
 using Pico.Agent.Tunnels;
 using Pico.AgentCommands.Status;
 using Pico.Options;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Dialing;
 
 /// <summary>A token file that changes while the agent runs. No test advances by so much that a tunnel's ping times out.</summary>
 public sealed class TokenRotationTests : IDisposable

@@ -3,8 +3,10 @@ using System.Text;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Options.Customers;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
+using TestService = Pico.Tests.Fixtures.Agent.TestService;
 
 namespace Pico.Tests.Agent.Dialing;
 

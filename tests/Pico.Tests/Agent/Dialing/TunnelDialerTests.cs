@@ -3,11 +3,13 @@ using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Agent.TestService;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Dialing;
 
 /// <summary>The dialer against servers that are not what they should be.</summary>
 public sealed class TunnelDialerTests

@@ -2,8 +2,8 @@ using System.Net;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Tunnels;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Agent.Dialing;

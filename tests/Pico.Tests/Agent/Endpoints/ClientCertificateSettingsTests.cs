@@ -1,6 +1,6 @@
 using Pico.Agent.Endpoints;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Endpoints;
 
 /// <summary>The settings <c>client-certificate</c> and <c>client-key</c> of an endpoint.</summary>
 public sealed class ClientCertificateSettingsTests

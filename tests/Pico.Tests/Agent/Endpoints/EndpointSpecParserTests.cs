@@ -1,7 +1,7 @@
 using Pico.Agent.Endpoints;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Endpoints;
 
 public sealed class EndpointSpecParserTests
 {

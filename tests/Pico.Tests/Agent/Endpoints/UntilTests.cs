@@ -1,9 +1,10 @@
 using System.Net.Sockets;
 using Pico.Agent.Endpoints;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.Endpoints;
 
 /// <summary>The setting <c>until</c>. The clock shows the first midnight of the year 2000.</summary>
 public sealed class UntilTests

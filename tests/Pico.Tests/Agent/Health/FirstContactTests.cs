@@ -6,9 +6,10 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
 using Pico.Agent.Tunnels;
 using Pico.Options.Customers;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Health;
 
 /// <summary>What a customer's agent does so that its record's status is current.</summary>
 public sealed class FirstContactTests : IDisposable

@@ -4,8 +4,9 @@ using System.Text;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Health;
 
 public sealed class HealthCheckTests
 {

@@ -3,8 +3,9 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Pico.Agent;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Local;
 
 /// <summary>The agent's own port, by a client that is not ours.</summary>
 public sealed class LocalServerTests

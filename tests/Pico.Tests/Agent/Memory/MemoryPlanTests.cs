@@ -2,13 +2,14 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Pico.Agent;
 using Pico.Agent.Dialing;
-using Pico.Agent.Forwarding;
-using Pico.Tests.Tunnel;
+using Pico.Agent.Memory;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Memory;
 
 public sealed class MemoryPlanTests
 {

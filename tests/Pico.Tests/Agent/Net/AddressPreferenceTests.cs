@@ -2,8 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Net;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Net;
 
 /// <summary>A service has a port on one loopback address, and another program may have the same port on the other.</summary>
 public sealed class AddressPreferenceTests : IDisposable

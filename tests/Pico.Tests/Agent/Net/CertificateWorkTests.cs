@@ -5,8 +5,9 @@ using System.Security.Cryptography.X509Certificates;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Server.Tls;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Net;
 
 /// <summary>Where and how often certificates are parsed and checked.</summary>
 public sealed class CertificateWorkTests : IDisposable

@@ -1,6 +1,6 @@
 using Pico.Agent.Net;
 
-namespace Pico.Tests.Agent.Dialing;
+namespace Pico.Tests.Agent.Net;
 
 /// <summary>When a large first TLS message is blamed for a handshake that got no answer.</summary>
 public sealed class HandshakeHistoryTests

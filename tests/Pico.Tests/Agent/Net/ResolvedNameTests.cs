@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.Agent.Net;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Net;
 
 /// <summary>A name whose resolver answers when the test says so.</summary>
 public sealed class ResolvedNameTests

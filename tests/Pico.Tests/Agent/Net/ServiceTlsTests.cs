@@ -2,10 +2,11 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Net;
+using Pico.Agent.Sockets;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Net;
 
 /// <summary>TLS from the agent to a service with a certificate of its own making.</summary>
 public sealed class ServiceTlsTests : IDisposable

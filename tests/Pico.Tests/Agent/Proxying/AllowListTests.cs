@@ -2,7 +2,7 @@ using System.Net;
 using Pico.Agent.Proxying;
 using Pico.Options.Addresses;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.Proxying;
 
 /// <summary>The rules of a proxy endpoint. No test here opens a socket or asks a resolver.</summary>
 public sealed class AllowListTests

@@ -1,12 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Proxying;
+using Pico.Agent.Serving;
 using Pico.Options.Addresses;
+using Pico.Tests.Fixtures.Agent;
 
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.Proxying;
 
 /// <summary>A proxy endpoint while its resolver, or one of its destinations, is in trouble.</summary>
 public sealed class DestinationTroubleTests : IDisposable

@@ -3,9 +3,10 @@ using System.Net.Sockets;
 using System.Text;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using Pico.Tests.Fixtures.Agent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.Proxying;
 
 /// <summary>An endpoint <c>proxy://</c>, byte for byte. All destinations are the test's own, on loopback.</summary>
 public sealed class ProxyEndpointTests : IDisposable

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Serving;
 
 /// <summary>A client leaves just as the agent's connection to the service is established.</summary>
 public sealed class CancelledConnectTests

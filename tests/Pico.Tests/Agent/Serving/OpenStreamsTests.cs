@@ -2,10 +2,11 @@ using System.Net.Sockets;
 using System.Text;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.Serving;
 
 /// <summary>What a change of the agent's endpoints does to open streams. The clock shows the first midnight of the year 2000.</summary>
 public sealed class OpenStreamsTests

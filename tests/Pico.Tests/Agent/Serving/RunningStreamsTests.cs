@@ -1,6 +1,6 @@
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Serving;
 
 public sealed class RunningStreamsTests
 {

@@ -2,14 +2,16 @@ using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Pico.Agent.Forwarding;
-using Pico.Tests.Tunnel;
+using Pico.Agent.Serving;
+using Pico.Agent.Sockets;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Sockets;
 
 /// <summary>A real socket pair, a real tunnel in memory, and the pump between them.</summary>
 public sealed class BytePumpTests

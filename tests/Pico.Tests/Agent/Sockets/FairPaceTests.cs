@@ -1,6 +1,6 @@
-using Pico.Agent.Forwarding;
+using Pico.Agent.Sockets;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Sockets;
 
 /// <summary>The rule of <c>max-bandwidth</c>, in simulated time.</summary>
 public sealed class FairPaceTests

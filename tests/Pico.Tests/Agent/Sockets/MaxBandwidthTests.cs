@@ -1,14 +1,15 @@
 using System.Net.Sockets;
 using Pico.Agent;
 using Pico.Agent.Dialing;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Sockets;
 using Pico.AgentCommands;
 using Pico.Configuration.Loading;
 using Pico.Options;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel.Streams;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Agent.Sockets;
 
 public sealed class MaxBandwidthTests
 {

@@ -1,11 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Agent.Forwarding;
-using Pico.Tests.Tunnel;
+using Pico.Agent.Serving;
+using Pico.Agent.Sockets;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Sockets;
 
 /// <summary>Alone, because the whole process is counted: the pump, the sockets, both ends of the tunnel, and the test.</summary>
 [Collection(nameof(Alone))]

@@ -1,11 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Agent.Forwarding;
-using Pico.Tests.Tunnel;
+using Pico.Agent.Serving;
+using Pico.Agent.Sockets;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Sockets;
 
 /// <summary>Counts the blocks that the whole process makes.</summary>
 [Collection(nameof(Alone))]

@@ -1,7 +1,7 @@
 using Pico.Agent.Tunnels;
-using Pico.Tests.Server.Policies;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Tunnels;
 
 /// <summary>The only agent of an endpoint stops at a real server.</summary>
 public sealed class DepartureTests

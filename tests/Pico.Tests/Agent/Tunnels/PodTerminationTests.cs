@@ -2,10 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.Agent;
 using Pico.Agent.Tunnels;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.Tunnels;
 
 /// <summary>A sidecar keeps its streams after its hook has returned, but no longer than the application or the pod needs.</summary>
 public sealed class PodTerminationTests : IAsyncDisposable

@@ -4,8 +4,9 @@ using Pico.AgentCommands.Checking;
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Commands;
 using Pico.Options.Customers;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Checking;
 
 /// <summary>What <c>check</c> says of a vendor's file before it uses it. CheckTests of Pico.IntegrationTests answer at a terminal.</summary>
 public sealed class CheckConsentTests

@@ -1,7 +1,8 @@
 using Pico.AgentCommands;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using Pico.Tests.Fixtures.Agent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Checking;
 
 /// <summary>CheckTests of Pico.IntegrationTests have a server of today.</summary>
 public sealed class OlderServerCheckTests

@@ -6,12 +6,12 @@ using Pico.Agent.Net;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Checking;
 using Pico.Options.Net;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Checking;
 
 /// <summary>The advice that depends on the system or on a cause. CheckTests of Pico.IntegrationTests make the faults for real.</summary>
 public sealed class RemediesTests

@@ -2,7 +2,7 @@ using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.AgentCommands.Endpoints;
 
 public sealed class EndpointFileParserTests
 {

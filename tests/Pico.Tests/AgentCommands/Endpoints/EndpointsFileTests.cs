@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.AgentCommands.Endpoints;
 
 /// <summary>The watched file, on a real file system.</summary>
 public sealed class EndpointsFileTests : IDisposable

@@ -1,6 +1,7 @@
 using Pico.AgentCommands.Endpoints;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Endpoints;
 
 /// <summary>A slip in the endpoints file cancels no narrowing, and widens nothing.</summary>
 public sealed class FaultyEndpointsFileTests : IDisposable

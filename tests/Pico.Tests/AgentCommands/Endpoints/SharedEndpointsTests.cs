@@ -1,9 +1,10 @@
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
-using Pico.Kubernetes.Reconciling;
-using Pico.Tests.Kubernetes;
+using Pico.Kubernetes.Endpoints.Sidecars;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.AgentCommands.Endpoints;
 
 /// <summary>An endpoints file that several pods share, of which each takes what selects it.</summary>
 public sealed class SharedEndpointsTests : IDisposable

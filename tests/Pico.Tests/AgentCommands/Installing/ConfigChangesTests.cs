@@ -2,7 +2,7 @@ using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Loading;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Installing;
 
 /// <summary>What <c>install</c> says of a new file.</summary>
 public sealed class ConfigChangesTests

@@ -1,7 +1,7 @@
 using Pico.AgentCommands.Installing;
 using Pico.Options.Customers;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Installing;
 
 /// <summary>What <c>install</c> remembers of the tokens that it has replaced.</summary>
 public sealed class EarlierSecretsTests : IDisposable

@@ -1,9 +1,10 @@
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands;
 using Pico.Options.Definitions;
+using Pico.Tests.Fixtures.Agent;
 using static Pico.Options.Definitions.Effect;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Installing;
 
 /// <summary>Changes each option and each endpoint setting of an installed file, one at a time, and back. A new one needs a row here.</summary>
 public sealed class EveryChangeTests

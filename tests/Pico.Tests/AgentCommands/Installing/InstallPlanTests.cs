@@ -7,8 +7,9 @@ using Pico.Configuration.Commands;
 using Pico.Options.Customers;
 using Pico.Options.Definitions;
 using Pico.Options.Files;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Installing;
 
 /// <summary>What <c>install</c> says that it will change, and when it asks.</summary>
 public sealed class InstallPlanTests : IDisposable

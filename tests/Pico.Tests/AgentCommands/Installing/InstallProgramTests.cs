@@ -1,7 +1,8 @@
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Commands;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Installing;
 
 /// <summary>These tests run under the JIT compiler, as a managed agent does. <c>ServiceTests</c> install the native one.</summary>
 public sealed class InstallProgramTests

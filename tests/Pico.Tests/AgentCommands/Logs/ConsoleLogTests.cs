@@ -3,7 +3,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Pico.AgentCommands.Logs;
 
-namespace Pico.Tests.Cli;
+namespace Pico.Tests.AgentCommands.Logs;
 
 public sealed partial class ConsoleLogTests
 {

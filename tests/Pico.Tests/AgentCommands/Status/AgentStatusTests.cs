@@ -2,9 +2,10 @@ using System.Net.Sockets;
 using System.Text;
 using Pico.Agent;
 using Pico.AgentCommands;
-using static Pico.Tests.Agent.Controls.LoggedAgent;
+using Pico.Tests.Fixtures.Agent;
+using static Pico.Tests.Fixtures.Agent.LoggedAgent;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Status;
 
 /// <summary><c>pico-agent status</c>, against an agent that runs.</summary>
 public sealed class AgentStatusTests

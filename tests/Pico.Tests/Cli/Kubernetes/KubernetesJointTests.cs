@@ -5,12 +5,13 @@ using Pico.Cli.Settings;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Kubernetes;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Cli;
+namespace Pico.Tests.Cli.Kubernetes;
 
 /// <summary>A server and the Kubernetes API, joined as <c>pico server</c> joins them.</summary>
 public sealed class KubernetesJointTests : IDisposable

@@ -1,7 +1,7 @@
 using Pico.Server.Auth.Issuers;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Cli.Status;
 

@@ -2,12 +2,10 @@ using System.Net.Http.Json;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Issuers;
-using Pico.Tests.Agent;
-using Pico.Tests.Agent.Controls;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Customers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Cli.Status;
 

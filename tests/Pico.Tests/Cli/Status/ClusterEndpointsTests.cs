@@ -3,7 +3,8 @@ using System.Text.Json.Nodes;
 using Pico.Model;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Upstreams;
-using Pico.Tests.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Cli.Status;

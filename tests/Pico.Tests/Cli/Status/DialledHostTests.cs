@@ -1,8 +1,7 @@
 using Pico.Agent;
-using Pico.Tests.Agent;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Hosting.Tls;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Cli.Status;
@@ -43,7 +42,7 @@ public sealed class DialledHostTests
         using var folder = new TlsFolder();
         folder.Write(TestCertificate.Create("agents.example.com"));
         await using var server = await TestServer.StartAsync(options => folder.Set(options.Upstream.Tls));
-        using var service = new Agent.TestService();
+        using var service = new Fixtures.Agent.TestService();
         await using var agent = await RunningAgent.StartAsync(new AgentOptions
         {
             Name = "pod",

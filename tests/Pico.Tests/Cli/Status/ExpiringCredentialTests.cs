@@ -1,9 +1,9 @@
 using Pico.Options.Customers;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Auth;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Admin.Fleet;
-using Pico.Tests.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Cli.Status;

@@ -1,5 +1,6 @@
 using System.Text.Json;
-using Pico.Tests.Server.Admin.Fleet;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Cli.Status;
 

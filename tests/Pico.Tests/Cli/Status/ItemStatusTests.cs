@@ -1,4 +1,5 @@
-using Pico.Tests.Server.Items;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Cli.Status;
 

@@ -1,6 +1,6 @@
-using Pico.Tests.Agent;
-using Pico.Tests.Agent.Controls;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Cli.Status;
 

@@ -1,11 +1,11 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using Pico.Agent;
-using Pico.Agent.Forwarding;
+using Pico.Agent.AuditLog;
 using Pico.Server.Admin.Status;
-using Pico.Tests.Agent;
-using Pico.Tests.Agent.Controls;
-using Pico.Tests.Server.Admin.Fleet;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Cli.Status;
 

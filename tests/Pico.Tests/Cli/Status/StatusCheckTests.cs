@@ -1,9 +1,9 @@
 using System.Net.WebSockets;
 using System.Text;
 using Pico.Server.Hosting;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -197,7 +197,7 @@ public sealed class StatusCheckTests
     [InlineData(EndpointProtocol.Tcp)]
     public async Task Check_OfAnAgentThatRefusesAllStreams_PointsToTheLog_WhichAloneHasItsReason(EndpointProtocol protocol)
     {
-        using var log = new Agent.RecordingLogger();
+        using var log = new Fixtures.Agent.RecordingLogger();
         await using var server = await TestServer.StartAsync(o => o.Proxy.Auth.Secret = TokenMint.Secret, log);
         await using var agent = await TestAgent.ConnectAsync(server);
         Assert.Null(await agent.RegisterAsync("web", protocol));

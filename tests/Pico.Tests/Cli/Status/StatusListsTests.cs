@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 using Pico.Cli.Settings;
 using Pico.Cli.Status;
 using Pico.Model;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Admin.Fleet;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Cli.Status;

@@ -1,6 +1,6 @@
 using Pico.Cli.Settings;
 using Pico.Cli.Status;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Cli.Status;

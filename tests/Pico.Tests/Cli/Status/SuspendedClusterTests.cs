@@ -2,6 +2,7 @@ using System.Net.WebSockets;
 using System.Text.Json.Nodes;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Hosting;
+using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli.Status;
 

@@ -1,10 +1,9 @@
 using System.Net.WebSockets;
 using Pico.Model;
 using Pico.Server.Auth.Issuers;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Cli.Status;

@@ -1,8 +1,9 @@
 using System.Text.Json;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Cli.Bench;
+namespace Pico.Tests.Cli.Verbs;
 
 /// <summary><c>pico bench</c> of a real server, in this process.</summary>
 public sealed class BenchVerbTests

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace Pico.Tests.Cli.Status;
+namespace Pico.Tests.Cli.Verbs;
 
 /// <summary>A port that answers every connection with the same bytes.</summary>
 internal sealed class OtherServer : IAsyncDisposable

@@ -1,13 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Cli.Status;
+namespace Pico.Tests.Cli.Verbs;
 
 /// <summary><c>pico status</c> of real servers.</summary>
 public sealed class StatusVerbTests

@@ -1,7 +1,8 @@
 using System.Text.Json;
 using Pico.Server.Auth;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Cli;
+namespace Pico.Tests.Cli.Verbs;
 
 /// <summary>The way of a new user: a key, a token by it, and what the token is.</summary>
 [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]

@@ -1,7 +1,7 @@
 using Pico.Configuration.Commands;
 using Pico.Options.Definitions;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Configuration.Commands;
 
 public sealed class LastWordsTests
 {

@@ -3,9 +3,9 @@ using Pico.AgentCommands;
 using Pico.Cli.Verbs;
 using Pico.Configuration.Commands;
 using Pico.Options.Definitions;
-using Pico.Tests.Inputs;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Configuration.Commands;
 
 /// <summary><c>--config</c> reads what <c>--print-config</c> prints.</summary>
 public sealed class PrintedConfigTests : IDisposable

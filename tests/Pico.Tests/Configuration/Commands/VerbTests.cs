@@ -2,7 +2,7 @@ using Pico.Configuration.Commands;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Configuration.Commands;
 
 public sealed class VerbTests
 {

@@ -1,8 +1,8 @@
 using Pico.Configuration.Loading;
-using Pico.Tests.Inputs;
+using Pico.Tests.Fixtures.Cli;
 using YamlDotNet.RepresentationModel;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Configuration.Loading;
 
 /// <summary>What people write in other programs' YAML files works in Pico's.</summary>
 public sealed class OrdinaryYamlTests : IDisposable

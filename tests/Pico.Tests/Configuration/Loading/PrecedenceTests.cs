@@ -1,8 +1,9 @@
 using Pico.Configuration.Loading;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Configuration.Loading;
 
 public sealed class PrecedenceTests
 {

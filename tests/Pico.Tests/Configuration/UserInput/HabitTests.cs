@@ -5,10 +5,11 @@ using Pico.Agent.Net;
 using Pico.AgentCommands;
 using Pico.Cli.Verbs;
 using Pico.Options;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Configuration.UserInput;
 
 /// <summary>What people type from the habits of other tools works, or gets a hint.</summary>
 public sealed class HabitTests : IDisposable
@@ -25,7 +26,7 @@ public sealed class HabitTests : IDisposable
     public void InlineCompletions_AreOnlyForVerbsThatCarryBytes(string line, bool isInline)
     {
         var words = line.Split(' ');
-        var program = words[0] == "pico" ? Pico.Cli.Verbs.PicoVerbs.CreateProgram() : AgentCommands.AgentVerbs.CreateProgram();
+        var program = words[0] == "pico" ? Pico.Cli.Verbs.PicoVerbs.CreateProgram() : Pico.AgentCommands.AgentVerbs.CreateProgram();
 
         Assert.Equal(isInline, program.CompletesInline(words[1..]));
     }

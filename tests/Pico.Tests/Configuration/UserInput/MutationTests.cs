@@ -7,9 +7,9 @@ using Pico.Options.Files;
 using Pico.Server.Observing.AccessLogs;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Tcp.Sni;
-using Pico.Tests.Server.Tcp;
+using Pico.Tests.Server.Tcp.Sni;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Configuration.UserInput;
 
 /// <summary>Pico's own parsers take mutated inputs without a crash, a hang or much memory. PICO_TEST_MUTATIONS and PICO_TEST_SEED make a longer or another run.</summary>
 public sealed class MutationTests(ITestOutputHelper output)

@@ -1,6 +1,7 @@
 using Pico.Cli.Settings;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Configuration.UserInput;
 
 /// <summary>An option names a file that is missing, a directory, or empty.</summary>
 public sealed class NamedFileTests : IDisposable

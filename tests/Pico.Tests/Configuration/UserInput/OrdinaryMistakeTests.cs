@@ -6,14 +6,18 @@ using Pico.AgentCommands;
 using Pico.AgentCommands.Endpoints;
 using Pico.Cli.Verbs;
 using Pico.Configuration.Loading;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injector;
+using Pico.Kubernetes.Observing;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Cli;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Configuration.UserInput;
 
 /// <summary>What a new user gets wrong is named at once, together with what would be right.</summary>
 public sealed class OrdinaryMistakeTests : IDisposable

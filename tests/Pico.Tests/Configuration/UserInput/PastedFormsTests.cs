@@ -2,9 +2,9 @@ using Pico.Agent.Proxying;
 using Pico.Options;
 using Pico.Options.Endpoints;
 using Pico.Options.Types;
-using Pico.Server.Auth;
+using Pico.Server.Auth.Revocation;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Configuration.UserInput;
 
 /// <summary>Values as they come from a web page, a mail or another tool's output.</summary>
 public sealed class PastedFormsTests

@@ -2,13 +2,13 @@ using System.Text;
 using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.AgentCommands.Endpoints;
-using Pico.Kubernetes.Reconciling;
-using Pico.Server.Auth;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Kubernetes.Endpoints.Sidecars;
+using Pico.Server.Auth.Keys;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Configuration.UserInput;
 
 /// <summary>Files as editors and people save them are read rightly, or refused by one message with line and cause.</summary>
 public sealed class SavedFormTests : IDisposable

@@ -4,7 +4,7 @@ using Pico.Options;
 using Pico.Options.Files;
 using Pico.Options.Net;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Configuration.UserInput;
 
 /// <summary>Times, addresses and words are read alike wherever they stand.</summary>
 public sealed class SpellingTests

@@ -1,6 +1,7 @@
-using Pico.Tests.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Configuration.UserInput;
 
 /// <summary>A wrong file ends every verb with 2, so that a service manager does not start it again and again.</summary>
 public sealed class WrongFileTests : IDisposable

@@ -2,7 +2,7 @@ using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
 using Pico.AgentCommands.Status;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Fixtures.Agent;
 
 /// <summary>Stands for the service manager. The agent is installed, and runs, if its file is in the folder. Making a plan must change nothing there.</summary>
 internal sealed class AgentInAFolder(TempFolder folder, string name = "acme") : InstalledAgent(name), IServiceSetup

@@ -2,11 +2,11 @@ using System.Net;
 using System.Text.Json;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Fixtures.Agent;
 
 /// <summary>An agent with one endpoint and a connection log, and the node that it has registered at.</summary>
 internal sealed class LoggedAgent : IAsyncDisposable

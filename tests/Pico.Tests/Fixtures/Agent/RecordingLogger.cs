@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Fixtures.Agent;
 
 /// <summary>Keeps what was logged, and lets tests wait for it.</summary>
 internal sealed class RecordingLogger : ILogger, ILoggerFactory

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Fixtures.Agent;
 
 /// <summary>An agent that runs until the test ends, or stops it.</summary>
 internal sealed class RunningAgent : IAsyncDisposable

@@ -6,11 +6,11 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Fixtures.Agent;
 
 /// <summary>A node as agents see it: a port on loopback that takes WebSocket upgrades and real tunnels.</summary>
 internal sealed class TestNode : IAsyncDisposable

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Threading.Channels;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Fixtures.Agent;
 
 /// <summary>An HTTP proxy that takes CONNECT to anything, and connects to one port on loopback instead.</summary>
 internal sealed class TestProxy : IDisposable

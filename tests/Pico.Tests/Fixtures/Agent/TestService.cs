@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Threading.Channels;
 using Pico.Agent.Endpoints;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Fixtures.Agent;
 
 /// <summary>A service on loopback; the test has the accepted sockets.</summary>
 internal sealed class TestService : IDisposable

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Fixtures.Agent;
 
 /// <summary>The server's side of TLS in tests.</summary>
 internal static class TestTls

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 
-namespace Pico.Tests.Server.Auth.Issuers;
+namespace Pico.Tests.Fixtures.Auth;
 
 /// <summary>A cluster's issuer of ServiceAccount tokens: a key, its JSON Web Key Set, and tokens as the API server makes them.</summary>
 internal sealed class Accounts(string keyId, string issuer = "https://kubernetes.default.svc.cluster.local")

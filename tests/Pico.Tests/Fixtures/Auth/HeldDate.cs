@@ -1,4 +1,4 @@
-namespace Pico.Tests.Server.Auth;
+namespace Pico.Tests.Fixtures.Auth;
 
 /// <summary>A clock whose date stands still until the test moves it, so that no token expires before the test is ready. Timers run as always.</summary>
 internal sealed class HeldDate : DelegatingClock

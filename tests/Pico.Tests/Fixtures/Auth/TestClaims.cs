@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth.Ownership;
 
-namespace Pico.Tests.Server.Auth.Issuers;
+namespace Pico.Tests.Fixtures.Auth;
 
 /// <summary>Who has which endpoint, as a test says.</summary>
 internal sealed class TestClaims : IEndpointClaims, IRemoteEndpoints

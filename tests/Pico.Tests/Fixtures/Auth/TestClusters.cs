@@ -3,7 +3,7 @@ using Pico.Model;
 using Pico.Model.WorkloadClusters;
 using Pico.Server.Auth.WorkloadClusters;
 
-namespace Pico.Tests.Server.Auth.WorkloadClusters;
+namespace Pico.Tests.Fixtures.Auth;
 
 /// <summary>PicoWorkloadClusters for any number of servers. A change has reached all of them when its method returns.</summary>
 internal sealed class TestClusters : IWorkloadClusterSource

@@ -5,7 +5,7 @@ using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Server.Auth.Customers;
 
-namespace Pico.Tests.Server.Customers;
+namespace Pico.Tests.Fixtures.Auth;
 
 /// <summary>Records that a test writes, for any number of servers.</summary>
 internal sealed class TestCustomers(bool isListed = true) : ICustomerSource

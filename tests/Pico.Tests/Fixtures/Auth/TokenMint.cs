@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 
-namespace Pico.Tests.Server.Auth;
+namespace Pico.Tests.Fixtures.Auth;
 
 /// <summary>Keys made for the tests, and tokens signed by them.</summary>
 internal static class TokenMint

@@ -4,13 +4,11 @@ using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
 using Pico.Server.Upstreams;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.WorkloadClusters;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Cli.Status;
+namespace Pico.Tests.Fixtures.Cli;
 
 /// <summary>Real servers with PicoWorkloadClusters. Agents connect to the last server, and the first is asked.</summary>
 internal sealed class ClusterScene(Action<ServerOptions>? configure = null, TimeProvider? time = null) : IAsyncDisposable

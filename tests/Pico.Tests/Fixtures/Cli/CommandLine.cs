@@ -1,6 +1,6 @@
 using Pico.Cli.Verbs;
 
-namespace Pico.Tests.Cli;
+namespace Pico.Tests.Fixtures.Cli;
 
 /// <summary>Runs <c>pico</c> in this process, with the environment and console that a test gives.</summary>
 internal static class CommandLine

@@ -3,7 +3,7 @@ using Pico.AgentCommands;
 using Pico.AgentCommands.Endpoints;
 using Pico.Configuration.Loading;
 
-namespace Pico.Tests.Cli;
+namespace Pico.Tests.Fixtures.Cli;
 
 /// <summary>The settings that an agent gets from an invitation, as it would find them in its container.</summary>
 internal static class InvitedAgent

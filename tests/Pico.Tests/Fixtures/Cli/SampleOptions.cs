@@ -2,7 +2,7 @@ using Pico.Configuration.Loading;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Fixtures.Cli;
 
 /// <summary>Options of every type, loaded from sources that a test gives.</summary>
 internal sealed class SampleOptions

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Cli.Status;
+namespace Pico.Tests.Fixtures.Cli;
 
 /// <summary>What a test server says through <c>pico status</c> and its metrics.</summary>
 internal static class StatusOutputs

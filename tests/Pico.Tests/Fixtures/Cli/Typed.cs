@@ -1,7 +1,7 @@
 using Pico.AgentCommands;
 using Pico.Cli.Verbs;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Fixtures.Cli;
 
 /// <summary>Runs a line that begins with <c>pico</c> or <c>pico-agent</c> in this process. <c>@name</c> is a file of the folder.</summary>
 internal static class Typed

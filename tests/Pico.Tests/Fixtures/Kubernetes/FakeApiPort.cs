@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Extensions;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>A <see cref="FakeApiServer"/> on a port of loopback, and a kubeconfig file that leads there.</summary>
 internal sealed class FakeApiPort : IAsyncDisposable

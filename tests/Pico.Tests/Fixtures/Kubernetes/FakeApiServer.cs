@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Pico.Kubernetes.Resources.Client;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>
 /// The API server's HTTP in memory: objects with resource versions, generations and UIDs, paged lists, watches, patches, and the things that go wrong with

@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
 using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injector;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>Pods of the namespace shop as the real injector leaves them, with the status that a kubelet would add.</summary>
 internal static class InjectedPods

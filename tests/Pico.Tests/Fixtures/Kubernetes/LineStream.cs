@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>The body of a watch: reads what is written to a channel, and ends with it.</summary>
 internal sealed class LineStream(ChannelReader<byte[]> lines) : Stream

@@ -3,7 +3,7 @@ using k8s;
 using Pico.Kubernetes.Resources;
 using YamlDotNet.Serialization;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>Objects as tests write them: YAML.</summary>
 internal static class Manifests

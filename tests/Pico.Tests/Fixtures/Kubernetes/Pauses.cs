@@ -1,4 +1,4 @@
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>For work against the API server in memory that pauses a number of times which the test cannot know.</summary>
 internal static class Pauses

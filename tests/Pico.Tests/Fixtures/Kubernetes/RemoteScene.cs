@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Pico.Model;
 
-namespace Pico.Tests.Kubernetes.Remote;
+namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>
 /// An API server in memory, and the admin port of one server that opens whatever the statuses name. Like a released server, it sends whole answers.

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>Applies <c>add</c> and <c>replace</c> operations as an API server does, independent of what made them.</summary>
 internal static class Rfc6902

@@ -3,11 +3,12 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes;
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Releases;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Controller;
+using Pico.Kubernetes.Observing;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>A leading controller of the namespace pico, at work on the API server in memory until it is disposed.</summary>
 internal sealed class RunningLeader : IAsyncDisposable

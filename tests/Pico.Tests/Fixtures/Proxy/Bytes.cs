@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace Pico.Tests.Server.Proxy.Wire;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>Text as bytes, in one piece or in many.</summary>
 internal static class Bytes

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 using System.Text;
 using Pico.Tunnel;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>A service that speaks HTTP/2 frame by frame, as a test says: also what no HTTP/2 server would send.</summary>
 internal sealed class H2cScript(TunnelStream stream)

@@ -14,13 +14,14 @@ using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Metrics;
-using Pico.Tests.Server.Limits;
-using Pico.Tests.Server.Observing;
-using Pico.Tests.Tunnel;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Proxy.Http1;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>The lean path before a service at the other end of a real tunnel, all in memory. The service is the endpoint <c>orders</c>.</summary>
 internal sealed class Http1Harness : IAsyncDisposable

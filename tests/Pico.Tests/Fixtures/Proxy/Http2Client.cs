@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Pico.Tests.Server.Proxy.Http2;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>A client of HTTP/2 that sends what the test says, byte by byte.</summary>
 internal sealed class Http2Client(Stream connection) : IDisposable

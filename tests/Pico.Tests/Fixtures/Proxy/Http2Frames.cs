@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace Pico.Tests.Server.Proxy.Http2;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>Types of frames (RFC 9113 section 6).</summary>
 public enum Http2Type : byte

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Pico.Tests.Server.Proxy.Http1;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>
 /// A client connection on pipes, from both sides. As on a socket: the end of what the client sends fires ConnectionClosed, and an

@@ -1,4 +1,4 @@
-namespace Pico.Tests.Server.Proxy;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>
 /// Responses that break RFC 9112 and have only one meaning, and what a client of HTTP/1.1 gets of them by the lean path. Each has the body "hello" and the field <c>X-A: b</c>.

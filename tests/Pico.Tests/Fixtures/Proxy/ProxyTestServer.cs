@@ -19,12 +19,13 @@ using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.General;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
-using Pico.Tests.Server.Observing;
-using Pico.Tests.Tunnel;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>
 /// A real Kestrel on loopback with the whole general path, and real tunnels in memory whose agents' side does what the test says. HTTP/1.1 connections

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using System.Text;
 
-namespace Pico.Tests.Server.Proxy.Http1;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>What came over one direction of a connection or stream, taken as text piece by piece.</summary>
 internal sealed class ReceivedText(PipeReader input, string what, Func<Task<ReadResult>> read)

@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Pico.Tests.Server.Proxy;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>Makes sequences of several segments.</summary>
 internal static class Sequences

@@ -2,7 +2,7 @@ using System.Text;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Proxy.Http1;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>A service's side of a stream: reads what it got, answers what the test says.</summary>
 internal sealed class ServiceStream(TunnelStream stream, int number)

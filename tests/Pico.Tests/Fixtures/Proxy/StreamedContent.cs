@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>A body that is written as the test goes along. Unlike those of arrays, HttpClient reads the response meanwhile (HTTP/2).</summary>
 internal sealed class StreamedContent(Func<Stream, Task> write) : HttpContent

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>A real service on loopback: Kestrel, speaking what the test says.</summary>
 internal sealed class TestService : IAsyncDisposable

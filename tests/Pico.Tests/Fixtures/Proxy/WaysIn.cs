@@ -4,15 +4,13 @@ using System.Text;
 using System.Text.Json;
 using Pico.Server.Hosting;
 using Pico.Server.Proxy.Ports;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Door;
-using Pico.Tests.Server.Proxy.Http2;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Proxy;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>
 /// A server, and the four ways in which a request can come in. <c>orders</c>, <c>fenced</c> (for other networks) and <c>guarded</c> (for tokens) speak HTTP.
@@ -66,7 +64,7 @@ internal sealed class WaysIn : IAsyncDisposable
     /// <summary>A connection on which the next request of HTTP/1.1 takes <paramref name="way"/>.</summary>
     public async Task<DoorCaller> ConnectAsync(string way, string endpoint = "orders")
     {
-        var client = new DoorCaller(await Hosting.Ports.PortClients.ConnectAsync(way == OwnPort ? _ports[endpoint] : Proxy.Port));
+        var client = new DoorCaller(await Server.PortClients.ConnectAsync(way == OwnPort ? _ports[endpoint] : Proxy.Port));
         if (way == HandedOver)
         {
             await client.SendAsync($"{HandOver}{AnyToken}\r\n");

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Pico.Tests.Server.Proxy;
+namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>
 /// One connection of a service with Windows authentication: who has logged in on it is its user until it closes. The third step of the login counts only

@@ -2,12 +2,10 @@ using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 using Pico.Server.Hosting;
 using Pico.Server.Proxy.Ports;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Customers;
-using Pico.Tests.Server.Door;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Auth;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Access;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>
 /// Two customers whose records list <c>jobs/sync</c> and <c>jobs/other</c>: one with a TCP service, and one with a web service.

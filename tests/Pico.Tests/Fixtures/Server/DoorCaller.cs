@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>A client of SOCKS5 and CONNECT that shows every byte. Text is Latin-1.</summary>
 internal sealed class DoorCaller(Stream stream) : IAsyncDisposable

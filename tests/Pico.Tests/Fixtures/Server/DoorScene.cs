@@ -7,13 +7,11 @@ using Microsoft.IdentityModel.Tokens;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Customers;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>A node whose door is open, with customers, real agents, and a service that says "hello" and then echoes.</summary>
 internal sealed class DoorScene : IAsyncDisposable

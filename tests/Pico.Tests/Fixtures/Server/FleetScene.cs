@@ -7,10 +7,9 @@ using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Hosting;
-using Pico.Tests.Server.Cluster;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Admin.Fleet;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>Two real nodes with the customers acme, bolt and cora. Each may register a public <c>web</c> and a private <c>db</c>.</summary>
 internal sealed class FleetScene : ICustomerSource, IAsyncDisposable

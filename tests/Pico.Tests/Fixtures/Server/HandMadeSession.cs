@@ -1,8 +1,8 @@
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>A forwarder's end of one session, which loses its leg and resumes only when the test says so, and with any token.</summary>
 internal sealed class HandMadeSession(LegScene scene) : IAsyncDisposable

@@ -1,14 +1,11 @@
 using System.Text.Json.Nodes;
 using Pico.Configuration.Loading;
 using Pico.Server.Hosting;
-using Pico.Tests.Server.Access;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Auth.WorkloadClusters;
-using Pico.Tests.Server.Door;
+using Pico.Tests.Fixtures.Auth;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Items;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>
 /// The endpoints of an <see cref="AccessScene"/> as those of the workload clusters <c>acme</c> and <c>wiki</c>, with real agents in the namespace

@@ -13,15 +13,12 @@ using Pico.Options.Customers;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Customers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
 using Pico.Tunnel.Sessions;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>
 /// Three nodes with records of their own, and the customer acme with a real agent and a service that says "hello" and then echoes.

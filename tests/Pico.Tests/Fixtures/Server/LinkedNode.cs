@@ -17,11 +17,13 @@ using Pico.Server.Observing;
 using Pico.Server.Relays;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
-using Pico.Tests.Tunnel;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>The links, routes and relay of one node on loopback; whom it knows is said by the test, in place of the gossip.</summary>
 internal sealed class LinkedNode : IAsyncDisposable

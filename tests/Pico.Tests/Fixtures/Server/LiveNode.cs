@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Gossip;
 
-namespace Pico.Tests.Gossip;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>A gossip node on a loopback address of its own, with the TCP side that a server gives it, and everything that its observer heard.</summary>
 internal sealed class LiveNode : IGossipObserver, IAsyncDisposable

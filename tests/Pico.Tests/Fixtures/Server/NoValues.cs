@@ -1,6 +1,6 @@
 using Pico.Gossip;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>A member that says nothing of itself.</summary>
 internal sealed class NoValues : IMemberValues

@@ -7,7 +7,7 @@ using Pico.Server.Observing;
 using Pico.Server.Observing.AccessLogs;
 using Pico.Server.Observing.Tracing;
 
-namespace Pico.Tests.Server.Observing;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>An observer whose access log is a file, and whose spans are kept.</summary>
 internal sealed class Observed : IDisposable

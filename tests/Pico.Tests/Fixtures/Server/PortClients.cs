@@ -7,7 +7,7 @@ using Pico.Server.Admin.Status;
 using Pico.Server.Proxy.Ports;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Hosting.Ports;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>What tests do at the ports that lead to one endpoint.</summary>
 internal static class PortClients

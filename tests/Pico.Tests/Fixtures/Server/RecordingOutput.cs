@@ -3,7 +3,7 @@ using Pico.Gossip;
 using Pico.Gossip.Core;
 using Pico.Gossip.Wire;
 
-namespace Pico.Tests.Gossip;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>Takes down what a core sends and tells.</summary>
 internal sealed class RecordingOutput : IGossipOutput

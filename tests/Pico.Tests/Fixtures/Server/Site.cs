@@ -5,10 +5,9 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Server.Policies;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>Real nodes, agents and services in this process. Clients ask the last node, and agents connect to the first unless told otherwise.</summary>
 internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncDisposable
@@ -35,7 +34,7 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
     /// <summary>Starts a service that answers with its name. It returns each header of the request as <c>got-NAME</c>, and each <c>say-NAME</c> as <c>NAME</c>.</summary>
     public async Task<int> AddServiceAsync(string name = "service", RequestDelegate? before = null)
     {
-        var service = await Proxy.General.TestService.StartAsync(IsServiceHttp2 ? HttpProtocols.Http2 : HttpProtocols.Http1, async context =>
+        var service = await Proxy.TestService.StartAsync(IsServiceHttp2 ? HttpProtocols.Http2 : HttpProtocols.Http1, async context =>
         {
             foreach (var (header, value) in context.Request.Headers.Where(h => !h.Key.StartsWith(':')))
                 context.Response.Headers[header.StartsWith("say-", StringComparison.Ordinal) ? header[4..] : $"got-{header}"] = value;

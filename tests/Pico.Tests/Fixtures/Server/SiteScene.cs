@@ -7,18 +7,15 @@ using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
 using Pico.Server.Upstreams;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Auth.WorkloadClusters;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Customers;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 using ActivityContext = System.Diagnostics.ActivityContext;
 
-namespace Pico.Tests.Server.Sites;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>
 /// Servers that three workload clusters share. Each may register <c>NAME-*</c> and <c>catalog</c>, and has the public item <c>NAME-web</c>.

@@ -2,11 +2,11 @@ using System.Net;
 using System.Net.WebSockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Tunnels;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>A tunnel's client on a real WebSocket, without anything that an agent does on its own.</summary>
 internal sealed class TestAgent : IAsyncDisposable

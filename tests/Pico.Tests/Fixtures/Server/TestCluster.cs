@@ -7,7 +7,7 @@ using Pico.Server.Cluster.Members;
 using Pico.Server.Hosting;
 using Pico.Tunnel;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>Real nodes in this process, on loopback, with gossip and links between them.</summary>
 internal sealed class TestCluster : IAsyncDisposable

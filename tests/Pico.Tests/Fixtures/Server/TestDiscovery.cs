@@ -2,7 +2,7 @@ using System.Net;
 using System.Threading.Channels;
 using Pico.Server.Cluster.Discovery;
 
-namespace Pico.Tests.Server.Cluster.Discovery;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>What somebody outside knows of nodes, as a test says.</summary>
 internal sealed class TestDiscovery(string instance) : INodeDiscovery

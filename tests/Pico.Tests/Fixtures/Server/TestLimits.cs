@@ -4,7 +4,7 @@ using Pico.Server.Proxy;
 using Pico.Server.Proxy.Sites;
 using Pico.Server.Upstreams;
 
-namespace Pico.Tests.Server.Limits;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>Limits for tests of other rooms.</summary>
 internal static class TestLimits

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 
-namespace Pico.Tests.Server;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>Real metrics that nobody reads.</summary>
 internal static class TestMetrics

@@ -8,7 +8,7 @@ using Pico.Server.Cluster.Links;
 using Pico.Server.Hosting;
 using Pico.Server.Node;
 
-namespace Pico.Tests.Server;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>A server on loopback, on ports that are free.</summary>
 internal sealed class TestServer : IAsyncDisposable

@@ -1,7 +1,7 @@
 using System.Text;
 using Pico.Tunnel;
 
-namespace Pico.Tests.Server;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>HTTP services behind a tunnel's stream, just enough for one test each.</summary>
 internal static class TestService

@@ -1,9 +1,10 @@
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>An upstream whose opens do what the test says, for the choice among upstreams.</summary>
 internal sealed class TestUpstream(string endpointId, TimeProvider? time = null, EndpointProtocol protocol = EndpointProtocol.Http)

@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Pico.Server.Tls;
 
-namespace Pico.Tests.Server.Hosting.Tls;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>A folder with the files of <see cref="TlsOptions"/>.</summary>
 internal sealed class TlsFolder : IDisposable

@@ -1,12 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Net.WebSockets;
-using Pico.Tests.Server.Door;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Access;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>One connection of a client with a token, or with an empty one for none. It never connects again by itself.</summary>
 internal sealed class WayIn(AccessScene scene, string way, string token) : IAsyncDisposable

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using WebService = Pico.Tests.Server.Proxy.General.TestService;
+using WebService = Pico.Tests.Fixtures.Proxy.TestService;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Fixtures.Server;
 
 /// <summary>A customer's web service. It answers with its name, and for <c>/endless</c> it never ends that answer.</summary>
 internal sealed class Wiki : IAsyncDisposable

@@ -2,7 +2,7 @@ using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>Frames as a peer would write them, right and wrong.</summary>
 internal static class Frames

@@ -2,7 +2,7 @@ using System.Net.WebSockets;
 using Pico.Tunnel;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>A tunnel over the framework's WebSocket: the peer, not ours, of <see cref="WebSocketTransport"/> in the tests of agent and server.</summary>
 internal sealed class FrameworkWebSocketTransport(WebSocket webSocket) : TunnelTransport

@@ -4,7 +4,7 @@ using Pico.Tunnel;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>Two transports joined in memory.</summary>
 internal static class MemoryTransport

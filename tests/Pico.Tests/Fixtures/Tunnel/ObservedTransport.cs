@@ -1,6 +1,6 @@
 using Pico.Tunnel;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>Tells by which thread it is asked to send, and how many bytes.</summary>
 internal sealed class ObservedTransport(TunnelTransport inner) : TunnelTransport

@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>An end of a splice whose bytes come from a pipe, and which a test makes behave oddly.</summary>
 internal abstract class PipeEnd : ISpliceEnd

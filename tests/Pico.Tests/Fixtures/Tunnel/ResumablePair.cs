@@ -5,7 +5,7 @@ using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>An agent's and a node's end of a tunnel that can be resumed, in memory and on a clock that stands still.</summary>
 internal sealed class ResumablePair : IAsyncDisposable

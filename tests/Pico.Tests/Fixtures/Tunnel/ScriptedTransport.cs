@@ -1,6 +1,6 @@
 using Pico.Tunnel;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>A peer that is only bytes: gives a script to the reader, piece by piece, then waits or closes; swallows or blocks what is sent.</summary>
 internal sealed class ScriptedTransport(byte[] script, int piece, bool blockSends = false) : TunnelTransport

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Pico.Tests.Tunnel.Relaying;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>Both ends of a connection on loopback.</summary>
 /// <param name="Near">Pico's end.</param>

@@ -2,7 +2,7 @@ using System.Threading.Channels;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>A tunnel's owner that accepts what it is told to and lets tests wait for what happened.</summary>
 internal sealed class TestHandler : ITunnelHandler

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>A client (agent) and a server (node) joined by a tunnel in memory.</summary>
 internal sealed class TunnelPair : IAsyncDisposable

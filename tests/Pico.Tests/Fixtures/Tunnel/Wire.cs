@@ -1,7 +1,7 @@
 using Pico.Tunnel;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Fixtures.Tunnel;
 
 /// <summary>A WebSocket connection in memory that breaks when told to, or after a given byte of either direction.</summary>
 internal sealed class Wire

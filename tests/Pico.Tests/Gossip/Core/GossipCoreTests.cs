@@ -1,8 +1,9 @@
 using Pico.Gossip;
 using Pico.Gossip.Core;
 using Pico.Gossip.Wire;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Gossip;
+namespace Pico.Tests.Gossip.Core;
 
 /// <summary>What single packets do to a core.</summary>
 public sealed class GossipCoreTests

@@ -1,7 +1,7 @@
 using System.Net;
 using Pico.Gossip.Network;
 
-namespace Pico.Tests.Gossip;
+namespace Pico.Tests.Gossip.Network;
 
 /// <summary>When a node advertises another address. The machine's first address is on the route to other machines.</summary>
 public sealed class AddressTrackerTests

@@ -3,9 +3,9 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Gossip.Network;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Gossip;
+namespace Pico.Tests.Gossip.Network;
 
 public sealed class JoinResolverTests
 {

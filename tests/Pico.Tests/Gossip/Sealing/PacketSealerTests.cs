@@ -1,7 +1,7 @@
 using Pico.Gossip;
 using Pico.Gossip.Sealing;
 
-namespace Pico.Tests.Gossip;
+namespace Pico.Tests.Gossip.Sealing;
 
 /// <summary>What is sealed and what is thrown away.</summary>
 public sealed class PacketSealerTests : IDisposable

@@ -1,7 +1,7 @@
 using System.Text;
 using Pico.Gossip.State;
 
-namespace Pico.Tests.Gossip;
+namespace Pico.Tests.Gossip.State;
 
 /// <summary>The log of a member's values: against a dictionary, over many random changes.</summary>
 public sealed class KeyValueLogTests

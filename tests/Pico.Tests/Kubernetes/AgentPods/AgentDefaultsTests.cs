@@ -4,12 +4,16 @@ using Pico.Cli.Settings;
 using Pico.Cli.Verbs;
 using Pico.Configuration.Loading;
 using Pico.Kubernetes;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Endpoints.ServiceAgents;
 using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Injector;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources.Client;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.AgentPods;
 
 /// <summary>The controller's options for a cluster whose servers run elsewhere.</summary>
 public sealed class AgentDefaultsTests

@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
-using Pico.Kubernetes.Auditing;
+using Pico.Kubernetes.Observing;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Kubernetes.Cache;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Auditing;
 
 /// <summary>What the controller notices without being told.</summary>
 public sealed class AuditTests

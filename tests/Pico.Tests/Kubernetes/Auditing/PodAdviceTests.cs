@@ -1,10 +1,11 @@
 using System.Text.Json.Nodes;
 using k8s.Models;
 using Pico.Cli.Verbs;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Auditing;
 
 /// <summary>What the controller says when annotations and running pods disagree.</summary>
 public sealed class PodAdviceTests

@@ -1,13 +1,20 @@
 using System.Text.Json.Nodes;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Auditing;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injector;
+using Pico.Kubernetes.Observing;
 using Pico.Options.Net;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Kubernetes.Cache;
+using TestService = Pico.Tests.Fixtures.Agent.TestService;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Auditing;
 
 /// <summary>No sidecar fails in silence.</summary>
 public sealed class SidecarAuditTests : IDisposable

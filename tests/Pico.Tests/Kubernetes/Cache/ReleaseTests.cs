@@ -1,8 +1,9 @@
 using System.Net;
 using System.Text;
-using Pico.Kubernetes.Auditing;
+using Pico.Kubernetes.Observing;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Cache;
 
 /// <summary>What a release makes, and what it leaves to others.</summary>
 public sealed class ReleaseTests

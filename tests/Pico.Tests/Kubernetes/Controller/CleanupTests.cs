@@ -3,8 +3,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes;
 using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Controller;
 
 public sealed class CleanupTests
 {

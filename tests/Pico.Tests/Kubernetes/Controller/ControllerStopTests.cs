@@ -4,9 +4,10 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Controller;
 
 /// <summary>A controller that is asked to stop ends soon, whatever the API server does.</summary>
 public sealed class ControllerStopTests : IDisposable

@@ -1,8 +1,10 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Kubernetes.Controller;
 using Pico.Kubernetes.Leading;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Controller;
 
 /// <summary>By the real clock with short times: what counts is the order in which candidates begin and end, whatever the machine's pace.</summary>
 public sealed class LeaderElectorTests : IDisposable

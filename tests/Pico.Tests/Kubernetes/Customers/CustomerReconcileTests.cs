@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Reconciling;
 using Pico.Model;
-using Pico.Tests.Kubernetes.Remote;
-using static Pico.Tests.Kubernetes.Remote.RemoteScene;
+using Pico.Tests.Fixtures.Kubernetes;
+using static Pico.Tests.Fixtures.Kubernetes.RemoteScene;
 
 namespace Pico.Tests.Kubernetes.Customers;
 
@@ -33,13 +33,13 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
         await using var leader = _scene.Lead();
         await _scene.UntilAsync("acme-db", Created);
         await UntilSpecAsync("acme-web", "protocol: HTTP, hostHeader: a, service: {port: 80, from: [{podSelector: {}}]}");
-        Assert.Equal($"{Api.Get(Records + "acme")!["metadata"]!["uid"]}", $"{Api.Get(Endpoints + "acme-web")!["metadata"]!["ownerReferences"]![0]!["uid"]}");
+        Assert.Equal($"{Api.Get(Records + "acme")!["metadata"]!["uid"]}", $"{Api.Get(RemoteScene.Endpoints + "acme-web")!["metadata"]!["ownerReferences"]![0]!["uid"]}");
 
         Put("acme", "endpoints: [{name: db}, {name: web, port: 81, protocol: H2C}]");
 
         await UntilSpecAsync("acme-web", "protocol: H2C, service: {port: 81}");
-        await Api.WaitAsync(api => api.Objects(Endpoints).Length == 1, "the other PicoEndpoint is gone");
-        Api.Remove(Endpoints + "acme-web");
+        await Api.WaitAsync(api => api.Objects(RemoteScene.Endpoints).Length == 1, "the other PicoEndpoint is gone");
+        Api.Remove(RemoteScene.Endpoints + "acme-web");
         await UntilSpecAsync("acme-web", "protocol: H2C, service: {port: 81}");
     }
 
@@ -54,7 +54,7 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
 
         Assert.Equal("0/1", (string?)(await UntilAsync("acme", "Ready False Invalid"))["readyEndpoints"]);
         Assert.Contains("spec.endpoints[0].protocol", await leader.EventAsync("acme", "Invalid"), StringComparison.Ordinal);
-        Assert.NotNull(Api.Get(Endpoints + "acme-db"));
+        Assert.NotNull(Api.Get(RemoteScene.Endpoints + "acme-db"));
     }
 
     [Fact]
@@ -65,7 +65,7 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
         await using var leader = _scene.Lead();
 
         await UntilAsync("acme", "Ready False Conflict");
-        Assert.Empty(Api.Objects(Endpoints));
+        Assert.Empty(Api.Objects(RemoteScene.Endpoints));
 
         Api.Remove(Tenant + "picoendpoints/db");
         await _scene.UntilAsync("acme-db", Created);
@@ -79,11 +79,11 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
         await using var leader = _scene.Lead();
         await UntilAsync("acme", "Ready False NameTaken");
         await _scene.UntilAsync("acme-db", Created);
-        var (endpoint, service) = (Api.Get(Endpoints + "acme-db")!, $"{Api.Get(Services + "acme-db")!["metadata"]!["uid"]}");
+        var (endpoint, service) = (Api.Get(RemoteScene.Endpoints + "acme-db")!, $"{Api.Get(Services + "acme-db")!["metadata"]!["uid"]}");
         Assert.Null(endpoint["metadata"]!["ownerReferences"]);
 
         endpoint["metadata"]!["labels"] = new JsonObject { ["pico.dev/customer"] = "acme" };
-        Api.Put(Endpoints + "acme-db", endpoint);
+        Api.Put(RemoteScene.Endpoints + "acme-db", endpoint);
 
         await UntilSpecAsync("acme-db", "protocol: TCP, service: {port: 5432}");
         await _scene.UntilAsync("acme-db", Created);
@@ -192,7 +192,7 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
 
         Assert.Equal(writes, Writes());
 
-        int Writes() => Api.Count($"PATCH {Records}acme") + Api.Count($"PATCH {Endpoints}acme");
+        int Writes() => Api.Count($"PATCH {Records}acme") + Api.Count($"PATCH {RemoteScene.Endpoints}acme");
     }
 
     [Theory]
@@ -232,7 +232,7 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
     [Fact]
     public async Task PicoEndpoint_ThatTheApiServerRefuses_IsACondition()
     {
-        Api.Intercept = request => request.Method == HttpMethod.Post && request.RequestUri!.AbsolutePath + "/" == Endpoints
+        Api.Intercept = request => request.Method == HttpMethod.Post && request.RequestUri!.AbsolutePath + "/" == RemoteScene.Endpoints
             ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "exceeded quota")
             : null;
         Put("acme", Database);
@@ -269,5 +269,5 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
     private Task<JsonNode> UntilAsync(string name, string condition) => _scene.UntilAsync(name, condition, Records);
 
     private Task UntilSpecAsync(string id, string fields) => Api.WaitAsync(
-        api => JsonNode.DeepEquals(api.Get(Endpoints + id)?["spec"], Manifests.Parse($"{{endpointId: {id}, remote: {{}}, {fields}}}")), $"{id} has {fields}");
+        api => JsonNode.DeepEquals(api.Get(RemoteScene.Endpoints + id)?["spec"], Manifests.Parse($"{{endpointId: {id}, remote: {{}}, {fields}}}")), $"{id} has {fields}");
 }

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
-using Pico.Tests.Kubernetes.Remote;
-using static Pico.Tests.Kubernetes.Remote.RemoteScene;
+using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Customers;
 
@@ -33,7 +32,7 @@ public sealed class HeldIdTests : IAsyncLifetime
 
         await _scene.UntilAsync("later", "Accepted False Conflict", Tenant);
         await _scene.UntilAsync("older", "Accepted False Conflict", Tenant);
-        Assert.Empty(Api.Objects(Endpoints));
+        Assert.Empty(Api.Objects(RemoteScene.Endpoints));
 
         Put("[{name: web}]");
         await _scene.UntilAsync("later", "Accepted True Accepted", Tenant);
@@ -89,7 +88,7 @@ public sealed class HeldIdTests : IAsyncLifetime
         var status = await _scene.UntilAsync("store-17-db", "Ready False NotConnected");
         Assert.Contains("see the PicoWorkloadCluster store-17", status.ToJsonString(), StringComparison.Ordinal);
 
-        Api.Remove(Endpoints + "store-17-db");
+        Api.Remove(RemoteScene.Endpoints + "store-17-db");
         Api.Remove(Clusters + "store-17");
         await _scene.UntilAsync("db", "Accepted True Accepted", Tenant);
     }
@@ -104,8 +103,8 @@ public sealed class HeldIdTests : IAsyncLifetime
         Api.Put(Clusters + "acme", Manifests.Parse("spec: {endpoints: [{name: db, namespace: shop}]}"));
 
         await _scene.UntilAsync("acme", "Ready False Conflict", Records);
-        await Api.WaitAsync(api => api.Get(Endpoints + "acme-db") is null, "the customer's PicoEndpoint is deleted");
-        Assert.NotNull(Api.Get(Endpoints + "acme-web"));
+        await Api.WaitAsync(api => api.Get(RemoteScene.Endpoints + "acme-db") is null, "the customer's PicoEndpoint is deleted");
+        Assert.NotNull(Api.Get(RemoteScene.Endpoints + "acme-web"));
 
         Api.Remove(Clusters + "acme");
         await _scene.UntilAsync("acme-db", "Programmed True ServiceCreated");

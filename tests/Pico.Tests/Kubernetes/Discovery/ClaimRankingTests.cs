@@ -2,8 +2,9 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Discovery;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Discovery;
 
 /// <summary>Who owns an endpoint ID, for a controller and a server on one API server. Each team has a namespace with one PicoEndpoint.</summary>
 public sealed class ClaimRankingTests : IAsyncDisposable

@@ -4,8 +4,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Discovery;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Discovery;
 
 public sealed class DiscoveryTests : IServerPodObserver, IDisposable
 {

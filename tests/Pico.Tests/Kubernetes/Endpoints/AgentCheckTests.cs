@@ -1,14 +1,16 @@
 using System.Net;
 using System.Text.Json;
 using Pico.Agent.Endpoints;
-using Pico.Agent.Forwarding;
 using Pico.Agent.Local;
-using Pico.Kubernetes.Checking;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Cluster;
+using Pico.Agent.Serving;
+using Pico.Kubernetes.Cache;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Agent.TestService;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints;
 
 /// <summary>The condition Ready, with a real agent that the controller asks.</summary>
 public sealed class AgentCheckTests

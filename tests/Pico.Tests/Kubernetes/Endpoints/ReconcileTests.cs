@@ -2,12 +2,15 @@ using System.Net;
 using System.Text.Json.Nodes;
 using k8s.Models;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Controller;
+using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints;
 
 /// <summary>A leader's whole work against the API server in memory.</summary>
 public sealed class ReconcileTests : IAsyncDisposable

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using k8s.Models;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Endpoints;
 using Pico.Kubernetes.Resources;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints;
 
 /// <summary>The writer lists the status' fields by hand, so these tests take them from the type.</summary>
 public sealed class StatusWriterTests

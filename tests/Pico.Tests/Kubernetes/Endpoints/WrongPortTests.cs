@@ -4,13 +4,14 @@ using System.Text.RegularExpressions;
 using Pico.Agent.Endpoints;
 using Pico.Model;
 using Pico.Server.Upstreams;
-using Pico.Tests.Agent;
-using Pico.Tests.Cli;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Cluster;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints;
 
 /// <summary>Nothing listens on an endpoint's port. There are three real servers, a controller, and agents with tunnels to the last two servers.</summary>
 public sealed class WrongPortTests : IAsyncLifetime

@@ -2,9 +2,13 @@ using System.Text.Json.Nodes;
 using k8s;
 using k8s.Models;
 using Pico.Cli.Verbs;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injector;
+using Pico.Kubernetes.Observing;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Injector;
 
 /// <summary>The sidecar of <c>pico.dev/forward</c>.</summary>
 public sealed class ForwardInjectionTests

@@ -2,9 +2,13 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Cli.Verbs;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injector;
+using Pico.Kubernetes.Observing;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Injector;
 
 /// <summary>An injected agent never keeps its application from running.</summary>
 public sealed class InjectionFitTests : IDisposable

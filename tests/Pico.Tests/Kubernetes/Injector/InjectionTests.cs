@@ -1,9 +1,13 @@
 using System.Text.Json.Nodes;
 using Pico.Cli.Verbs;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injector;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Injector;
 
 /// <summary>Pods in, pods out, for API servers of several versions.</summary>
 public sealed class InjectionTests

@@ -1,7 +1,10 @@
 using Pico.Cli.Verbs;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Injector;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Injector;
 
 /// <summary>Sidecars dial the servers' Service, whose certificate may have only a public name.</summary>
 public sealed class ServerNameTests

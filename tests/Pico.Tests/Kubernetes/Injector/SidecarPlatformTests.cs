@@ -2,12 +2,15 @@ using System.Text.Json.Nodes;
 using k8s;
 using k8s.Models;
 using Pico.Cli.Verbs;
-using Pico.Kubernetes.Auditing;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Endpoints.ServiceAgents;
 using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Resources;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Injector;
 
 /// <summary>What both sidecars do about their platform: its proxy, its rules, its other webhooks and its kubelet.</summary>
 public sealed class SidecarPlatformTests

@@ -1,7 +1,8 @@
 using Pico.Kubernetes.Remote;
-using static Pico.Tests.Kubernetes.Remote.RemoteScene;
+using Pico.Tests.Fixtures.Kubernetes;
+using static Pico.Tests.Fixtures.Kubernetes.RemoteScene;
 
-namespace Pico.Tests.Kubernetes.Remote;
+namespace Pico.Tests.Kubernetes.RemoteEndpoints;
 
 /// <summary>One option says who may connect to every Service that does not say it itself.</summary>
 public sealed class DefaultFromTests

@@ -1,7 +1,8 @@
 using System.Net;
-using static Pico.Tests.Kubernetes.Remote.RemoteScene;
+using Pico.Tests.Fixtures.Kubernetes;
+using static Pico.Tests.Fixtures.Kubernetes.RemoteScene;
 
-namespace Pico.Tests.Kubernetes.Remote;
+namespace Pico.Tests.Kubernetes.RemoteEndpoints;
 
 /// <summary>One option gives every Service of a remote endpoint its IP families.</summary>
 public sealed class IpFamilyPolicyTests : IAsyncLifetime

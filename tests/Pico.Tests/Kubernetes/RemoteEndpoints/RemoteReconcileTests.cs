@@ -2,12 +2,13 @@ using System.Net;
 using System.Text.Json.Nodes;
 using k8s.Models;
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
-using static Pico.Tests.Kubernetes.Remote.RemoteScene;
+using Pico.Tests.Fixtures.Kubernetes;
+using static Pico.Tests.Fixtures.Kubernetes.RemoteScene;
 
-namespace Pico.Tests.Kubernetes.Remote;
+namespace Pico.Tests.Kubernetes.RemoteEndpoints;
 
 /// <summary>What a leading controller makes of remote endpoints.</summary>
 public sealed class RemoteReconcileTests : IAsyncLifetime
@@ -74,9 +75,9 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
         await using (_scene.Lead())
             await Task.WhenAll(names.Select(name => _scene.UntilAsync(name, Created)));
         var ports = names.ConvertAll(_scene.TargetPort);
-        var restored = Api.Get(Endpoints + "e0")!;
+        var restored = Api.Get(RemoteScene.Endpoints + "e0")!;
         restored.Remove("status");
-        Api.Put(Endpoints + "e0", restored);
+        Api.Put(RemoteScene.Endpoints + "e0", restored);
         _scene.Put("later");
 
         await using var leader = _scene.Lead();
@@ -252,7 +253,7 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
 
         Api.Put(Policies + "pico-server", "{}");
         await _scene.UntilAsync("web", Created);
-        Api.Remove(Endpoints + "web");
+        Api.Remove(RemoteScene.Endpoints + "web");
         await Api.WaitAsync(api => api.Objects(Policies).Length == 1 && api.Objects(Services).Length == 0, "both are gone with the resource");
     }
 

@@ -2,16 +2,17 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Reconciling;
-using static Pico.Tests.Kubernetes.Remote.RemoteScene;
+using Pico.Tests.Fixtures.Kubernetes;
+using static Pico.Tests.Fixtures.Kubernetes.RemoteScene;
 
-namespace Pico.Tests.Kubernetes.Remote;
+namespace Pico.Tests.Kubernetes.RemoteEndpoints;
 
 /// <summary>What a leading controller does with the Service, NetworkPolicy and PicoEndpoint of a customer that come from a backup.</summary>
 public sealed class RestoredServicesTests : IAsyncLifetime
 {
     private const string Created = "Programmed True ServiceCreated";
     private const string Record = "/apis/pico.dev/v1alpha1/namespaces/pico/picocustomers/acme";
-    private const string Endpoint = Endpoints + "acme-db";
+    private const string Endpoint = RemoteScene.Endpoints + "acme-db";
     private const string Service = Services + "acme-db";
     private const string Policy = Policies + "pico-remote-acme-db";
 

@@ -1,9 +1,10 @@
 using System.Net;
 using Pico.Kubernetes.Remote;
-using Pico.Tests.Server;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Kubernetes.RemoteEndpoints;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Kubernetes.Remote;
+namespace Pico.Tests.Kubernetes.RemoteEndpoints;
 
 /// <summary>The controller asks a real server whose admin port has TLS and requires tokens.</summary>
 public sealed class ServerClientTests

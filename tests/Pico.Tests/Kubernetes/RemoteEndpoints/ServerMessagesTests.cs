@@ -1,9 +1,10 @@
 using System.Text;
 using System.Threading.Channels;
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.RemoteEndpoints;
 using Pico.Model;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes.Remote;
+namespace Pico.Tests.Kubernetes.RemoteEndpoints;
 
 public sealed class ServerMessagesTests
 {

@@ -3,12 +3,12 @@ using k8s.Models;
 using Pico.Cli.Settings;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes;
-using Pico.Kubernetes.Auditing;
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Resources;
 
 /// <summary>Endpoint IDs that begin with <c>$(CLUSTER_NAME)-</c>.</summary>
 public sealed class ClusterNameTests : IDisposable

@@ -4,14 +4,13 @@ using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using k8s.Models;
 using Pico.Configuration.Loading;
-using Pico.Kubernetes.Customers;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Model.Customers;
 using Pico.Model.WorkloadClusters;
 using Pico.Options.Endpoints;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Resources;
 
 /// <summary>
 /// Each CRD has exactly the fields that the code reads or writes. The API server silently drops a field that its CRD lacks.

@@ -1,7 +1,7 @@
-using Pico.Kubernetes.Reconciling;
 using Pico.Kubernetes.Resources;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Resources;
 
 /// <summary>What servers make of the settings of PicoEndpoints.</summary>
 public sealed class PicoEndpointPolicyTests

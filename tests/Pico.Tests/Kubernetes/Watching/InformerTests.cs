@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Watching;
 
 public sealed class InformerTests : IDisposable
 {

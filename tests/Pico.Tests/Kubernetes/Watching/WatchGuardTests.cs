@@ -3,8 +3,9 @@ using k8s.Models;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Watching;
 
 /// <summary>How a lingering server finds out that it would not hear of a withdrawal.</summary>
 public sealed class WatchGuardTests : IDisposable

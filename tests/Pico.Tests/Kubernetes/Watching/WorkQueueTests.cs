@@ -1,6 +1,6 @@
 using Pico.Kubernetes.Watching;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Watching;
 
 public sealed class WorkQueueTests : IDisposable
 {

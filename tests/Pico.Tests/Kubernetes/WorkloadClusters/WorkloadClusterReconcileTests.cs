@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Reconciling;
 using Pico.Model;
-using Pico.Tests.Kubernetes.Remote;
+using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.WorkloadClusters;
 

@@ -4,12 +4,13 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes;
-using Pico.Kubernetes.Reconciling;
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Cache.Servers;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.WorkloadClusters;
 using Pico.Model;
+using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.WorkloadClusters;
 

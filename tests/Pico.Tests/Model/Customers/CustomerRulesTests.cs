@@ -3,7 +3,7 @@ using Pico.Configuration.Loading;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
 
-namespace Pico.Tests.Customers;
+namespace Pico.Tests.Model.Customers;
 
 /// <summary>What a record may say, and what a mistake in it does.</summary>
 public sealed class CustomerRulesTests(ITestOutputHelper output)

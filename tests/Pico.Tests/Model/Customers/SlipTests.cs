@@ -4,7 +4,7 @@ using Pico.Configuration.Loading;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
 
-namespace Pico.Tests.Customers;
+namespace Pico.Tests.Model.Customers;
 
 /// <summary>An edit that takes access away holds whatever slip comes with it. PICO_TEST_SEED makes another run.</summary>
 public sealed class SlipTests

@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.Model.WorkloadClusters;
 
-namespace Pico.Tests.Model;
+namespace Pico.Tests.Model.WorkloadClusters;
 
 /// <summary>Reading the items of <c>spec.endpoints</c>.</summary>
 public sealed class WorkloadClusterEndpointTests

@@ -3,9 +3,9 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.ClientPorts;
 using Pico.Options.Addresses;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Options.Addresses;
 
 /// <summary>How the ports of <c>pico forward</c> are written.</summary>
 public sealed class ForwardedPortTests

@@ -2,7 +2,7 @@ using System.Net;
 using Pico.Agent.Endpoints;
 using Pico.Options.Endpoints;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Options.Endpoints;
 
 public sealed class EndpointPolicyTests
 {

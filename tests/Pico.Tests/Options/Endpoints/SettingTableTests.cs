@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using Pico.Configuration.Loading;
 using Pico.Options.Endpoints;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Options.Endpoints;
 
 /// <summary>The table of endpoint settings, both CRDs and the manual name the same settings.</summary>
 public sealed class SettingTableTests

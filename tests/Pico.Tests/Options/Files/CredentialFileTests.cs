@@ -3,10 +3,12 @@ using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options.Files;
 using Pico.Server.Auth;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
+using Pico.Server.Auth.Keys;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Options.Files;
 
 /// <summary>A file with a credential is taken for what it is, or refused with the cause.</summary>
 public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<OpenSslFiles>

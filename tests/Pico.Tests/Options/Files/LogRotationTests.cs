@@ -1,6 +1,6 @@
 using Pico.Options.Files;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Options.Files;
 
 /// <summary>The ways in which logrotate treats the connection log and the access log. No time passes in these tests.</summary>
 public sealed class LogRotationTests

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Pico.Server.Auth.Minting;
 using Pico.TestSupport.Programs;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Options.Files;
 
 /// <summary>Keys and certificates as <c>openssl</c> writes them, and what happens to them on their way.</summary>
 public sealed class OpenSslFiles : IAsyncLifetime

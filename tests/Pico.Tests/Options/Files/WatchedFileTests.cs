@@ -1,6 +1,6 @@
 using Pico.Options.Files;
 
-namespace Pico.Tests.Inputs;
+namespace Pico.Tests.Options.Files;
 
 public sealed class WatchedFileTests : IDisposable
 {

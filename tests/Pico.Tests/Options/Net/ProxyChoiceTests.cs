@@ -2,8 +2,9 @@ using System.Buffers.Text;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Options.Net;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Options.Net;
 
 /// <summary>Which proxy leads to a server, by option and environment.</summary>
 public sealed class ProxyChoiceTests

@@ -3,8 +3,9 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Pico.Options.Net;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Options.Net;
 
 /// <summary>Real handshakes below a root and an issuing authority. The peer is verified once as a server and once as a client.</summary>
 public sealed class TrustAnchorsTests : IDisposable

@@ -1,6 +1,6 @@
 using Pico.Options.Types;
 
-namespace Pico.Tests.Configuration;
+namespace Pico.Tests.Options.Types;
 
 public sealed class OptionTypeTests
 {

@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Server;
+
 namespace Pico.Tests.Server.Access;
 
 /// <summary>Each way in, against each way in which a client loses its access: on a connection in use, on one that was never used, and on a new one.</summary>

@@ -4,11 +4,13 @@ using Pico.Gossip;
 using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
-using Pico.Tests.Server.Cluster;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Access;

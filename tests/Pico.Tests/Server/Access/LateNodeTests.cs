@@ -1,6 +1,6 @@
 using Pico.Model.Customers;
-using Pico.Tests.Server.Door;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Access;
 

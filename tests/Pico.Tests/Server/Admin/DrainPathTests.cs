@@ -5,6 +5,7 @@ using Pico.Server.Admin;
 using Pico.Server.Auth;
 using Pico.Server.Hosting;
 using Pico.Server.Node;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Admin;
 

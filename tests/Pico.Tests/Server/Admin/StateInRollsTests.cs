@@ -5,7 +5,7 @@ using Pico.Server.Admin.Status;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Admin;

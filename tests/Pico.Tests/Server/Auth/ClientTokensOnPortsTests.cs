@@ -4,7 +4,9 @@ using System.Net.WebSockets;
 using System.Text;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Server.Hosting;
-using Pico.Tests.Server.Proxy.General;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -122,7 +124,7 @@ public sealed class ClientTokensOnPortsTests
 
     private static async Task<IAsyncDisposable> AddServiceAsync(TestServer server, string endpoint, ConcurrentQueue<(string?, string?)> seen)
     {
-        var service = await Pico.Tests.Server.Proxy.General.TestService.StartAsync(endpoint == "rpc" ? HttpProtocols.Http2 : HttpProtocols.Http1, async context =>
+        var service = await Pico.Tests.Fixtures.Proxy.TestService.StartAsync(endpoint == "rpc" ? HttpProtocols.Http2 : HttpProtocols.Http1, async context =>
         {
             seen.Enqueue((context.Request.Headers.Authorization.ToString(), context.Request.Headers["x-pico-authorization"].ToString()));
             if (!context.WebSockets.IsWebSocketRequest)

@@ -1,10 +1,13 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Auth;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
+using TestService = Pico.Tests.Fixtures.Server.TestService;
 
 namespace Pico.Tests.Server.Auth;
 

@@ -2,7 +2,9 @@ using System.Net.WebSockets;
 using System.Security.Cryptography;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Auth;

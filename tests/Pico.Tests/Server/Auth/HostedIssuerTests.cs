@@ -6,10 +6,10 @@ using Microsoft.AspNetCore.Http;
 using Pico.Model;
 using Pico.Server.Auth;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Cli;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Customers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Auth;
 

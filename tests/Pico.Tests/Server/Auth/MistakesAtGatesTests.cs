@@ -6,10 +6,13 @@ using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options.Customers;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Keys;
+using Pico.Server.Auth.Revocation;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Cli;
-using Pico.Tests.Server.Policies;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Auth;
 

@@ -4,7 +4,8 @@ using System.Text.Json.Nodes;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Options.Files;
-using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
+using Pico.Server.Auth.Revocation;
 
 namespace Pico.Tests.Server.Auth;
 

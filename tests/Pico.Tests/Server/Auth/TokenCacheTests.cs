@@ -2,6 +2,9 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
+using Pico.Server.Auth.Keys;
+using Pico.Tests.Fixtures.Auth;
 
 namespace Pico.Tests.Server.Auth;
 

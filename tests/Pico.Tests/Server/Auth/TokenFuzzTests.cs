@@ -3,6 +3,8 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Keys;
+using Pico.Tests.Fixtures.Auth;
 
 namespace Pico.Tests.Server.Auth;
 

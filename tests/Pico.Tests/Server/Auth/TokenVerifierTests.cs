@@ -6,8 +6,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Keys;
 using Pico.Server.Proxy.Access;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
 
 namespace Pico.Tests.Server.Auth;
 

@@ -2,6 +2,8 @@ using System.Net;
 using System.Net.WebSockets;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Auth;

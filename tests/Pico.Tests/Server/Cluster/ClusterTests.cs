@@ -2,10 +2,11 @@ using System.Net;
 using System.Net.WebSockets;
 using System.Text;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Tests.Server.Proxy.General;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using HttpService = Pico.Tests.Server.Proxy.General.TestService;
+using HttpService = Pico.Tests.Fixtures.Proxy.TestService;
 
 namespace Pico.Tests.Server.Cluster;
 
@@ -84,7 +85,7 @@ public sealed class ClusterTests
         await using var cluster = await TestCluster.StartAsync(2);
         await using var agent = await AgentAsync(cluster[1], "web", EndpointProtocol.Http, async stream =>
         {
-            await Server.TestService.ReadHeadAsync(stream);
+            await Fixtures.Server.TestService.ReadHeadAsync(stream);
             await stream.WriteAsync("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n"u8.ToArray());
             stream.Abort(StreamError.ServiceReset);
         });
@@ -100,7 +101,7 @@ public sealed class ClusterTests
     public async Task Agent_Withdraws_IsUnknownOnEveryNode()
     {
         await using var cluster = await TestCluster.StartAsync(2);
-        await using var agent = await AgentAsync(cluster[1], "web", EndpointProtocol.Http, Server.TestService.Answering("hello"));
+        await using var agent = await AgentAsync(cluster[1], "web", EndpointProtocol.Http, Fixtures.Server.TestService.Answering("hello"));
         await cluster.KnowAsync("web", 1);
 
         await agent.Tunnel.DeregisterAsync(1, Cancel);
@@ -115,13 +116,13 @@ public sealed class ClusterTests
     {
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var cluster = await TestCluster.StartAsync(3);
-        await using var first = await AgentAsync(cluster[1], "slow", EndpointProtocol.Http, Server.TestService.Answering("never", () =>
+        await using var first = await AgentAsync(cluster[1], "slow", EndpointProtocol.Http, Fixtures.Server.TestService.Answering("never", () =>
         {
             asked.TrySetResult();
             return Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared);
         }));
-        await using var second = await AgentAsync(cluster[1], "web", EndpointProtocol.Http, Server.TestService.Answering("from 1"));
-        await using var third = await AgentAsync(cluster[2], "web", EndpointProtocol.Http, Server.TestService.Answering("from 2"));
+        await using var second = await AgentAsync(cluster[1], "web", EndpointProtocol.Http, Fixtures.Server.TestService.Answering("from 1"));
+        await using var third = await AgentAsync(cluster[2], "web", EndpointProtocol.Http, Fixtures.Server.TestService.Answering("from 2"));
         await cluster.KnowAsync("slow", 1);
         await cluster.KnowAsync("web", 2);
         var running = PostAsync(cluster[0], "", "1.1", "slow");
@@ -140,7 +141,7 @@ public sealed class ClusterTests
     public async Task Node_Drains_NoRequestFailsAnywhere()
     {
         await using var cluster = await TestCluster.StartAsync(3);
-        await using var leaving = await AgentAsync(cluster[1], "web", EndpointProtocol.Http, Server.TestService.Answering("hello"));
+        await using var leaving = await AgentAsync(cluster[1], "web", EndpointProtocol.Http, Fixtures.Server.TestService.Answering("hello"));
         await cluster.KnowAsync("web", 1);
         Assert.Equal("hello", await PostAsync(cluster[0], "", "1.1"));
         using var over = new CancellationTokenSource();
@@ -154,7 +155,7 @@ public sealed class ClusterTests
 
         var draining = cluster[1].Server.StopAsync(Cancel);
         await leaving.Handler.GoneAway.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
-        await using var replacement = await AgentAsync(cluster[2], "web", EndpointProtocol.Http, Server.TestService.Answering("hello")); // as agents do: make before break
+        await using var replacement = await AgentAsync(cluster[2], "web", EndpointProtocol.Http, Fixtures.Server.TestService.Answering("hello")); // as agents do: make before break
         await cluster.KnowAsync("web", 2);
         leaving.Tunnel.GoAway(TunnelError.None, "replaced");
         await draining.WaitAsync(Patience, PacedClock.Shared, Cancel);

@@ -2,8 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Server.TestService;
 
 namespace Pico.Tests.Server.Cluster;
 

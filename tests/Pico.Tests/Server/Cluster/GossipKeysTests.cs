@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Server.Cluster;
 using Pico.Server.Errors;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
 
 namespace Pico.Tests.Server.Cluster;
 

@@ -5,7 +5,8 @@ using Pico.Server.Cluster;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Cluster;
 

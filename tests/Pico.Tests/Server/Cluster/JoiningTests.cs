@@ -1,9 +1,8 @@
 using System.Net;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Members;
-using Pico.Tests.Agent;
-using Pico.Tests.Gossip;
-using Pico.Tests.Server.Policies;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Cluster;
 
@@ -42,7 +41,7 @@ public sealed class JoiningTests
     [Fact]
     public async Task Node_ThatFindsOnlyItselfAndAProxyWithNobodyBehind_IsReadyAlone()
     {
-        using var proxy = new Pico.Tests.Agent.TestService { Serve = socket => socket.DisconnectAsync(reuseSocket: false).AsTask() };
+        using var proxy = new Pico.Tests.Fixtures.Agent.TestService { Serve = socket => socket.DisconnectAsync(reuseSocket: false).AsTask() };
         await using var node = await LaunchAsync(["127.0.0.2", $"127.0.0.1:{proxy.Port}"], bind: "0.0.0.0:0", joinSeconds: 0);
 
         Assert.Single((await node.StatusAsync(s => s.Nodes[0].State == "ready")).Nodes);

@@ -3,8 +3,9 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
-using Pico.Tests.Agent;
-using HttpService = Pico.Tests.Server.Proxy.General.TestService;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
+using HttpService = Pico.Tests.Fixtures.Proxy.TestService;
 
 namespace Pico.Tests.Server.Cluster;
 

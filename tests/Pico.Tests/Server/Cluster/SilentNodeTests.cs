@@ -3,11 +3,12 @@ using Pico.Options.Endpoints;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Relaying;
 using Pico.Server.Upstreams.Access;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Cluster;
 

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Hosting;
 

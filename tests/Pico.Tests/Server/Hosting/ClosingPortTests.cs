@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Pico.Server.Hosting;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Hosting;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Hosting;
@@ -19,7 +20,7 @@ public sealed class DrainTests
     [InlineData("2.0")]
     public async Task Stop_RequestInFlight_IsFinishedBeforeTheTunnelsClose(string version)
     {
-        await using var cluster = await Cluster.TestCluster.StartAsync(2, o => o.GracePeriod = Hour);
+        await using var cluster = await Fixtures.Server.TestCluster.StartAsync(2, o => o.GracePeriod = Hour);
         var server = cluster[0];
         await using var agent = await AgentAsync(server);
         using var http = new HttpClient { Timeout = PacedClock.RealPatience };

@@ -1,8 +1,7 @@
 using Pico.Server.Node;
 using Pico.Server.Tunnels;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Legs;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Hosting;
 

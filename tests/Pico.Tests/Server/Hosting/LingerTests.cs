@@ -2,11 +2,10 @@ using System.Net.Sockets;
 using System.Text;
 using Pico.Server.Hosting;
 using Pico.Server.Node;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Cluster.Discovery;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Hosting;
 

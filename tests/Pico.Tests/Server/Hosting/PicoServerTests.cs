@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Hosting;
 

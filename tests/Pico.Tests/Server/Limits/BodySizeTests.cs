@@ -2,8 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Server.Proxy;
-using Pico.Tests.Server.Proxy.General;
-using Pico.Tests.Server.Proxy.Http1;
+using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Limits;
@@ -89,7 +88,7 @@ public sealed class BodySizeTests
     [InlineData(EndpointProtocol.H2C, "2.0", false)]
     public async Task General_BodyTooLarge_413_AndOneOfTheLimitPasses(EndpointProtocol protocol, string version, bool hasLength)
     {
-        await using var service = await Proxy.General.TestService.StartAsync(protocol == EndpointProtocol.Http ? HttpProtocols.Http1 : HttpProtocols.Http2, async context =>
+        await using var service = await Fixtures.Proxy.TestService.StartAsync(protocol == EndpointProtocol.Http ? HttpProtocols.Http1 : HttpProtocols.Http2, async context =>
         {
             await context.Request.Body.CopyToAsync(Stream.Null);
             context.Response.StatusCode = StatusCodes.Status202Accepted;

@@ -6,7 +6,7 @@ using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Upstreams;
-using Pico.Tests.Server.Upstreams;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Limits;
 

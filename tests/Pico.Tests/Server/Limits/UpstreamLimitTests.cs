@@ -5,9 +5,8 @@ using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Server.Hosting;
 using Pico.Server.Limits;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Hosting.Ports;
-using Pico.Tests.Server.Sites;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -1,6 +1,6 @@
 using Pico.Server.Node;
 
-namespace Pico.Tests.Server.Hosting;
+namespace Pico.Tests.Server.Node;
 
 /// <summary>Which of the options' time and the pod's deadline ends a drain.</summary>
 public sealed class DrainDeadlineTests : IDisposable

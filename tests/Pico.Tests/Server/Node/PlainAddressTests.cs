@@ -1,9 +1,10 @@
 using System.Net;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Forwarded;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Hosting;
+namespace Pico.Tests.Server.Node;
 
 /// <summary>An IPv4 client or agent has its IPv4 address wherever it is shown, also on a port that listens on all addresses.</summary>
 public sealed class PlainAddressTests

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Pico.Tests.Server.Proxy.Http1;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Observing;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -4,12 +4,12 @@ using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Policies;
 
@@ -56,7 +56,7 @@ public sealed class AdmissionPathTests
     {
         using var oldKey = RSA.Create(2048);
         var (asked, answer, fetches) = (new TaskCompletionSource(), new TaskCompletionSource(), 0);
-        await using var issuer = await Proxy.General.TestService.StartAsync(HttpProtocols.Http1, async context =>
+        await using var issuer = await Fixtures.Proxy.TestService.StartAsync(HttpProtocols.Http1, async context =>
         {
             var isFirst = Interlocked.Increment(ref fetches) == 1;
             if (!isFirst && asked.TrySetResult())

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Admin.Status;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Policies;
 

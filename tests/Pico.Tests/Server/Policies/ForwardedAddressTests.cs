@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Server;
+
 namespace Pico.Tests.Server.Policies;
 
 /// <summary>With <c>forwarded=address</c>, a service learns who its client is, but not the URL that the client has used.</summary>

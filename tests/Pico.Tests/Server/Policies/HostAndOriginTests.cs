@@ -1,3 +1,4 @@
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Policies;

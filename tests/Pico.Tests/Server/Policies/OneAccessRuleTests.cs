@@ -3,12 +3,14 @@ using System.Reflection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
-using Pico.Tests.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Policies;
 

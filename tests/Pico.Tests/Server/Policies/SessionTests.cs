@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Server;
+
 namespace Pico.Tests.Server.Policies;
 
 public sealed class SessionTests

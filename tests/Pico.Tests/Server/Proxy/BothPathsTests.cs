@@ -4,11 +4,12 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Proxy.General;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using H2Service = Pico.Tests.Server.Proxy.General.TestService;
+using H2Service = Pico.Tests.Fixtures.Proxy.TestService;
 
 namespace Pico.Tests.Server.Proxy;
 
@@ -160,7 +161,7 @@ public sealed class BothPathsTests : IAsyncLifetime
 
     private async Task AnswerAsync(TunnelStream stream)
     {
-        while (await Server.TestService.ReadHeadAsync(stream) is { } head)
+        while (await Fixtures.Server.TestService.ReadHeadAsync(stream) is { } head)
         {
             _seen.Enqueue(head);
             await stream.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"u8.ToArray());

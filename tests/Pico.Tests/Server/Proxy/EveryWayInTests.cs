@@ -1,8 +1,9 @@
 using System.Net;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Door;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
-using static Pico.Tests.Server.Proxy.WaysIn;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
+using static Pico.Tests.Fixtures.Proxy.WaysIn;
 
 namespace Pico.Tests.Server.Proxy;
 

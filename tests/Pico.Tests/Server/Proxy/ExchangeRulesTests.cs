@@ -1,6 +1,6 @@
 using Pico.Server.Errors;
 using Pico.Server.Proxy;
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Pooling;
 
 namespace Pico.Tests.Server.Proxy;
 

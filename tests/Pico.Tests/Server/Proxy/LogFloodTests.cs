@@ -6,12 +6,13 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Proxy.General;
-using Pico.Tests.Server.Proxy.Http2;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
+using TestService = Pico.Tests.Fixtures.Server.TestService;
 
 namespace Pico.Tests.Server.Proxy;
 
@@ -33,7 +34,7 @@ public sealed class LogFloodTests : IDisposable
     public async Task Clients_ThatLeaveOpenStreams_CauseNoLine(EndpointProtocol protocol)
     {
         var protocols = protocol == EndpointProtocol.H2C ? HttpProtocols.Http2 : HttpProtocols.Http1;
-        await using var service = await General.TestService.StartAsync(protocols, async context =>
+        await using var service = await Fixtures.Proxy.TestService.StartAsync(protocols, async context =>
         {
             await context.Response.WriteAsync("watching");
             await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

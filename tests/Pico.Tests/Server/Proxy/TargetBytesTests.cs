@@ -7,10 +7,8 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Server.Observing.AccessLogs;
 using Pico.Server.Proxy.Wire;
-using Pico.Tests.Server.Observing;
-using Pico.Tests.Server.Proxy.General;
-using Pico.Tests.Server.Proxy.Http1;
-using Pico.Tests.Server.Proxy.Http2;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Proxy;
@@ -75,7 +73,7 @@ public sealed class TargetBytesTests
     public async Task Target_ToAnHttp2Service_ArrivesPercentEncoded()
     {
         var seen = "";
-        await using var service = await General.TestService.StartAsync(HttpProtocols.Http2, context =>
+        await using var service = await Fixtures.Proxy.TestService.StartAsync(HttpProtocols.Http2, context =>
         {
             seen = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
             return context.Response.WriteAsync("ok");

@@ -1,10 +1,10 @@
 using System.Net;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Door;
-using Pico.Tests.Server.Proxy.General;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Proxy.WaysIn;
+using static Pico.Tests.Fixtures.Proxy.WaysIn;
 
 namespace Pico.Tests.Server.Proxy;
 
@@ -85,7 +85,7 @@ public sealed class VaryTests
     [InlineData(EndpointProtocol.H2C, "1.1")]
     public async Task ServicesVary_WithHttp2_IsKept_AlikeIn200And304(EndpointProtocol protocol, string version)
     {
-        await using var service = await General.TestService.StartAsync(protocol == EndpointProtocol.H2C ? HttpProtocols.Http2 : HttpProtocols.Http1, context =>
+        await using var service = await Fixtures.Proxy.TestService.StartAsync(protocol == EndpointProtocol.H2C ? HttpProtocols.Http2 : HttpProtocols.Http1, context =>
         {
             context.Response.StatusCode = int.Parse(context.Request.Query["status"]!);
             context.Response.Headers.Vary = Merges[int.Parse(context.Request.Query["row"]!)].OfService?.Split('|');

@@ -1,4 +1,5 @@
 using Pico.Model;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Sites;
 

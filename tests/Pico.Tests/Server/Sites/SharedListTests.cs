@@ -1,6 +1,7 @@
 using Pico.Server.Admin.Status;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Restarts;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Sites;
 

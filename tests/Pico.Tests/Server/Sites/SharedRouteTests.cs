@@ -5,6 +5,7 @@ using Pico.Server.Cluster;
 using Pico.Server.Cluster.Relaying;
 using Pico.Server.Limits.Sites;
 using Pico.Server.Upstreams;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Sites;
 

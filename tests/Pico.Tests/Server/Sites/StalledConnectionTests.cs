@@ -1,8 +1,9 @@
 using System.Text;
 using Pico.Server.Limits;
 using Pico.Server.Proxy.Sites;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Sites;
 

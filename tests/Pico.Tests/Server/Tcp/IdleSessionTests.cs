@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Pico.Server.Relays;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Tcp;

@@ -6,10 +6,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.ClientPorts;
 using Pico.Options.Addresses;
 using Pico.Server.Hosting;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Tcp;
 

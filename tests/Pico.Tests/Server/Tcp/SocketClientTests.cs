@@ -1,8 +1,7 @@
 using System.Net.Sockets;
 using Pico.Server.Tcp;
 using Pico.Server.Tunnels.Http;
-using Pico.Tests.Tunnel;
-using Pico.Tests.Tunnel.Relaying;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Splicing;
 using Pico.Tunnel.Transports;

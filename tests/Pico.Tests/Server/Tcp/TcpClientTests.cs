@@ -2,9 +2,10 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Tcp;
 

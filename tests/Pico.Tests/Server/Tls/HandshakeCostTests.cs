@@ -1,8 +1,9 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Hosting.Tls;
+namespace Pico.Tests.Server.Tls;
 
 /// <summary>The work that a node saves in a storm of agents' handshakes.</summary>
 public sealed class HandshakeCostTests : IDisposable

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using Pico.Server.Tls;
 
-namespace Pico.Tests.Server.Hosting.Tls;
+namespace Pico.Tests.Server.Tls;
 
 /// <summary>How many handshakes of a storm compute at once, and in which order.</summary>
 public sealed class HandshakeQueueTests

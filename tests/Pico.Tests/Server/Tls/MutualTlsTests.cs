@@ -6,8 +6,9 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Pico.Server.Hosting;
 using Pico.Server.Tls;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Hosting.Tls;
+namespace Pico.Tests.Server.Tls;
 
 /// <summary>Client certificates on real ports.</summary>
 public sealed class MutualTlsTests : IDisposable

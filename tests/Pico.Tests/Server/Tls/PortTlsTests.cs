@@ -2,9 +2,10 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Tls;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Hosting.Tls;
+namespace Pico.Tests.Server.Tls;
 
 /// <summary>What a port does with its certificate's files, over time.</summary>
 public sealed class PortTlsTests : IDisposable

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Pico.Server.Tls;
 
-namespace Pico.Tests.Server.Hosting.Tls;
+namespace Pico.Tests.Server.Tls;
 
 /// <summary>A handshake whose dear work follows a second hello waits for its turn then too, and no other flight does.</summary>
 public sealed class SecondHelloTests

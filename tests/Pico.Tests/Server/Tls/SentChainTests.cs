@@ -6,9 +6,10 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Server.Tls;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Hosting.Tls;
+namespace Pico.Tests.Server.Tls;
 
 /// <summary>A certificate from a new root, which an old root has signed too, in files as people put them together.</summary>
 public sealed class SentChainTests : IDisposable
@@ -48,7 +49,7 @@ public sealed class SentChainTests : IDisposable
         using var port = Start();
         var caFile = CertificateFiles.WriteChain(_folder.Path, "old.crt", _old.Certificate);
         var settings = new TlsSettings { CaFile = caFile, CertificateFile = _folder.CertificateFile, KeyFile = _folder.KeyFile };
-        using var service = new Agent.TestService();
+        using var service = new Fixtures.Agent.TestService();
         using var client = new TcpClient();
         await client.ConnectAsync("127.0.0.1", service.Port, TestContext.Current.CancellationToken);
 

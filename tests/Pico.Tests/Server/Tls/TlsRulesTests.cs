@@ -2,8 +2,9 @@ using Pico.Options.Definitions;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
 using Pico.Server.Tls;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Hosting.Tls;
+namespace Pico.Tests.Server.Tls;
 
 /// <summary>Wrong TLS options and files are all named, before anything listens.</summary>
 public sealed class TlsRulesTests : IDisposable

@@ -7,12 +7,12 @@ using Pico.Agent.Tunnels;
 using Pico.Server.Cluster;
 using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Cluster;
-using HttpService = Pico.Tests.Server.Proxy.General.TestService;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
+using HttpService = Pico.Tests.Fixtures.Proxy.TestService;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Tunnels;
 
 /// <summary>
 /// A resume that finds no tunnel becomes a new one on the same connection. To an agent, a balancer that leads to other nodes is the same as a restart.

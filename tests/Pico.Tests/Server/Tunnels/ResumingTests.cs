@@ -5,14 +5,13 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Options;
-using Pico.Server.Upstreams;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Hosting.Tls;
-using HttpService = Pico.Tests.Server.Proxy.General.TestService;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
+using HttpService = Pico.Tests.Fixtures.Proxy.TestService;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Tunnels;
 
 /// <summary>Real agents and nodes with a balancer between them. A lone node's clock stands still, so whatever happens has not waited for a time-out.</summary>
 public sealed class ResumingTests : IAsyncLifetime

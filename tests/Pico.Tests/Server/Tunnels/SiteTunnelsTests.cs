@@ -1,10 +1,11 @@
 using Pico.Server.Admin.Events;
 using Pico.Server.Tunnels;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Sites;
+namespace Pico.Tests.Server.Tunnels;
 
 /// <summary>A server at <c>upstream.max-tunnels</c>.</summary>
 public sealed class SiteTunnelsTests

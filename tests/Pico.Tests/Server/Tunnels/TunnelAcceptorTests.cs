@@ -1,11 +1,12 @@
 using System.Net.Sockets;
 using System.Text;
 using Pico.Server.Tunnels;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Tunnels;
 
 public sealed class TunnelAcceptorTests
 {

@@ -1,9 +1,10 @@
 using System.Net.Sockets;
 using System.Text;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Tunnels;
 
 /// <summary>What clients and operators see when a tunnel ends.</summary>
 public sealed class TunnelEndTests

@@ -1,6 +1,6 @@
 using Pico.Server.Tunnels;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Tunnels;
 
 /// <summary>How a full node finds a waiting tunnel that can give up its place.</summary>
 public sealed class WaitingTunnelsTests

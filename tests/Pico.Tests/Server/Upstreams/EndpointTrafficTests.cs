@@ -1,7 +1,7 @@
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Upstreams;
 
 public sealed class EndpointTrafficTests
 {

@@ -1,4 +1,6 @@
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Upstreams;

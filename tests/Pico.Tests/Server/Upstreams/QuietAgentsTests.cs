@@ -5,10 +5,10 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Tunnels;
 using Pico.Server.Cluster.Routes;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using HttpService = Pico.Tests.Server.Proxy.General.TestService;
+using HttpService = Pico.Tests.Fixtures.Proxy.TestService;
 
 namespace Pico.Tests.Server.Upstreams;
 

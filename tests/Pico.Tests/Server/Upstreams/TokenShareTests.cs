@@ -1,6 +1,9 @@
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Upstreams;
 

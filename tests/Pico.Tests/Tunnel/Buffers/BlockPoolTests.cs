@@ -1,6 +1,6 @@
 using Pico.Tunnel.Buffers;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Buffers;
 
 public sealed class BlockPoolTests
 {

@@ -1,8 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Connections;
 
 /// <summary>What a relay passes on of many streams that came together.</summary>
 public sealed class BurstTests

@@ -1,13 +1,14 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Connections;
 
 public sealed class KeepAliveTests
 {

@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Connections;
 
 /// <summary>Who probes a quiet tunnel, and when. The clock moves only when a test says so.</summary>
 public sealed class QuietTunnelTests

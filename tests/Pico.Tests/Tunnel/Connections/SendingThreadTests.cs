@@ -1,6 +1,7 @@
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Connections;
 
 /// <summary>Which thread sends what was written. The clock stands still, so that writes of different streams are never far apart.</summary>
 public sealed class SendingThreadTests : IAsyncLifetime

@@ -1,6 +1,6 @@
 using Pico.Tunnel.Connections;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Connections;
 
 public sealed class SharedTicksTests
 {

@@ -1,6 +1,6 @@
 using Pico.Tunnel.Lines;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Lines;
 
 public sealed class BbrBrakeTests
 {

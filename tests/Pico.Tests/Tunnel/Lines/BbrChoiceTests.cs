@@ -1,6 +1,6 @@
 using Pico.Tunnel.Lines;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Lines;
 
 /// <summary>On a path of 40 ms. A tick is a millisecond, and rates are in Mbit/s.</summary>
 public sealed class BbrChoiceTests

@@ -1,6 +1,6 @@
 using Pico.Tunnel.Lines;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Lines;
 
 /// <summary>A tick is a millisecond.</summary>
 public sealed class CubicHoldTests

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.Tunnel.Lines;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Lines;
 
 /// <summary>A tuned socket on the real kernel.</summary>
 public sealed class LineStreamTests

@@ -1,6 +1,6 @@
 using Pico.Tunnel.Lines;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Lines;
 
 /// <summary>The size of batches on lines of known rates, in simulated time. A tick is a microsecond.</summary>
 public sealed class PacingTests

@@ -1,9 +1,10 @@
 using System.Threading.Channels;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Lines;
 
 /// <summary>What goes into the batches of a line that carries 4 KiB in a step of simulated time. The test lets them pass one by one.</summary>
 public sealed class ThinLineTests

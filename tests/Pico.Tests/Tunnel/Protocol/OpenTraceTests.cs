@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Protocol;
 
 /// <summary>The trace context in OPEN.</summary>
 public sealed class OpenTraceTests

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Protocol;
 
 /// <summary>The bytes in docs/protocol.md are those that the code writes.</summary>
 public sealed class ProtocolExampleTests

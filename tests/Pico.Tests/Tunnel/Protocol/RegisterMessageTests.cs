@@ -1,6 +1,6 @@
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Protocol;
 
 public sealed class RegisterMessageTests
 {

@@ -1,7 +1,7 @@
-using Pico.Tests.Server;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Protocol;
 
 /// <summary>The payload of RENEW.</summary>
 public sealed class RenewalCodecTests

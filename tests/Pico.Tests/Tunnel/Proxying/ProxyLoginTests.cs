@@ -1,10 +1,11 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Proxying;
 
 /// <summary>The logins of SOCKS5 and HTTP CONNECT, the whole talk, and the fields that carry its result. PICO_TEST_SEED repeats a run.</summary>
 public sealed class ProxyLoginTests

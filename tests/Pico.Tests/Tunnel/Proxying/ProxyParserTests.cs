@@ -3,7 +3,7 @@ using System.Text;
 using Pico.Options.Addresses;
 using Pico.Tunnel.Proxying;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.Tunnel.Proxying;
 
 /// <summary>What holds for all messages of SOCKS5 and HTTP CONNECT. PICO_TEST_SEED repeats a run.</summary>
 public sealed class ProxyParserTests

@@ -1,6 +1,7 @@
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Splicing;
-using static Pico.Tests.Tunnel.Relaying.SocketPair;
+using static Pico.Tests.Fixtures.Tunnel.SocketPair;
 
 namespace Pico.Tests.Tunnel.Relaying;
 

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Relaying;
-using static Pico.Tests.Tunnel.Relaying.SocketPair;
+using static Pico.Tests.Fixtures.Tunnel.SocketPair;
 
 namespace Pico.Tests.Tunnel.Relaying;
 

@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Net.Sockets;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
-using static Pico.Tests.Tunnel.Relaying.SocketPair;
+using static Pico.Tests.Fixtures.Tunnel.SocketPair;
 
 namespace Pico.Tests.Tunnel.Relaying;
 

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
-using static Pico.Tests.Tunnel.Relaying.SocketPair;
+using static Pico.Tests.Fixtures.Tunnel.SocketPair;
 
 namespace Pico.Tests.Tunnel.Relaying;
 

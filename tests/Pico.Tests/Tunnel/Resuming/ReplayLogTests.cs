@@ -1,7 +1,7 @@
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Resuming;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Resuming;
 
 public sealed class ReplayLogTests
 {

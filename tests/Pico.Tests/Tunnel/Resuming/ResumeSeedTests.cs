@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Collections.Concurrent;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Resuming;
 
 /// <summary>
 /// Real tunnels over connections that break at random bytes of either direction, also within a resume's HELLOs and within what is sent again.

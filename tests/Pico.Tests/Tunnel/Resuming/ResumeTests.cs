@@ -1,12 +1,13 @@
 using System.Buffers;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Resuming;
 
 /// <summary>How long a tunnel waits for a connection, who may bring one, and what it keeps meanwhile.</summary>
 public sealed class ResumeTests

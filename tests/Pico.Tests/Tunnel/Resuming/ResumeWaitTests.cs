@@ -1,9 +1,10 @@
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Resuming;
 
 /// <summary>A node waits briefly for an agent that may have crashed, and long where something else is to blame. Each end names its reason.</summary>
 public sealed class ResumeWaitTests

@@ -2,12 +2,13 @@ using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
 using Pico.Agent.Tunnels;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Resuming;
 
 /// <summary>
 /// Lets the agent's own resumer and rules of dialling find connections for a pair, where a random number of dials meet trouble.

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;

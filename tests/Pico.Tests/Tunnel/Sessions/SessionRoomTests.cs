@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
 

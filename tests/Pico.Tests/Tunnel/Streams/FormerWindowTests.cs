@@ -1,8 +1,9 @@
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Streams;
 
 /// <summary>A pooled connection on a long line holds no budget while it is idle, and still gets a large result in one round trip.</summary>
 public sealed class FormerWindowTests

@@ -1,9 +1,10 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Streams;
 
 /// <summary>Idle streams give back what their windows have grown by.</summary>
 public sealed class IdleCreditTests

@@ -1,7 +1,7 @@
 using Pico.Tunnel;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Streams;
 
 public sealed class ReceiveWindowTests
 {

@@ -1,11 +1,12 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Cluster.Links;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Resuming;
 using Pico.Tunnel.Streams;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Streams;
 
 /// <summary>A pool of idle streams leaves the budget to the busy ones, and a stream that carries a tunnel gets the window that its line needs.</summary>
 public sealed class ReclaimTests

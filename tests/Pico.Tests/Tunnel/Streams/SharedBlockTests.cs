@@ -1,8 +1,9 @@
 using System.Buffers;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Streams;
 
 /// <summary>A stream keeps large data in the block into which its tunnel has received it.</summary>
 public sealed class SharedBlockTests

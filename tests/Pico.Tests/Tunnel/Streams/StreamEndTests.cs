@@ -3,13 +3,15 @@ using System.IO.Pipelines;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Agent.Forwarding;
+using Pico.Agent.Serving;
+using Pico.Agent.Sockets;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Streams;
 
 /// <summary>How a stream's end reaches those who wait for something else, and what a peer cannot make of ends.</summary>
 public sealed class StreamEndTests

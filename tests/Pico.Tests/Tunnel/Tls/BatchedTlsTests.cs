@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel.Tls;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Tls;
 
 /// <summary>A tunnel's TLS on real sockets, against the framework's own.</summary>
 public sealed class BatchedTlsTests

@@ -1,6 +1,6 @@
 using Pico.Tunnel.Buffers;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Tls;
 
 /// <summary>Counts what the whole process makes.</summary>
 [Collection(nameof(Alone))]

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Reflection;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Tls;
 
 public sealed class TlsShutdownTests
 {

@@ -3,11 +3,12 @@ using System.Net.Sockets;
 using System.Net.WebSockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Tunnels;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Transports;
 
 /// <summary>A gateway that limits the size of WebSocket messages. The framework's WebSocket plays it.</summary>
 public sealed class MessageLimitTests

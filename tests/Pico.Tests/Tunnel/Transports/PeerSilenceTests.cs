@@ -1,6 +1,6 @@
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.DeadEnds;
+namespace Pico.Tests.Tunnel.Transports;
 
 /// <summary>When a host counts as dead, by what Linux reports second by second.</summary>
 public sealed class PeerSilenceTests

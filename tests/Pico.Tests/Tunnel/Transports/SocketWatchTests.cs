@@ -4,7 +4,7 @@ using Pico.Server.Proxy;
 using Pico.Server.Proxy.General;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.DeadEnds;
+namespace Pico.Tests.Tunnel.Transports;
 
 /// <summary>A real connection that nobody reads, polled in simulated time.</summary>
 public sealed class SocketWatchTests : IDisposable

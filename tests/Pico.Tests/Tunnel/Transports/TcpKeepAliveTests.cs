@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Transports;
 
 public sealed class TcpKeepAliveTests
 {

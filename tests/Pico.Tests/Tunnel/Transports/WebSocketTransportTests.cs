@@ -1,9 +1,10 @@
 using System.Net.WebSockets;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Transports;
 
-namespace Pico.Tests.Tunnel;
+namespace Pico.Tests.Tunnel.Transports;
 
 /// <summary>Against the framework's WebSocket, and against bytes that no sound peer sends.</summary>
 public sealed class WebSocketTransportTests

@@ -1,7 +1,9 @@
 using Pico.Model;
+using Pico.Server.Admin.Fleet.Reports;
+using Pico.Server.Admin.WorkloadClusters;
 using Pico.Server.Node;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Problems;
 
 /// <summary>Puts one problem about the agents' load balancer in the place of all that follow from its failure.</summary>
 internal static class BalancerProblem

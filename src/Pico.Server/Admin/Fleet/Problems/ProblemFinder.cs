@@ -1,10 +1,13 @@
 using Pico.Model;
+using Pico.Server.Admin.Customers;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
+using Pico.Server.Admin.WorkloadClusters;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Node;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Problems;
 
 /// <summary>
 /// Lists the cluster's problems in this order: nodes and files, workload clusters, recent outages, failing endpoints,

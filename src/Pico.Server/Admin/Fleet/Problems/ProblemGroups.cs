@@ -1,7 +1,7 @@
 using System.Globalization;
 using Pico.Model;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Problems;
 
 /// <summary>Joins problems that have one cause, so that they do not hide the others.</summary>
 internal static class ProblemGroups

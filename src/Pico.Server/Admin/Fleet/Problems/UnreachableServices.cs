@@ -1,7 +1,7 @@
 using Pico.Model;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Problems;
 
 /// <summary>
 /// Finds the endpoints whose service no agent reaches. A failing client tries every upstream, so one without a failure has either

@@ -2,7 +2,7 @@ using Pico.Model;
 using Pico.Server.Auth;
 using Pico.Server.Upstreams.Restarts;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>
 /// Tracks which server certificate agents last saw when connecting to this node.

@@ -1,10 +1,11 @@
 using Pico.Model;
 using Pico.Model.Customers;
+using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Auth.WorkloadClusters;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>The other nodes' reports at one moment, joined with what this node knows. One request uses it.</summary>
 internal sealed class ClusterView

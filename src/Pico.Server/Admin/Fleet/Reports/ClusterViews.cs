@@ -2,7 +2,7 @@ using Pico.Server.Admin.Api;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Gives the Admin API's resources a <see cref="ClusterView"/>.</summary>
 internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable routes, EndpointEntries entries, AgentHistory history, TimeProvider time)

@@ -1,6 +1,6 @@
 using Pico.Model;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Remembers which digest a list had <see cref="ClusterHealth.TimeToAgree"/> ago, to the second. Any thread.</summary>
 internal sealed class DigestHistory(TimeProvider time)

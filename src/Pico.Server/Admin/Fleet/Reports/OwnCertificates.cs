@@ -9,7 +9,7 @@ using Pico.Server.Tls;
 using Pico.Server.Tunnels;
 using Pico.Server.Tunnels.Http;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Tracks the expiry of the certificates that clients and agents see when connecting to this node. Thread-safe.</summary>
 /// <remarks>Nodes can miss the renewal of an ingress certificate. So the alerts treat it as expired only if many tunnels have also disconnected.</remarks>

@@ -2,7 +2,7 @@ using Pico.Model;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Finds the sites that this server no longer hears, although it keeps their tunnels. Any thread.</summary>
 internal sealed class OwnContact(AgentTunnels tunnels, TimeProvider time)

@@ -4,7 +4,7 @@ using Pico.Server.Auth.Customers;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Finds the credentials of this server's tunnels that are about to expire.</summary>
 internal sealed class OwnCredentials(AgentTunnels tunnels, CustomerBook customers, TimeProvider time)

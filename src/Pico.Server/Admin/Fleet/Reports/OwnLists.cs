@@ -2,9 +2,10 @@ using Pico.Model;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
+using Pico.Server.Auth.Revocation;
 using Pico.Server.Node;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>
 /// Reports errors in this node's lists of customers, revoked tokens, ports and discovered keys, and the digests by which nodes compare lists.

@@ -1,12 +1,15 @@
 using Pico.Model;
+using Pico.Server.Admin.Customers;
+using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Admin.Status;
+using Pico.Server.Admin.WorkloadClusters;
 using Pico.Server.Auth;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Relays.Outcomes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Gathers this node's <see cref="NodeReport"/>.</summary>
 internal sealed class OwnReport(

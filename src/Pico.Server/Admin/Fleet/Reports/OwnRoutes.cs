@@ -4,7 +4,7 @@ using Pico.Server.Admin.Events;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Upstreams;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Finds the routes of this server through which one site harms others. <paramref name="publisher"/> is null without a cluster.</summary>
 internal sealed class OwnRoutes(RouteTable routes, RoutePublisher? publisher = null)

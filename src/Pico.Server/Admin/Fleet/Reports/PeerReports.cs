@@ -8,7 +8,7 @@ using Pico.Server.Admin.Status;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Asking;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Fetches the other nodes' data for the cluster-wide lists. Older nodes support most of these queries too.</summary>
 internal sealed class PeerReports(PeerSurvey survey, ICluster cluster)

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Asking;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>
 /// Sends one query to all other nodes. Nearly simultaneous callers share the answers.

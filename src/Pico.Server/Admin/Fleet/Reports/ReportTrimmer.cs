@@ -3,7 +3,7 @@ using Pico.Model;
 using Pico.Server.Admin.Status;
 using Pico.Server.Limits.Sites;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>
 /// Makes a report fit what other servers accept, because they would otherwise get none of it. One report uses an instance.

@@ -3,6 +3,8 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

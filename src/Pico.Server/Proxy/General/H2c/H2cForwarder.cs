@@ -10,6 +10,7 @@ using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Metrics;
+using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Restarts;
 using Yarp.ReverseProxy.Forwarder;
 

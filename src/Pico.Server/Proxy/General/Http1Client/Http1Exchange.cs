@@ -5,7 +5,7 @@ using Pico.Server.Errors;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Wire;
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
 
 namespace Pico.Server.Proxy.General.Http1Client;

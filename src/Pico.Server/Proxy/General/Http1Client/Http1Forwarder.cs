@@ -18,6 +18,8 @@ using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -3,9 +3,10 @@ using System.Net;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Pico.Agent;
-using Pico.Agent.ClientPorts;
+using Pico.Agent.ClientPorts.Targets;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.ClientPorts.Targets;
 
 /// <summary>The <c>ports-file</c>, whole and damaged. PICO_TEST_SEED repeats a run.</summary>
 public sealed class AddressFileTests : IDisposable

@@ -1,10 +1,10 @@
 using System.Net;
 using Pico.Agent;
-using Pico.Agent.ClientPorts;
-using Pico.Agent.Forwarding;
+using Pico.Agent.ClientPorts.Targets;
+using Pico.Agent.Memory;
 using Pico.Options.Addresses;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.ClientPorts.Targets;
 
 /// <summary>The targets of <c>PORT=*</c>, and the addresses that they get. PICO_TEST_SEED repeats a run.</summary>
 public sealed class AddressTableTests

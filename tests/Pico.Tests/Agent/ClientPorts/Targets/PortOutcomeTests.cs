@@ -1,7 +1,7 @@
-using Pico.Agent.ClientPorts;
-using Pico.Tests.Tunnel;
+using Pico.Agent.ClientPorts.Targets;
+using Pico.Tests.Fixtures.Tunnel;
 
-namespace Pico.Tests.Agent;
+namespace Pico.Tests.Agent.ClientPorts.Targets;
 
 public sealed class PortOutcomeTests
 {

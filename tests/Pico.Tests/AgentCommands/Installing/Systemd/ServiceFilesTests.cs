@@ -5,7 +5,7 @@ using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
 using Pico.AgentCommands.Installing.Systemd;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Installing.Systemd;
 
 /// <summary>The parts of <c>install</c> that need no service manager. ServiceTests of Pico.IntegrationTests run the command.</summary>
 [SupportedOSPlatform("linux")]

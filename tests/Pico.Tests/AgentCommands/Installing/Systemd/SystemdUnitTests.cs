@@ -1,7 +1,7 @@
 using Pico.AgentCommands;
 using Pico.AgentCommands.Installing.Systemd;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Installing.Systemd;
 
 /// <summary>The unit for each version of systemd. ServiceTests of Pico.IntegrationTests run the oldest and the newest.</summary>
 public sealed class SystemdUnitTests

@@ -2,7 +2,7 @@ using System.Text;
 using Pico.AgentCommands.Installing.Windows;
 using Pico.Options.Net;
 
-namespace Pico.Tests.Agent.Controls;
+namespace Pico.Tests.AgentCommands.Installing.Windows;
 
 /// <summary>The parts of the agent for Windows that need no Windows. WineTests of Pico.IntegrationTests run the program.</summary>
 public sealed class WindowsRulesTests

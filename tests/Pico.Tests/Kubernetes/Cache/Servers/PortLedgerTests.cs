@@ -1,7 +1,7 @@
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.Cache.Servers;
 using Pico.Options;
 
-namespace Pico.Tests.Kubernetes.Remote;
+namespace Pico.Tests.Kubernetes.Cache.Servers;
 
 public sealed class PortLedgerTests
 {

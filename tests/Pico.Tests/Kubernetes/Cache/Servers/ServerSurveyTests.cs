@@ -1,9 +1,9 @@
 using System.Net;
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.Cache.Servers;
 using Pico.Model;
-using static Pico.Tests.Kubernetes.Remote.RemoteScene;
+using static Pico.Tests.Fixtures.Kubernetes.RemoteScene;
 
-namespace Pico.Tests.Kubernetes.Remote;
+namespace Pico.Tests.Kubernetes.Cache.Servers;
 
 public sealed class ServerSurveyTests
 {

@@ -1,6 +1,7 @@
 using System.Net;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints.ServiceAgents;
 
 /// <summary>The agents of a Service on today's Kubernetes.</summary>
 public sealed class GatewayTests : IDisposable

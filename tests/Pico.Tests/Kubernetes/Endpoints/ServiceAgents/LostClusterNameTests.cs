@@ -1,8 +1,9 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Pico.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints.ServiceAgents;
 
 /// <summary>An upgrade that loses <c>clusterName</c> keeps the agents that work, but never an access that the spec has ended.</summary>
 public sealed class LostClusterNameTests : IDisposable

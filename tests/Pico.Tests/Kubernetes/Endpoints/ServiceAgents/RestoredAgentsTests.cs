@@ -1,7 +1,8 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints.ServiceAgents;
 
 /// <summary>What a leading controller does with the agents and the ConfigMap of a restored backup. This API server has no garbage collector.</summary>
 public sealed class RestoredAgentsTests : IDisposable

@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints.ServiceAgents;
 
 /// <summary>After an upgrade with a wrong value, the condition Ready names the cause. The old and the new agent are real.</summary>
 public sealed class StalledRolloutTests : IAsyncDisposable

@@ -1,10 +1,12 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Endpoints.ServiceAgents;
+using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints.Sidecars;
 
 /// <summary>What the controller writes of settings, as the agent reads it.</summary>
 public sealed class AgentFilesTests : IDisposable

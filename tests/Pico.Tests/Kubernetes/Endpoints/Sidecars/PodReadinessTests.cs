@@ -1,9 +1,10 @@
 using System.Text.Json.Nodes;
 using k8s.Models;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Endpoints.Sidecars;
 
 /// <summary>The controller tells each sidecar whether the other containers of its pod are ready.</summary>
 public sealed class PodReadinessTests

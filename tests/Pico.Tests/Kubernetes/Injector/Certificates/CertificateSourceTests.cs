@@ -1,9 +1,10 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Kubernetes.Injecting.Certificates;
+using Pico.Kubernetes.Injector.Certificates;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Injector.Certificates;
 
 /// <summary>The controller's own certificate while an upgrade changes the certificate's source.</summary>
 public sealed class CertificateSourceTests : IDisposable

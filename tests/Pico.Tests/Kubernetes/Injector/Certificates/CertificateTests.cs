@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
-using Pico.Kubernetes.Injecting.Certificates;
+using Pico.Kubernetes.Injector.Certificates;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Injector.Certificates;
 
 public sealed class CertificateTests
 {

@@ -6,11 +6,15 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Cli.Verbs;
-using Pico.Kubernetes;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Injecting.Certificates;
+using Pico.Kubernetes.Injector;
+using Pico.Kubernetes.Injector.Certificates;
+using Pico.Kubernetes.Injector.Webhook;
+using Pico.Kubernetes.Observing;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Injector.Webhook;
 
 /// <summary>The webhook as an API server calls it, and the care for its certificate.</summary>
 public sealed class WebhookTests : IAsyncDisposable

@@ -4,9 +4,10 @@ using System.Net.Sockets;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Resources.Client;
 
 /// <summary>The way to the API server: proxies, authorities, and a server that is busy.</summary>
 public sealed class KubeClientTests : IDisposable

@@ -2,9 +2,9 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Pico.Kubernetes.Resources.Client;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Kubernetes;
+namespace Pico.Tests.Kubernetes.Resources.Client;
 
 /// <summary>A cluster replaces its authority and its clients' certificates while Pico runs.</summary>
 public sealed class KubeRenewalTests : IDisposable

@@ -3,10 +3,10 @@ using System.Net.Http.Json;
 using System.Text.Json;
 using Pico.Server.Admin.Status;
 using Pico.Server.Errors;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Api;
 
 public sealed class AdminApiTests
 {

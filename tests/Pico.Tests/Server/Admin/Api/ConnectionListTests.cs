@@ -4,15 +4,14 @@ using Microsoft.IdentityModel.Tokens;
 using Pico.Cli.Status;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
-using Pico.Server.Auth;
-using Pico.Tests.Cli;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Door;
+using Pico.Server.Auth.Revocation;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Admin.Fleet;
+namespace Pico.Tests.Server.Admin.Api;
 
 /// <summary>Who is connected now.</summary>
 public sealed class ConnectionListTests

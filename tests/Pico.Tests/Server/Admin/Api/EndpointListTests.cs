@@ -4,10 +4,10 @@ using Pico.Server.Admin.Status;
 using Pico.Server.Errors;
 using Pico.Server.Hosting;
 using Pico.Server.Upstreams;
-using Pico.Tests.Server.Upstreams;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Api;
 
 public sealed class EndpointListTests
 {

@@ -1,6 +1,6 @@
 using Pico.Server.Admin.Api;
 
-namespace Pico.Tests.Server.Admin.Fleet;
+namespace Pico.Tests.Server.Admin.Api;
 
 public sealed class LabelFilterTests
 {

@@ -4,9 +4,10 @@ using Pico.Model;
 using Pico.Options.Customers;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Status;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Admin.Fleet;
+namespace Pico.Tests.Server.Admin.Customers;
 
 /// <summary>What the first node says of customers whose agents are at the second.</summary>
 public sealed class CustomerListTests

@@ -1,6 +1,6 @@
 using Pico.Server.Admin.Events;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Events;
 
 public sealed class EventLogTests
 {

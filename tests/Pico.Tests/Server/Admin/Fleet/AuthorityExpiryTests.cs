@@ -1,8 +1,8 @@
 using System.Security.Cryptography.X509Certificates;
-using Pico.Tests.Agent;
-using Pico.Tests.Cli.Status;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Hosting.Tls;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Admin.Fleet;
 

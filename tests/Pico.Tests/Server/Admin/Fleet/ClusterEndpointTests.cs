@@ -3,13 +3,12 @@ using System.Net.Http.Json;
 using System.Net.WebSockets;
 using System.Text.RegularExpressions;
 using Pico.Model;
+using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Events;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Server.Proxy.Ports;
-using Pico.Tests.Cli;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Admin.Fleet;

@@ -3,7 +3,7 @@ using Pico.Model.Customers;
 using Pico.Options.Endpoints;
 using Pico.Server.Admin.Status;
 using Pico.Server.Proxy.Ports;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Admin.Fleet;
@@ -117,7 +117,7 @@ public sealed class CurrentStatusTests
             new("one", "one", at, null) { Service = new(at, null) },
             new("two", "two", at, null) { Service = new(at.AddHours(1), "The agent cannot connect to the service.") },
         ];
-        var port = Kubernetes.Remote.RemoteScene.Port("db", 20000, "listening", 2, agents);
+        var port = Fixtures.Kubernetes.RemoteScene.Port("db", 20000, "listening", 2, agents);
 
         var fleet = FleetSnapshot.Merge([new PortChanges("20000-29999", [port]).ToReport("node", isReady: true, "PicoEndpoint")]);
 

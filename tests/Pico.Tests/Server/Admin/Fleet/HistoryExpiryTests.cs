@@ -3,7 +3,7 @@ using Pico.Server.Admin.Fleet;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
-using Pico.Tests.Server.Customers;
+using Pico.Tests.Fixtures.Auth;
 
 namespace Pico.Tests.Server.Admin.Fleet;
 

@@ -5,10 +5,11 @@ using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams.Metrics;
-using Pico.Tests.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Metrics;
 
 /// <summary>A scrape shows the endpoints and subjects that exist now, however many there were before.</summary>
 public sealed class ChangingSeriesTests

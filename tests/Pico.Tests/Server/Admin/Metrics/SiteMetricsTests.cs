@@ -2,13 +2,12 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Pico.Server.Upstreams;
-using Pico.Tests.Cli.Status;
-using Pico.Tests.Server.Customers;
-using Pico.Tests.Server.Door;
-using Pico.Tests.Server.Items;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Metrics;
 
 /// <summary>What metrics, logs and events say of the endpoints and agents of customers and workload clusters.</summary>
 public sealed class SiteMetricsTests

@@ -1,8 +1,9 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.RegularExpressions;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Page;
 
 public sealed partial class PageFilesTests
 {

@@ -4,8 +4,9 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
 using Pico.AgentCommands.Logs;
 using Pico.Cli.Settings;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Runtime;
 
 public sealed class RuntimeSettingsTests
 {

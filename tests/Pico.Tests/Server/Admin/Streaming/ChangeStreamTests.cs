@@ -4,10 +4,10 @@ using System.Text.Json;
 using Pico.Model;
 using Pico.Server.Admin.Streaming;
 using Pico.Server.Proxy.Ports;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Admin.Fleet;
+namespace Pico.Tests.Server.Admin.Streaming;
 
 /// <summary>The stream that the controller follows.</summary>
 public sealed class ChangeStreamTests

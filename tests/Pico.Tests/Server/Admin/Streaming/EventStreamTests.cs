@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Pico.Server.Admin.Streaming;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Streaming;
 
 public sealed class EventStreamTests
 {

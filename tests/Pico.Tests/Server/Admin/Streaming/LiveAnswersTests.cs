@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Http.Headers;
 using Pico.Server.Admin.Streaming;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Streaming;
 
 public sealed class LiveAnswersTests
 {

@@ -1,7 +1,7 @@
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Streaming;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Admin.Streaming;
 
 public sealed class StreamPacerTests
 {

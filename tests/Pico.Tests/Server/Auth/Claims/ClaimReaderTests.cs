@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 
-namespace Pico.Tests.Server.Auth;
+namespace Pico.Tests.Server.Auth.Claims;
 
 /// <summary>A claim restricts in every spelling whose meaning is plain, and what is not understood is reported.</summary>
 public sealed class ClaimReaderTests

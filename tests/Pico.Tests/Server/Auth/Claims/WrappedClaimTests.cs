@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 
-namespace Pico.Tests.Server.Auth;
+namespace Pico.Tests.Server.Auth.Claims;
 
 /// <summary>Claims to which an issuer has added a prefix or a wrapper.</summary>
 public sealed class WrappedClaimTests

@@ -1,13 +1,12 @@
 using Pico.Options.Customers;
 using Pico.Server.Tunnels;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Customers;
+namespace Pico.Tests.Server.Auth.Customers;
 
 /// <summary>Whom a record admits at a running server, and for how long.</summary>
 public sealed class CustomerAdmissionTests

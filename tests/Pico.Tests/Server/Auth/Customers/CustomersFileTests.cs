@@ -3,10 +3,13 @@ using Pico.Configuration.Loading;
 using Pico.Options.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
+using Pico.Server.Auth.Keys;
 using Pico.Server.Errors;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Customers;
+namespace Pico.Tests.Server.Auth.Customers;
 
 /// <summary>How a server follows <c>upstream.auth.customers-file</c>.</summary>
 public sealed class CustomersFileTests : IDisposable

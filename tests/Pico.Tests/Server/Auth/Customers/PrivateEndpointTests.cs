@@ -1,13 +1,13 @@
 using Pico.Agent;
 using Pico.Agent.Endpoints;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Policies;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Customers;
+namespace Pico.Tests.Server.Auth.Customers;
 
 /// <summary>Which ways lead to a customer's endpoint.</summary>
 public sealed class PrivateEndpointTests

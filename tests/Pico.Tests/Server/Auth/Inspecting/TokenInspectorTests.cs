@@ -1,7 +1,8 @@
 using Pico.Server.Auth;
 using Pico.Server.Auth.Inspecting;
+using Pico.Tests.Fixtures.Auth;
 
-namespace Pico.Tests.Server.Auth;
+namespace Pico.Tests.Server.Auth.Inspecting;
 
 public sealed class TokenInspectorTests : IDisposable
 {

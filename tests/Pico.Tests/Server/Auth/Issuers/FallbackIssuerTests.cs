@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Platform;
 
 namespace Pico.Tests.Server.Auth.Issuers;

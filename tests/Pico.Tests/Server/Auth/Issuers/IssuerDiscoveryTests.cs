@@ -2,8 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Platform;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
 
 namespace Pico.Tests.Server.Auth.Issuers;
 

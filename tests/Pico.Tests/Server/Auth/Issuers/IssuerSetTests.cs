@@ -3,7 +3,8 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
 
 namespace Pico.Tests.Server.Auth.Issuers;
 

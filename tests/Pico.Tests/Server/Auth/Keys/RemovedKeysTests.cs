@@ -4,11 +4,12 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Auth;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Server.Auth.Keys;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Auth;
+namespace Pico.Tests.Server.Auth.Keys;
 
 /// <summary>A key that was taken out of its source is trusted no more, also when none is left; one whose source cannot be read stays.</summary>
 public sealed class RemovedKeysTests : IDisposable

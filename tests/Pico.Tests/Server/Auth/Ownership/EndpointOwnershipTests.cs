@@ -1,7 +1,9 @@
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Ownership;
+using Pico.Tests.Fixtures.Auth;
 
-namespace Pico.Tests.Server.Auth.Issuers;
+namespace Pico.Tests.Server.Auth.Ownership;
 
 public sealed class EndpointOwnershipTests
 {

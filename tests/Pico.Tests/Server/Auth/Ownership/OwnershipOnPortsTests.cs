@@ -2,9 +2,11 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Server.Auth.Issuers;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Auth.Issuers;
+namespace Pico.Tests.Server.Auth.Ownership;
 
 /// <summary>Agents with ServiceAccount tokens at a running server.</summary>
 public sealed class OwnershipOnPortsTests : IDisposable

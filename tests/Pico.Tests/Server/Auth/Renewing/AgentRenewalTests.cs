@@ -2,15 +2,15 @@ using System.Runtime.CompilerServices;
 using Pico.Agent;
 using Pico.Agent.Tunnels;
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Hosting;
 using Pico.Server.Tls;
 using Pico.Server.Tunnels;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Hosting.Tls;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Auth.Renewing.RenewalScene;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Auth.Renewing;
 
@@ -19,7 +19,7 @@ public sealed class AgentRenewalTests : IAsyncDisposable
 {
     private const int Patience = 300_000;
 
-    private readonly Agent.TestService _service = new() { Serve = Agent.TestService.EchoAsync };
+    private readonly Fixtures.Agent.TestService _service = new() { Serve = Fixtures.Agent.TestService.EchoAsync };
     private RenewalScene _scene = null!;
     private TcpRelay _balancer = null!;
     private RunningAgent _agent = null!;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using Pico.Model;
 using Pico.Options;
-using Pico.Tests.Cli.Status;
-using Pico.Tests.Server.Hosting.Ports;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Auth.Renewing;

@@ -1,10 +1,12 @@
 using Pico.Server.Auth;
 using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Server.Auth.Renewing.RenewalScene;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Auth.Renewing;
 

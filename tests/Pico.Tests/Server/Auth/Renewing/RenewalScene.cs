@@ -9,10 +9,10 @@ using Pico.Server.Auth.Issuers;
 using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Customers;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Auth.Renewing;
 

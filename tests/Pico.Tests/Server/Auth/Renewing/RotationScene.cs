@@ -8,9 +8,10 @@ using Pico.Server.Auth;
 using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth.WorkloadClusters;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Auth.Renewing;
 
@@ -21,7 +22,7 @@ namespace Pico.Tests.Server.Auth.Renewing;
 internal sealed class RotationScene : IAsyncDisposable
 {
     private readonly TempFolder _folder = new();
-    private readonly Agent.TestService _service = new() { Serve = Agent.TestService.EchoAsync };
+    private readonly Fixtures.Agent.TestService _service = new() { Serve = Fixtures.Agent.TestService.EchoAsync };
     private readonly TestClock _trialClock = new();
     private readonly TimeProvider _clock;
     private RunningAgent? _agent;
@@ -89,7 +90,7 @@ internal sealed class RotationScene : IAsyncDisposable
         configure?.Invoke(options);
         _agent = new(options, Log, _clock);
         await Eventually.TrueAsync(() => Sessions.Count(session => session.Registrar.Accepted.Count == 1) == options.Connections);
-        var client = await Hosting.Ports.PortClients.ConnectAsync((await Server.PortAsync("db")).Port);
+        var client = await Fixtures.Server.PortClients.ConnectAsync((await Server.PortAsync("db")).Port);
         await client.EchoAsync();
         return client;
     }

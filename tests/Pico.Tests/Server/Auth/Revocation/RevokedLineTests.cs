@@ -1,10 +1,11 @@
 using Pico.Options.Customers;
 using Pico.Server.Auth;
-using Pico.Tests.Agent;
-using Pico.Tests.Cli;
-using Pico.Tests.Server.Customers;
+using Pico.Server.Auth.Revocation;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
 
-namespace Pico.Tests.Server.Auth;
+namespace Pico.Tests.Server.Auth.Revocation;
 
 /// <summary>The revoked list takes what people have at hand, and says when a line can revoke nothing.</summary>
 public sealed class RevokedLineTests

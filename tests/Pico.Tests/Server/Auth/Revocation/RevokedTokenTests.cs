@@ -7,12 +7,13 @@ using Microsoft.IdentityModel.Tokens;
 using Pico.Options.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Inspecting;
-using Pico.Tests.Server.Customers;
-using Pico.Tests.Server.Policies;
+using Pico.Server.Auth.Keys;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Auth;
+namespace Pico.Tests.Server.Auth.Revocation;
 
 /// <summary>A revoked token opens nothing, and what it has opened ends.</summary>
 public sealed class RevokedTokenTests : IDisposable

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.Model.WorkloadClusters;
 using Pico.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
 
 namespace Pico.Tests.Server.Auth.WorkloadClusters;
 

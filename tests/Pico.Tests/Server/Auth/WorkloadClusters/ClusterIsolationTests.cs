@@ -1,6 +1,7 @@
 using Pico.Options.Definitions;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Tests.Server.Auth.WorkloadClusters;
 

@@ -4,7 +4,7 @@ using Pico.Cli.Kubernetes;
 using Pico.Kubernetes.Discovery;
 using Pico.Kubernetes.Watching;
 using Pico.Server.Auth;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Server.Auth.WorkloadClusters;
 

@@ -4,7 +4,8 @@ using Pico.Model;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Tunnels;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
 
 namespace Pico.Tests.Server.Auth.WorkloadClusters;
 

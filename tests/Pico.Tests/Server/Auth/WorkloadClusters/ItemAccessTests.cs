@@ -1,12 +1,11 @@
 using Pico.Server.Upstreams;
-using Pico.Tests.Server.Access;
-using Pico.Tests.Server.Auth.WorkloadClusters;
-using Pico.Tests.Server.Customers;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Items;
+namespace Pico.Tests.Server.Auth.WorkloadClusters;
 
 /// <summary>Who reaches a workload cluster's item, and who may serve it.</summary>
 public sealed class ItemAccessTests

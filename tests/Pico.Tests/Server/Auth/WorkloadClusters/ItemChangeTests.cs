@@ -1,10 +1,9 @@
 using Pico.Server.Upstreams.Access;
-using Pico.Tests.Server.Access;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Door;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Items;
+namespace Pico.Tests.Server.Auth.WorkloadClusters;
 
 /// <summary>What a change of an item does to open connections. Those that stay permitted are never cut.</summary>
 public sealed class ItemChangeTests

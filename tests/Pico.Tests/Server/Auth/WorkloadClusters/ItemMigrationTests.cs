@@ -1,13 +1,12 @@
 using System.Net;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Hosting;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.WorkloadClusters;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Items;
+namespace Pico.Tests.Server.Auth.WorkloadClusters;
 
 /// <summary>
 /// A cluster moves from <c>auth.issuers</c> to a PicoWorkloadCluster with a public and a private item. Server 0 still has the issuer, and server 1 is

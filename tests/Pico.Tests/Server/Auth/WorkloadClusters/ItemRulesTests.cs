@@ -1,7 +1,7 @@
 using Pico.Server.Auth.Issuers;
-using Pico.Tests.Server.Auth.WorkloadClusters;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Items;
+namespace Pico.Tests.Server.Auth.WorkloadClusters;
 
 /// <summary>Which items are valid, and what the resource reports of the others.</summary>
 public sealed class ItemRulesTests : IAsyncDisposable

@@ -1,11 +1,10 @@
 using Pico.Server.Hosting;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Auth.WorkloadClusters;
-using Pico.Tests.Server.Legs;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Items;
+namespace Pico.Tests.Server.Auth.WorkloadClusters;
 
 /// <summary>A forwarded connection to an item outlives its servers, but not the item.</summary>
 public sealed class ItemSessionTests

@@ -3,12 +3,12 @@ using System.Net.WebSockets;
 using System.Text.Json.Nodes;
 using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Auth.WorkloadClusters;
 

@@ -1,11 +1,12 @@
 using System.Text;
 using Pico.Server.Cluster.Asking;
-using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Links;
+using Pico.Server.Cluster.Members;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Asking;
 
 public sealed class PeerQuestionTests : IAsyncDisposable, IPeerAnswers
 {

@@ -1,6 +1,6 @@
 using Pico.Server.Cluster.Balancing;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Balancing;
 
 /// <summary>How the rule evens out a cluster, look by look, when agents move to nodes that have room.</summary>
 public sealed class BalanceRuleTests(ITestOutputHelper output)

@@ -6,10 +6,11 @@ using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Balancing;
 
 /// <summary>Which agents a node asks to move, and when; real tunnels, and loads of the other node that the test tells.</summary>
 public sealed class RebalancerTests : IAsyncDisposable

@@ -1,7 +1,8 @@
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Balancing;
 
 /// <summary>Tunnels that move between real nodes.</summary>
 public sealed class RebalancingTests

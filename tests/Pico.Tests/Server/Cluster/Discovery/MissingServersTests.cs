@@ -1,5 +1,6 @@
 using Pico.Gossip;
 using Pico.Server.Cluster.Discovery;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Cluster.Discovery;
 

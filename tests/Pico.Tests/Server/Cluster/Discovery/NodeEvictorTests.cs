@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Pico.Gossip;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Members;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Cluster.Discovery;
 

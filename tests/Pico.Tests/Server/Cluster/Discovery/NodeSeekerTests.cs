@@ -1,4 +1,5 @@
 using System.Net;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Cluster.Discovery;
 

@@ -2,6 +2,7 @@ using Pico.Server.Cluster;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Cluster.Discovery;
 

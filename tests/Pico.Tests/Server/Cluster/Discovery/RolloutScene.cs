@@ -6,8 +6,9 @@ using Pico.Server.Auth.Issuers;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Hosting;
 using Pico.Server.Node;
-using Pico.Tests.Agent;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Cluster.Discovery;
 

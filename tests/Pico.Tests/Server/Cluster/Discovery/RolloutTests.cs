@@ -5,7 +5,8 @@ using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
-using Pico.Tests.Kubernetes;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Fixtures.Server;
 using static Pico.Tests.Server.Cluster.Discovery.RolloutScene;
 
 namespace Pico.Tests.Server.Cluster.Discovery;

@@ -9,9 +9,10 @@ using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Relaying;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Links;
 
 /// <summary>Whom a peer link takes for a member, and what strangers at the port can do.</summary>
 public sealed class PeerLinkHandshakeTests : IAsyncDisposable

@@ -5,12 +5,14 @@ using Pico.Server.Cluster;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Errors;
-using Pico.Server.Upstreams;
-using Pico.Tests.Agent;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Links;
 
 public sealed class PeerLinkTests : IAsyncDisposable
 {

@@ -4,10 +4,10 @@ using Pico.Server.Admin.Status;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Policies;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Links;
 
 /// <summary>A server gossips over UDP, and its port takes no TCP connection.</summary>
 public sealed class PeerPortTests

@@ -1,8 +1,9 @@
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Upstreams;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Routes;
 
 /// <summary>A route that says that its agents have a customer's secret.</summary>
 public sealed class CustomerRouteTests

@@ -1,9 +1,10 @@
 using System.Text;
 using Pico.Gossip;
 using Pico.Server.Cluster.Routes;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Routes;
 
 /// <summary>What the endpoints of other nodes cost. Runs alone: it counts what the process holds.</summary>
 [Collection(nameof(Alone))]

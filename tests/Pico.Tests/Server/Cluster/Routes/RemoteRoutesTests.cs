@@ -1,10 +1,11 @@
 using Pico.Options.Endpoints;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Cluster;
+namespace Pico.Tests.Server.Cluster.Routes;
 
 public sealed class RemoteRoutesTests : IAsyncDisposable
 {
@@ -90,7 +91,7 @@ public sealed class RemoteRoutesTests : IAsyncDisposable
         _a.Meet(_b);
         _a.Hear(_b, "db", EndpointProtocol.H2C);
 
-        Assert.Contains("h2c", _a.Routes.Add(new Upstreams.TestUpstream("db", protocol: EndpointProtocol.Tcp)), StringComparison.Ordinal);
+        Assert.Contains("h2c", _a.Routes.Add(new Fixtures.Server.TestUpstream("db", protocol: EndpointProtocol.Tcp)), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -110,7 +111,7 @@ public sealed class RemoteRoutesTests : IAsyncDisposable
     public void Published_RegistrationsOfThisNode_FollowEachChange()
     {
         _a.Get<RoutePublisher>().Start(_a.Gossip);
-        var (first, second) = (new Upstreams.TestUpstream("orders"), new Upstreams.TestUpstream("orders"));
+        var (first, second) = (new Fixtures.Server.TestUpstream("orders"), new Fixtures.Server.TestUpstream("orders"));
 
         _a.Routes.Add(first);
         _a.Routes.Add(second);
@@ -138,7 +139,7 @@ public sealed class RemoteRoutesTests : IAsyncDisposable
         _a.Get<RoutePublisher>().Start(_a.Gossip);
 
         foreach (var seconds in new[] { first, second })
-            _a.Routes.Add(new Upstreams.TestUpstream("orders") { Policy = Allowing(seconds) });
+            _a.Routes.Add(new Fixtures.Server.TestUpstream("orders") { Policy = Allowing(seconds) });
 
         Assert.Equal(new RouteValue(EndpointProtocol.Http, 2) { Policy = Allowing(expected) }, Published("orders"));
     }

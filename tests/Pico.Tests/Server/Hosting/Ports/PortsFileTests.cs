@@ -1,6 +1,7 @@
 using Pico.Configuration.Loading;
 using Pico.Server.Errors;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Hosting.Ports;
 

@@ -4,11 +4,11 @@ using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
 using Pico.Kubernetes.Discovery;
 using Pico.Server.Admin;
-using Pico.Tests.Agent;
-using Pico.Tests.Kubernetes;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Hosting.Ports;
 

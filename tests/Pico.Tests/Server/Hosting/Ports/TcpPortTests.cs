@@ -1,11 +1,11 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Cluster;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Tls;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Hosting.Ports;
 

@@ -1,7 +1,7 @@
 using Pico.Model;
 using Pico.Server.Limits.Sites;
 
-namespace Pico.Tests.Server.Sites;
+namespace Pico.Tests.Server.Limits.Sites;
 
 public sealed class SiteRuleTests
 {

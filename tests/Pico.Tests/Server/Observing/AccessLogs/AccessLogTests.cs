@@ -4,8 +4,9 @@ using System.Text.Json;
 using Pico.Options.Files;
 using Pico.Server.Errors;
 using Pico.Server.Observing.AccessLogs;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Observing;
+namespace Pico.Tests.Server.Observing.AccessLogs;
 
 public sealed class AccessLogTests
 {

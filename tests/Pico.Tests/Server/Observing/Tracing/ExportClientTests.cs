@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Configuration;
 using OpenTelemetry.Exporter;
 using Pico.Server.Observing.Tracing;
-using Pico.Tests.Server.Hosting.Tls;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Observing;
+namespace Pico.Tests.Server.Observing.Tracing;
 
 public sealed class ExportClientTests
 {

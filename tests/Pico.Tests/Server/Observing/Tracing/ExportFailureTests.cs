@@ -1,6 +1,7 @@
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Observing;
+namespace Pico.Tests.Server.Observing.Tracing;
 
 /// <summary>What the log says if spans cannot be exported.</summary>
 [Collection(nameof(Alone))] // an exporter receives the spans of all servers in the process

@@ -5,9 +5,9 @@ using Microsoft.Extensions.Logging;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Trace;
 using Pico.Server.Observing.Tracing;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
 
-namespace Pico.Tests.Server.Observing;
+namespace Pico.Tests.Server.Observing.Tracing;
 
 public sealed class SpanQueueTests
 {

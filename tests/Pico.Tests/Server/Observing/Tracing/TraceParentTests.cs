@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using Pico.Server.Observing.Tracing;
 
-namespace Pico.Tests.Server.Observing;
+namespace Pico.Tests.Server.Observing.Tracing;
 
 public sealed class TraceParentTests
 {

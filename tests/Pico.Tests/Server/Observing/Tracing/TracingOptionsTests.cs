@@ -3,9 +3,10 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Hosting;
 using Pico.Server.Observing.Tracing;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Observing;
+namespace Pico.Tests.Server.Observing.Tracing;
 
 [Collection(nameof(Alone))] // an export hears the spans of all servers in the process, which makes them send traceparent
 public sealed class TracingOptionsTests
@@ -106,7 +107,7 @@ public sealed class TracingOptionsTests
     public async Task Server_WithAValueThatTheExporterRefuses_StartsAndNamesTheVariable(string name, string value)
     {
         using var log = new RecordingLogger();
-        using var receiver = new Agent.TestService(IPAddress.Loopback);
+        using var receiver = new Fixtures.Agent.TestService(IPAddress.Loopback);
         var variables = new Dictionary<string, string> { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = $"http://127.0.0.1:{receiver.Port}", [name] = value };
         await using var server = await TestServer.StartAsync(options => options.Tracing = new() { Variables = variables }, log);
 

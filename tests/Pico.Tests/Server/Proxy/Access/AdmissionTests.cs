@@ -1,13 +1,14 @@
 using System.Net;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Upstreams;
-using Pico.Tests.Server.Upstreams;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Policies;
+namespace Pico.Tests.Server.Proxy.Access;
 
 /// <summary>The rules of admission, for all paths. The client is at 10.1.2.3 and asks for <c>web</c>, unless a row says otherwise.</summary>
 public sealed class AdmissionTests

@@ -2,7 +2,7 @@ using System.Text;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Wire;
 
-namespace Pico.Tests.Server.Auth;
+namespace Pico.Tests.Server.Proxy.Access;
 
 public sealed class ClientCredentialTests
 {

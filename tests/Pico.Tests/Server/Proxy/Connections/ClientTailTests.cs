@@ -7,7 +7,7 @@ using Pico.Server.Node;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Forwarded;
-using Pico.Tests.Server.Proxy.Http1;
+using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Tests.Server.Proxy.Connections;

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
 using Pico.Server.Proxy.Connections;
+using Pico.Tests.Fixtures.Proxy;
 
 namespace Pico.Tests.Server.Proxy.Connections;
 

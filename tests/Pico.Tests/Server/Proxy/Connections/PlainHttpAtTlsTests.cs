@@ -1,7 +1,8 @@
 using System.Net.Sockets;
 using System.Text;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Hosting.Tls;
+namespace Pico.Tests.Server.Proxy.Connections;
 
 public sealed class PlainHttpAtTlsTests
 {

@@ -127,7 +127,7 @@ public sealed class ProxyPortTests
     [Fact]
     public void ProxyProtocolFromHttpProxy_WithoutSayingWhoThatIs_IsAnError()
     {
-        var options = Pico.Tests.Server.TestServer.Options();
+        var options = Pico.Tests.Fixtures.Server.TestServer.Options();
         options.Proxy.ProxyProtocolFromHttpProxy = true;
         Assert.Equal("proxy.proxy-protocol-from-http-proxy", Assert.Single(ServerOptionsValidator.Validate(options)).Key);
 

@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Agent;
-using Pico.Tests.Agent;
-using Pico.Tests.Agent.Controls;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Proxy.Connections;
 
@@ -24,7 +24,7 @@ public sealed class TrueAddressTests
     {
         await using var server = await TestServer.StartAsync(
             o => (o.Upstream.TrustedProxies, o.Upstream.ProxyProtocol) = (trusted.Split(','), header != ""));
-        using var balancer = new Pico.Tests.Agent.TestService { Serve = socket => BalanceAsync(socket, server.Server.UpstreamAddress, header) };
+        using var balancer = new Pico.Tests.Fixtures.Agent.TestService { Serve = socket => BalanceAsync(socket, server.Server.UpstreamAddress, header) };
 
         await using var agent = new RunningAgent(Options(new IPEndPoint(IPAddress.Loopback, balancer.Port), "web/1"));
 
@@ -53,7 +53,7 @@ public sealed class TrueAddressTests
     public async Task Caller_OfAWebSocket_IsRecordedAsATrustedBalancerNamesIt(string trusted, string expected)
     {
         using var folder = new TempFolder();
-        using var service = new Pico.Tests.Agent.TestService();
+        using var service = new Pico.Tests.Fixtures.Agent.TestService();
         await using var server = await TestServer.StartAsync(o => o.Proxy.TrustedProxies = [trusted]);
         var options = Options(server.Server.UpstreamAddress, $"web/127.0.0.1:{service.Port}");
         options.ConnectionLog = folder.File("log");

@@ -1,7 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Proxy.Forwarded;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
 
 namespace Pico.Tests.Server.Proxy.Forwarded;
 

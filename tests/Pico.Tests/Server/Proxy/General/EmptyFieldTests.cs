@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Proxy.General;

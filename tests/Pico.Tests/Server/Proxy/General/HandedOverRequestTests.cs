@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Proxy.General;

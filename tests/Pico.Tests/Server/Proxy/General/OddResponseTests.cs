@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
-using Pico.Tests.Server.Observing;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

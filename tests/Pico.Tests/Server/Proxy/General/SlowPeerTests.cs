@@ -4,10 +4,12 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Proxy.Http2;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Proxy.TestService;
 
 namespace Pico.Tests.Server.Proxy.General;
 
@@ -93,7 +95,7 @@ public sealed class SlowPeerTests : IDisposable
         await using var server = await TestServer.StartAsync(o => o.Proxy.IdleTimeout = TimeSpan.FromSeconds(10));
         await using var agent = await AddAgentAsync(server, "web", EndpointProtocol.Http, async stream =>
         {
-            await Server.TestService.ReadHeadAsync(stream);
+            await Fixtures.Server.TestService.ReadHeadAsync(stream);
             var (body, piece) = (stream.AsStream(), new byte[PerSecond]);
             for (var read = 0; read < Length; read += piece.Length)
             {
@@ -138,7 +140,7 @@ public sealed class SlowPeerTests : IDisposable
 
         var posting = PostAsync(server, "web", Length, HttpVersion.Version11);
         var service = await opened.Task;
-        await Server.TestService.ReadHeadAsync(service);
+        await Fixtures.Server.TestService.ReadHeadAsync(service);
         await service.WriteAsync(Encoding.ASCII.GetBytes("HTTP/1.1 204 No Content\r\n\r\n"), Cancel);
         var (body, piece) = (service.AsStream(), new byte[PerSecond]);
         for (var read = 0; read < Length; read += piece.Length)
@@ -155,7 +157,7 @@ public sealed class SlowPeerTests : IDisposable
     {
         var idleTimeout = TimeSpan.FromSeconds(15);
         await using var server = await TestServer.StartAsync(o => (o.Proxy.KeepAliveTimeout, o.Proxy.IdleTimeout) = (idleTimeout / 3, idleTimeout));
-        await using var agent = await AddAgentAsync(server, "web", EndpointProtocol.Http, Server.TestService.Answering(new string('x', 200_000)));
+        await using var agent = await AddAgentAsync(server, "web", EndpointProtocol.Http, Fixtures.Server.TestService.Answering(new string('x', 200_000)));
         using var balancer = await Http2Client.ConnectAsync(server.Server.ProxyAddress);
         var startedAt = PacedClock.Shared.GetTimestamp();
 

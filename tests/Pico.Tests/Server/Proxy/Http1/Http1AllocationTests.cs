@@ -3,8 +3,9 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Pico.Server.Observing;
 using Pico.Server.Proxy;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Observing;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Proxy.Http1;
 
@@ -13,10 +14,10 @@ namespace Pico.Tests.Server.Proxy.Http1;
 [Collection(nameof(Alone))]
 public sealed class Http1AllocationTests(ITestOutputHelper output)
 {
-    private static readonly byte[] Get = Wire.Bytes.Of("GET /a/b?c=d HTTP/1.1\r\nHost: orders.test\r\nUser-Agent: test\r\nAccept: */*\r\nAccept-Encoding: gzip\r\nCookie: a=b\r\n\r\n");
-    private static readonly byte[] Post = Wire.Bytes.Of("POST /a HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 10\r\n\r\n0123456789");
-    private static readonly byte[] Ok = Wire.Bytes.Of("HTTP/1.1 200 OK\r\nServer: test\r\nDate: x\r\nContent-Type: text/plain\r\nContent-Length: 10\r\nConnection: keep-alive\r\n\r\n0123456789");
-    private static readonly byte[] Chunked = Wire.Bytes.Of("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\na\r\n0123456789\r\n0\r\n\r\n");
+    private static readonly byte[] Get = Fixtures.Proxy.Bytes.Of("GET /a/b?c=d HTTP/1.1\r\nHost: orders.test\r\nUser-Agent: test\r\nAccept: */*\r\nAccept-Encoding: gzip\r\nCookie: a=b\r\n\r\n");
+    private static readonly byte[] Post = Fixtures.Proxy.Bytes.Of("POST /a HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 10\r\n\r\n0123456789");
+    private static readonly byte[] Ok = Fixtures.Proxy.Bytes.Of("HTTP/1.1 200 OK\r\nServer: test\r\nDate: x\r\nContent-Type: text/plain\r\nContent-Length: 10\r\nConnection: keep-alive\r\n\r\n0123456789");
+    private static readonly byte[] Chunked = Fixtures.Proxy.Bytes.Of("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\na\r\n0123456789\r\n0\r\n\r\n");
 
     [Fact]
     public Task Get_AnsweredWithALength_AllocatesNothing() => AssertNothingAllocated(Get, Ok);
@@ -37,7 +38,7 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
         var options = new ProxyOptions();
         options.Auth.PublicKey = TokenMint.PublicKeys;
         var authorization = $"Authorization: Bearer {TokenMint.Create("RS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "a", "orders", "team-*" } })}\r\n";
-        var request = Wire.Bytes.Of($"GET /a/b?c=d HTTP/1.1\r\nHost: orders.test\r\n{authorization}Accept: */*\r\n\r\n");
+        var request = Fixtures.Proxy.Bytes.Of($"GET /a/b?c=d HTTP/1.1\r\nHost: orders.test\r\n{authorization}Accept: */*\r\n\r\n");
         return AssertNothingAllocated(request, Ok, options, hidden: authorization.Length);
     }
 
@@ -48,8 +49,8 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
     {
         var options = new ProxyOptions { Auth = { PublicKey = TokenMint.PublicKeys } };
         var token = $"x-pico-authorization: Bearer {TokenMint.Create("RS256", PacedClock.Shared.GetUtcNow())}\r\n";
-        var request = Wire.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.test\r\nx-pico-endpoint: orders\r\n{token}\r\n");
-        var response = Wire.Bytes.Of($"HTTP/1.1 200 OK\r\n{vary}Content-Length: 2\r\n\r\nok");
+        var request = Fixtures.Proxy.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.test\r\nx-pico-endpoint: orders\r\n{token}\r\n");
+        var response = Fixtures.Proxy.Bytes.Of($"HTTP/1.1 200 OK\r\n{vary}Content-Length: 2\r\n\r\nok");
         return AssertNothingAllocated(request, response, options, hidden: token.Length, added: added.Length);
     }
 
@@ -58,7 +59,7 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
     {
         const string Dropped = "Forwarded: for=10.0.0.1;proto=https\r\nX-Forwarded-Proto: https\r\n";
         const string Counted = "CDN-Loop: pico;endpoint=orders\r\n";
-        return AssertNothingAllocated(Wire.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.test\r\n{Dropped}{Counted}\r\n"), Ok, hidden: Dropped.Length - Counted.Length);
+        return AssertNothingAllocated(Fixtures.Proxy.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.test\r\n{Dropped}{Counted}\r\n"), Ok, hidden: Dropped.Length - Counted.Length);
     }
 
     [Fact]

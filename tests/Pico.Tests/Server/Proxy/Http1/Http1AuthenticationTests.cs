@@ -1,5 +1,6 @@
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Http1;
+using Pico.Tests.Fixtures.Proxy;
 
 namespace Pico.Tests.Server.Proxy.Http1;
 

@@ -1,4 +1,5 @@
 using Pico.Server.Proxy;
+using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Proxy;
+
 namespace Pico.Tests.Server.Proxy.Http1;
 
 /// <summary>A service closes an idle connection while a request is on its way to it.</summary>

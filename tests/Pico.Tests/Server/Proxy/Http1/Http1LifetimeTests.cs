@@ -1,7 +1,8 @@
 using System.Text;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Http1;
-using Pico.Tests.Server.Observing;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -332,7 +333,7 @@ public sealed class Http1LifetimeTests
         while (seen.Length < request.Length)
         {
             var read = await client.Transport.Input.ReadAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(Patience, PacedClock.Shared);
-            seen = Wire.Bytes.Text(read.Buffer);
+            seen = Fixtures.Proxy.Bytes.Text(read.Buffer);
             client.Transport.Input.AdvanceTo(read.Buffer.Start, read.Buffer.End);
         }
 

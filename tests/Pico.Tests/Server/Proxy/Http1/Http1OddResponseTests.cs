@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Proxy;
+
 namespace Pico.Tests.Server.Proxy.Http1;
 
 /// <summary>What clients get of responses that are no plain HTTP.</summary>

@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Proxy;
+
 namespace Pico.Tests.Server.Proxy.Http1;
 
 /// <summary>What passes through, from raw bytes to raw bytes.</summary>

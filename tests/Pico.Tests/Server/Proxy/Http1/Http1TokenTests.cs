@@ -4,7 +4,8 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Server.Proxy;
-using Pico.Tests.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Proxy.Http1;

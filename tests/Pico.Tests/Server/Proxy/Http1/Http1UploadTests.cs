@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Proxy;
+
 namespace Pico.Tests.Server.Proxy.Http1;
 
 /// <summary>How a large request body is given to the tunnel.</summary>

@@ -3,8 +3,8 @@ using System.Text;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Http1;
 using Pico.Server.Proxy.Wire;
-using Pico.Tests.Server.Observing;
-using Pico.Tests.Server.Proxy.Wire;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Proxy.Http1;
 

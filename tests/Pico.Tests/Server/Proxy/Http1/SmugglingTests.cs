@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Pico.Tests.Fixtures.Proxy;
 
 namespace Pico.Tests.Server.Proxy.Http1;
 

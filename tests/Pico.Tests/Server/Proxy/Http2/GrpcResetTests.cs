@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using Pico.Server.Proxy.General.H2c;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Proxy.Http2;
 

@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Proxy;
+
 namespace Pico.Tests.Server.Proxy.Http2;
 
 /// <summary>Clients that abuse HTTP/2: the server puts an end to it, or it costs nobody anything; others are served throughout.</summary>

@@ -1,3 +1,5 @@
+using Pico.Tests.Fixtures.Proxy;
+
 namespace Pico.Tests.Server.Proxy.Http2;
 
 /// <summary>

@@ -1,9 +1,9 @@
 using Pico.Cli.Settings;
 using Pico.Configuration.Loading;
 using Pico.Server.Proxy.Ports;
-using Pico.Tests.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
 
-namespace Pico.Tests.Server.Hosting.Ports;
+namespace Pico.Tests.Server.Proxy.Ports;
 
 public sealed class PortOptionsTests
 {

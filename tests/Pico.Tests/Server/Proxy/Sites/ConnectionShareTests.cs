@@ -2,11 +2,12 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Server.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Sites;
+namespace Pico.Tests.Server.Proxy.Sites;
 
 /// <summary>The last twentieth of <c>proxy.max-connections</c>.</summary>
 public sealed class ConnectionShareTests

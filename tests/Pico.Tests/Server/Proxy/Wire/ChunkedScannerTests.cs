@@ -1,5 +1,6 @@
 using System.Buffers;
 using Pico.Server.Proxy.Wire;
+using Pico.Tests.Fixtures.Proxy;
 
 namespace Pico.Tests.Server.Proxy.Wire;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Pico.Server.Proxy.Wire;
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Pooling;
 
 namespace Pico.Tests.Server.Proxy.Wire;
 

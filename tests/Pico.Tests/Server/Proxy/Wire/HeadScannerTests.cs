@@ -1,4 +1,5 @@
 using Pico.Server.Proxy.Wire;
+using Pico.Tests.Fixtures.Proxy;
 
 namespace Pico.Tests.Server.Proxy.Wire;
 

@@ -1,14 +1,16 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.ClientPorts;
+using Pico.Agent.ClientPorts.Sessions;
 using Pico.Server.Relays;
 using Pico.Server.Relays.Legs;
 using Pico.Server.Relays.Outcomes;
-using Pico.Tests.Tunnel;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Server.Relays.Legs;
 
 /// <summary>An agent cannot spin a session, and a client cannot park sessions to pass a limit.</summary>
 public sealed class LegAbuseTests

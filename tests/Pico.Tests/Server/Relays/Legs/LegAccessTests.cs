@@ -1,11 +1,11 @@
 using Pico.Model.Customers;
 using Pico.Server.Relays.Legs;
-using Pico.Tests.Server.Access;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Server.Relays.Legs;
 
 /// <summary>Only the same client and the same agent go on with a session, and only while its access lasts.</summary>
 public sealed class LegAccessTests

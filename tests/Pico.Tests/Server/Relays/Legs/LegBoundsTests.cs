@@ -2,14 +2,15 @@ using Pico.Server.Relays;
 using Pico.Server.Relays.Legs;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Tunnel;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Splicing;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Server.Relays.Legs;
 
 /// <summary>Neither end of a session can make a node keep its leg for ever.</summary>
 public sealed class LegBoundsTests

@@ -1,7 +1,7 @@
 using Pico.Server.Relays.Legs;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Server.Relays.Legs;
 
 /// <summary>What the other side of a leg is told when a tunnel ends under it.</summary>
 public sealed class LegLossTests

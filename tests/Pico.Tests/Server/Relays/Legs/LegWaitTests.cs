@@ -1,9 +1,10 @@
 using System.Net;
 using Pico.Options.Customers;
-using Pico.Tests.Agent;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Server.Relays.Legs;
 
 /// <summary>What a session between a real forwarder and a real agent waits for, and what ends it.</summary>
 [Slow(OnlyWaits = true)]

@@ -1,12 +1,13 @@
 using Pico.Gossip;
 using Pico.Server.Relays;
 using Pico.Server.Upstreams;
-using Pico.Tests.Server.Cluster;
-using Pico.Tests.Tunnel;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Server.Relays.Legs;
 
 /// <summary>The gossip declares a node down while its links still stand, as they do when its machine is lost.</summary>
 public sealed class PeerDownTests

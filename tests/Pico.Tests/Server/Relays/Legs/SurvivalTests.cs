@@ -1,8 +1,9 @@
 using System.Net.Sockets;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Server.Relays.Legs;
 
 /// <summary>A session between a real forwarder and a real agent outlives the nodes on its way. The agent begins at node 0.</summary>
 public sealed class SurvivalTests

@@ -1,11 +1,12 @@
 using System.Net;
 using Pico.Options.Customers;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Server.Relays.Legs;
 
 /// <summary>A session waits for its forwarder, whose node has crashed. Meanwhile a node dismisses or refuses the agent.</summary>
 [Slow(OnlyWaits = true)]

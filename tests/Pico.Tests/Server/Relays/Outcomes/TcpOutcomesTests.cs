@@ -5,12 +5,13 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Legs;
+namespace Pico.Tests.Server.Relays.Outcomes;
 
 /// <summary>What the metrics and the status of three real nodes say of failed and cut TCP connections. The agent is at node 0.</summary>
 public sealed partial class TcpOutcomesTests

@@ -2,15 +2,17 @@ using System.Net;
 using System.Net.Http.Json;
 using Pico.Model;
 using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
-using Pico.Tests.Cli;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>What the status and its check tell a vendor whose only clients are ServiceAccounts. Clients and agents are at different nodes.</summary>
 public sealed class AccountStatusTests

@@ -1,9 +1,10 @@
 using Pico.Options.Customers;
 using Pico.Options.Endpoints;
-using static Pico.Tests.Server.Door.DoorCaller;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.DoorCaller;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>Who gets through the door, and for how long.</summary>
 public sealed class DoorAccessTests

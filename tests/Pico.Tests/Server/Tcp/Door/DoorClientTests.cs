@@ -3,12 +3,12 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Policies;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>.NET's <see cref="HttpClient"/> with the settings of the sample, through a node that relays.</summary>
 public sealed class DoorClientTests
@@ -57,7 +57,7 @@ public sealed class DoorClientTests
     public void Sample_CreatesItsClientAsThatTestDoes()
     {
         var sample = File.ReadAllText(Path.Combine(Repository.Root, "samples", "Proxy", "Wiki.cs"));
-        var source = File.ReadAllText(Path.Combine(Repository.Root, "tests", "Pico.Tests", "Server", "Door", $"{nameof(DoorClientTests)}.cs"));
+        var source = File.ReadAllText(Path.Combine(Repository.Root, "tests", "Pico.Tests", "Server", "Tcp", "Door", $"{nameof(DoorClientTests)}.cs"));
 
         var shown = Assert.Single(sample.Split("\n\n"), lines => lines.Contains("new HttpClient(", StringComparison.Ordinal));
 

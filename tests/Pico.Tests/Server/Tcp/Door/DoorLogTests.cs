@@ -1,12 +1,12 @@
 using System.Text.Json;
 using Pico.Server.Observing.AccessLogs;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Policies;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Door.DoorCaller;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.DoorCaller;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>Who came: the server's access log, and the customer's connection log.</summary>
 public sealed class DoorLogTests

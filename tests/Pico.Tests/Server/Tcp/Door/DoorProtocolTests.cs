@@ -2,12 +2,13 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Server.Auth;
-using Pico.Tests.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Tls;
-using static Pico.Tests.Server.Door.DoorCaller;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.DoorCaller;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>What the door understands, and what it answers.</summary>
 public sealed class DoorProtocolTests

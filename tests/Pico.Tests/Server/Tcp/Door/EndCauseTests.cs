@@ -3,11 +3,12 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Model.Customers;
 using Pico.Options.Endpoints;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Door.DoorCaller;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.DoorCaller;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>The access log tells a decision of Pico's from a client that has left.</summary>
 public sealed class EndCauseTests
@@ -134,8 +135,8 @@ public sealed class EndCauseTests
     private static string AddressFor(string way, DoorScene scene, int web) =>
         way is Connect or Forward ? $"tcp://{scene.Service}" : $"{(way == Grpc ? "h2c" : "http")}://127.0.0.1:{web}";
 
-    private static Task<Proxy.General.TestService> StartEndlessServiceAsync(string way) =>
-        Proxy.General.TestService.StartAsync(way == Grpc ? HttpProtocols.Http2 : HttpProtocols.Http1, async context =>
+    private static Task<Fixtures.Proxy.TestService> StartEndlessServiceAsync(string way) =>
+        Fixtures.Proxy.TestService.StartAsync(way == Grpc ? HttpProtocols.Http2 : HttpProtocols.Http1, async context =>
         {
             await context.Response.WriteAsync("hello");
             await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, context.RequestAborted);

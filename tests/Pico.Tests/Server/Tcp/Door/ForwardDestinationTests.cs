@@ -1,13 +1,14 @@
 using Pico.Agent.ClientPorts;
 using Pico.Options.Addresses;
-using Pico.Tests.Agent;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>The destinations of <c>pico forward</c> and of <c>pico status check</c>, with real agents behind a node that relays.</summary>
 public sealed class ForwardDestinationTests

@@ -2,13 +2,15 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Agent.ClientPorts;
+using Pico.Agent.ClientPorts.Targets;
 using Pico.Options.Addresses;
-using Pico.Tests.Agent;
-using Pico.Tests.Cli;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary><c>forward PORT=*</c> as workers use it.</summary>
 public sealed class ForwardToAllTests : IAsyncDisposable

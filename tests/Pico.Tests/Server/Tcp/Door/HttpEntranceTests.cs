@@ -1,12 +1,12 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Tests.Server.Proxy;
-using Pico.Tests.Server.Proxy.Http2;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Door.DoorCaller;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.DoorCaller;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>Connections of the door and of <c>forward</c> that lead to an HTTP endpoint.</summary>
 public sealed class HttpEntranceTests : IAsyncDisposable

@@ -5,16 +5,18 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Proxy;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Door.DoorCaller;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
-using WebService = Pico.Tests.Server.Proxy.General.TestService;
+using static Pico.Tests.Fixtures.Server.DoorCaller;
+using static Pico.Tests.Fixtures.Server.PortClients;
+using WebService = Pico.Tests.Fixtures.Proxy.TestService;
+using TestService = Pico.Tests.Fixtures.Server.TestService;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>To its clients, and to the services behind it, the door is an HTTP proxy like any other.</summary>
 public sealed class OrdinaryProxyTests : IDisposable

@@ -1,10 +1,11 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Tests.Server.Proxy;
-using static Pico.Tests.Server.Door.DoorCaller;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
+using static Pico.Tests.Fixtures.Server.DoorCaller;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>Requests for an <c>http://</c> URL with a door's login, as <c>HTTP_PROXY</c> makes clients send them.</summary>
 public sealed class PlainRequestTests

@@ -4,17 +4,16 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Server.Hosting;
-using Pico.Tests.Agent;
-using Pico.Tests.Cli;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Customers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Door.DoorCaller;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.DoorCaller;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Door;
+namespace Pico.Tests.Server.Tcp.Door;
 
 /// <summary>ServiceAccounts as clients of the door and of <c>forward</c>. The proxy port has no keys of its own, unless a test gives it some.</summary>
 public sealed class ServiceAccountClientTests : IAsyncDisposable

@@ -1,9 +1,10 @@
 using Pico.Server.Tcp.Forward;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Tcp;
+namespace Pico.Tests.Server.Tcp.Forward;
 
 /// <summary>A sidecar's connection comes to a server that has not seen its endpoint.</summary>
 public sealed class AgentReturnTests

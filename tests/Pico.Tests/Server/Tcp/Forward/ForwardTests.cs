@@ -1,10 +1,11 @@
 using System.Buffers;
 using System.Text;
 using Pico.Server.Hosting;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Tcp;
+namespace Pico.Tests.Server.Tcp.Forward;
 
 public sealed class ForwardTests
 {

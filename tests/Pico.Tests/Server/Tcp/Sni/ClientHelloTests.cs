@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Text;
 using Pico.Server.Tcp.Sni;
 
-namespace Pico.Tests.Server.Tcp;
+namespace Pico.Tests.Server.Tcp.Sni;
 
 public sealed class ClientHelloTests
 {

@@ -2,11 +2,12 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Tls;
 
-namespace Pico.Tests.Server.Tcp;
+namespace Pico.Tests.Server.Tcp.Sni;
 
 public sealed class TlsPassthroughTests
 {

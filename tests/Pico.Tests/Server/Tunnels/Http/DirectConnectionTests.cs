@@ -2,10 +2,11 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Upstreams.Tunnels;
+namespace Pico.Tests.Server.Tunnels.Http;
 
 /// <summary>Odd clients on a real upstream port.</summary>
 public sealed class DirectConnectionTests

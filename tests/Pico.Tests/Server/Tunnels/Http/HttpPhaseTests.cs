@@ -6,7 +6,7 @@ using Pico.Server.Auth;
 using Pico.Server.Tls;
 using Pico.Server.Tunnels.Http;
 
-namespace Pico.Tests.Server.Upstreams.Tunnels;
+namespace Pico.Tests.Server.Tunnels.Http;
 
 public sealed class HttpPhaseTests
 {

@@ -1,10 +1,11 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
-using Pico.Tests.Agent;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Buffers;
 
-namespace Pico.Tests.Server.Upstreams.Tunnels;
+namespace Pico.Tests.Server.Tunnels.Http;
 
 /// <summary>Counts the blocks that the whole process makes.</summary>
 [Collection(nameof(Alone))]

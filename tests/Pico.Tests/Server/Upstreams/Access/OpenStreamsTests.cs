@@ -1,11 +1,12 @@
 using Pico.Options.Endpoints;
 using Pico.Server.Upstreams.Access;
-using Pico.Tests.Agent;
-using Pico.Tests.Server.Auth.Issuers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Customers;
+namespace Pico.Tests.Server.Upstreams.Access;
 
 /// <summary>A node judges its open streams again. <c>EndOfAccessTests</c> has the table of changes to a record.</summary>
 public sealed class OpenStreamsTests

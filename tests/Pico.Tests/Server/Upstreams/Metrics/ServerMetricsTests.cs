@@ -9,7 +9,7 @@ using Pico.Server.Node;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 
-namespace Pico.Tests.Server.Admin;
+namespace Pico.Tests.Server.Upstreams.Metrics;
 
 public sealed class ServerMetricsTests : IDisposable
 {

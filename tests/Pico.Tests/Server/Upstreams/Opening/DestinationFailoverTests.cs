@@ -1,10 +1,12 @@
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
-using Pico.Tests.Tunnel;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Upstreams.Opening;
 
 /// <summary>Which upstreams get a stream that has a destination, and what their refusals cost them. The clock moves only when a test says so.</summary>
 public sealed class DestinationFailoverTests

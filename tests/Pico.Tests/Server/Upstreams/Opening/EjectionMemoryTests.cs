@@ -1,6 +1,6 @@
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Upstreams.Opening;
 
 /// <summary>For how long <c>pico_endpoint_upstreams</c> counts a failed upstream as ejected.</summary>
 public sealed class EjectionMemoryTests

@@ -1,6 +1,6 @@
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Upstreams.Opening;
 
 public sealed class EjectionTests
 {

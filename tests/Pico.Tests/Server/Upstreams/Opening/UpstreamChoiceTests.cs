@@ -1,7 +1,9 @@
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Upstreams.Opening;
 
 public sealed class UpstreamChoiceTests
 {

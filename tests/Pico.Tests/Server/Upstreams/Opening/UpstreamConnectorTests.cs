@@ -5,11 +5,14 @@ using Pico.Server.Errors;
 using Pico.Server.Proxy;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
-using Pico.Tests.Tunnel;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Upstreams.Opening;
 
 public sealed class UpstreamConnectorTests
 {
@@ -340,7 +343,7 @@ public sealed class UpstreamConnectorTests
         var substitute = Assert.Single(Enumerable.Range(0, 20).Select(_ => AgentOfTheClient()).Distinct());
         Assert.Contains(substitute, upstreams.Select(u => u.Agent).Except([first]));
 
-        ulong AgentOfTheClient() => AgentKeys.OfAddress(Options.Endpoints.SessionRule.Address, _routes.Endpoints.Single(), System.Net.IPAddress.Loopback);
+        ulong AgentOfTheClient() => AgentKeys.OfAddress(Pico.Options.Endpoints.SessionRule.Address, _routes.Endpoints.Single(), System.Net.IPAddress.Loopback);
     }
 
     [Fact]

@@ -1,10 +1,10 @@
 using System.Text;
-using Pico.Server.Upstreams;
-using Pico.Tests.Tunnel;
+using Pico.Server.Upstreams.Pooling;
+using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Upstreams.Pooling;
 
 public sealed class IdleStreamsTests
 {

@@ -3,10 +3,10 @@ using Pico.Options.Endpoints;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
-using Pico.Tests.Server.Upstreams;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Admin.Fleet;
+namespace Pico.Tests.Server.Upstreams.Restarts;
 
 public sealed class OfflineEndpointsTests
 {

@@ -1,9 +1,12 @@
 using Pico.Options.Endpoints;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Server.Upstreams.Restarts;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Upstreams;
+namespace Pico.Tests.Server.Upstreams.Restarts;
 
 public sealed class RestartWaitTests
 {

@@ -3,16 +3,14 @@ using System.Text.RegularExpressions;
 using Pico.Model;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
-using Pico.Tests.Agent;
-using Pico.Tests.Agent.Controls;
-using Pico.Tests.Server.Auth;
-using Pico.Tests.Server.Auth.Issuers;
-using Pico.Tests.Server.Customers;
+using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
-using static Pico.Tests.Server.Hosting.Ports.PortClients;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
-namespace Pico.Tests.Server.Admin.Fleet;
+namespace Pico.Tests.Server.Admin.Fleet.Problems;
 
 /// <summary>An endpoint that was removed on purpose does not stay a problem, and an outage is not blamed on the agents.</summary>
 public sealed class OfflineProblemsTests

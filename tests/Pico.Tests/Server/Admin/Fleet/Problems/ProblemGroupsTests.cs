@@ -1,6 +1,7 @@
 using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Problems;
 
-namespace Pico.Tests.Server.Admin.Fleet;
+namespace Pico.Tests.Server.Admin.Fleet.Problems;
 
 public sealed class ProblemGroupsTests
 {

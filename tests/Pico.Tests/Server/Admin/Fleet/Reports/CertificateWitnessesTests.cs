@@ -1,10 +1,11 @@
 using System.Text.RegularExpressions;
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Auth;
-using Pico.Tests.Server.Auth;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Admin.Fleet;
+namespace Pico.Tests.Server.Admin.Fleet.Reports;
 
 /// <summary>A certificate that the ingress has replaced does not outvote the present one.</summary>
 public sealed class CertificateWitnessesTests

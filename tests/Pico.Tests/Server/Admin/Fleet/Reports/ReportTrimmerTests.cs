@@ -1,9 +1,11 @@
 using System.Text.Json;
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
+using Pico.Server.Admin.WorkloadClusters;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Sites;
+namespace Pico.Tests.Server.Admin.Fleet.Reports;
 
 public sealed class ReportTrimmerTests
 {

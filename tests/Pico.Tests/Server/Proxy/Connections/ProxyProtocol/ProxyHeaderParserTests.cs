@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Text;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
+using Pico.Tests.Fixtures.Proxy;
 
 namespace Pico.Tests.Server.Proxy.Connections.ProxyProtocol;
 

@@ -2,10 +2,11 @@ using System.Net;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Errors;
-using Pico.Tests.Server.Observing;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.H2c;
 
 /// <summary>Which of Pico's own errors take gRPC's form.</summary>
 public sealed class GrpcErrorTests

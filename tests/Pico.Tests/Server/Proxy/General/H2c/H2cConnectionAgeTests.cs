@@ -1,10 +1,11 @@
 using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Pooling;
+using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.H2c;
 
 public sealed class H2cConnectionAgeTests
 {

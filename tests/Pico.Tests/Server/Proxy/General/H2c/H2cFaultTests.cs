@@ -2,10 +2,12 @@ using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Tests.Server.Observing;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Proxy.TestService;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.H2c;
 
 /// <summary>What clients are told, and what the log says, when HTTP/2 services answer early, refuse or fail.</summary>
 public sealed class H2cFaultTests

@@ -5,11 +5,13 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Server.Proxy;
-using Pico.Tests.Server.Observing;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Proxy.TestService;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.H2c;
 
 /// <summary>Clients → HTTP/2 services (Kestrel, prior knowledge) behind tunnels.</summary>
 public sealed class H2cForwarderTests

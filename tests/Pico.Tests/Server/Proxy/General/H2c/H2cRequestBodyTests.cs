@@ -6,7 +6,7 @@ using Pico.Server.Proxy;
 using Pico.Server.Proxy.General;
 using Pico.Server.Proxy.General.H2c;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.H2c;
 
 public sealed class H2cRequestBodyTests
 {

@@ -2,10 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Pico.Server.Proxy;
+using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.Http1Client;
 
 /// <summary>Clients of both versions → HTTP/1.1 services that answer word for word what the test says.</summary>
 public sealed class Http1ForwarderTests

@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Pico.Server.Proxy.General.Uploads;
-using Pico.Tests.Server.Proxy.Http2;
+using Pico.Tests.Fixtures.Proxy;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.Uploads;
 
 public sealed class DataCounterTests
 {

@@ -1,6 +1,6 @@
 using Pico.Server.Proxy.General.Uploads;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.Uploads;
 
 public sealed class StallRulesTests
 {

@@ -4,10 +4,12 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Server.Proxy;
-using Pico.Tests.Server.Observing;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
+using TestService = Pico.Tests.Fixtures.Proxy.TestService;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.Uploads;
 
 /// <summary>Uploads that the service answers early, or that the client breaks off, or whose answer it does not read, to services of both versions.</summary>
 public sealed class UploadTests

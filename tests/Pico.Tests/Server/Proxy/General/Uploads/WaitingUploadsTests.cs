@@ -1,11 +1,12 @@
 using System.Text;
 using Pico.Server.Proxy.General.Uploads;
-using Pico.Tests.Server.Proxy.Http2;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 
-namespace Pico.Tests.Server.Proxy.General;
+namespace Pico.Tests.Server.Proxy.General.Uploads;
 
 /// <summary>Uploads wait for a busy service. They hold more than half of their HTTP/2 connection's window, but do not use it up.</summary>
 [Slow(OnlyWaits = true)]
@@ -72,7 +73,7 @@ public sealed class WaitingUploadsTests
     private async Task ServeAsync(TunnelStream stream)
     {
         await _mayRead.Task;
-        await Server.TestService.ReadHeadAsync(stream);
+        await Fixtures.Server.TestService.ReadHeadAsync(stream);
         await stream.AsStream().ReadExactlyAsync(new byte[Length + 1]);
         await stream.WriteAsync(Encoding.ASCII.GetBytes("HTTP/1.1 204 No Content\r\n\r\n"));
     }
