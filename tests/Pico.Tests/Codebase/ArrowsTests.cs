@@ -3,7 +3,7 @@ using System.Xml.Linq;
 
 namespace Pico.Tests.Codebase;
 
-/// <summary>Keeps the arrows between the rooms true: which project may reference which, and which namespace of the server which other.</summary>
+/// <summary>Keeps the arrows between the rooms true: which project may reference which, and which folder of the server or the operator which other.</summary>
 public sealed partial class ArrowsTests
 {
     private static readonly Dictionary<string, string[]> Allowed = new()
@@ -27,6 +27,14 @@ public sealed partial class ArrowsTests
     // Each uses only what is to its right.
     private static readonly string[] ServerRooms =
         ["Hosting", "Admin", "Tcp", "Relays", "Proxy", "Cluster", "Observing", "Tunnels", "Upstreams", "Auth", "Tls", "Limits", "Node", "Errors"];
+
+    // Each uses only those after it. The first is the project's own folder.
+    private static readonly string[] OperatorFolders =
+    [
+        "", "Controller", "Customers", "WorkloadClusters", "RemoteEndpoints", "Auditing", "Endpoints", "Endpoints/ServiceAgents", "Endpoints/Sidecars",
+        "Injector/Webhook", "Injector", "Injector/Certificates", "Cache", "Cache/Servers", "Discovery", "AgentPods", "Observing", "Settings", "Watching",
+        "Resources/Client", "Resources",
+    ];
 
     [Fact]
     public void Projects_ReferenceOnlyWhatTheirRoomMayKnow()
@@ -57,6 +65,28 @@ public sealed partial class ArrowsTests
             select $"{Path.GetRelativePath(server, file)} uses {used}, which is above {room}";
 
         Assert.Empty(against);
+    }
+
+    [Fact]
+    public void FoldersOfTheOperator_UseOnlyThoseBelowThem()
+    {
+        var files = FolderUses.ReadProject("Pico.Kubernetes");
+
+        Assert.Equal(OperatorFolders.Order(), files.Keys.Select(Path.GetDirectoryName).Distinct().Order());
+        Assert.Empty(FolderUses.FindBackward(files, OperatorFolders));
+    }
+
+    [Theory]
+    [InlineData("using Pico.Kubernetes.Injector;", "PodInjector", "PodInjector of Injector/PodInjector.cs")]
+    [InlineData("", "Injector.PodInjector", "PodInjector of Injector/PodInjector.cs")]
+    [InlineData("using Pico.Kubernetes.Injecting;", "AgentTemplate", "AgentTemplate of Settings/AgentTemplate.cs")]
+    [InlineData("", "PicoController", "PicoController of PicoController.cs")]
+    public void FolderOfTheOperator_ThatUsesOneAboveIt_IsFound(string import, string type, string used)
+    {
+        var files = FolderUses.ReadProject("Pico.Kubernetes");
+        files["Resources/Cycle.cs"] = $"{import}\nnamespace Pico.Kubernetes.Resources;\ninternal sealed record Cycle({type} Above);";
+
+        Assert.Contains($"Resources/Cycle.cs uses {used}", FolderUses.FindBackward(files, OperatorFolders));
     }
 
     // Namespaces that are not needed do not compile, so each of these is a use.
