@@ -19,7 +19,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 # Pico needs no workload. At its first use by another user than root, the SDK would warn that it cannot verify them.
 export DOTNET_SKIP_WORKLOAD_INTEGRITY_CHECK := 1
 
-.PHONY: run build build-basic build-quick lock $(TOOLS) test test-full test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak drill simulate
+.PHONY: help run build build-basic build-quick lock $(TOOLS) area-has-tests test test-full test-slow test-unit test-cluster benchmarks bench bench-distance bench-scale soak drill simulate
 .PHONY: format lint publish publish-agent publish-server kit images test-images released-images released-names release docs site pictures manifests cluster-up cluster-down
 
 # `make run` and `make test` build without analyzers. That build has its own folder, so that no other build takes its unchecked files as up to date.
@@ -37,6 +37,11 @@ run:
 	@$(SHORT_BUILD) $(DOTNET_BUILD) src/Pico.Cli --configuration Release $(UNCHECKED_BUILD) -p:UseAppHost=false
 	@exec dotnet "$(UNCHECKED)/bin/Pico.Cli/release/pico.dll" demo $(ARGS)
 
+## help: this list
+help:
+	@sed -n 's/^## //p' Makefile
+
+## build: every project, with the analyzers
 build:
 	@echo "Building everything …"
 	@$(DOTNET_BUILD) --configuration $(CONFIGURATION)
@@ -60,9 +65,20 @@ $(TOOLS): tools-%:
 # run_tests PARTS: what could not be installed is said again at the end, since it explains the skipped tests
 run_tests = status=0; bash tests/run "$(1)" $(CONFIGURATION) $(ARGS) || status=$$?; cat artifacts/tools/lacking >&2; exit $$status
 
-## test: Pico.Tests without the slow ones; needs only the SDK and openssl. After `make build`, `make -o build-basic test UNCHECKED=` tests that build
-test: build-basic
-	@ArtifactsPath="$(UNCHECKED)" bash tests/run basic $(CONFIGURATION) $(ARGS)
+## test: Pico.Tests without the slow ones; needs only the SDK and openssl. AREA=Kubernetes.Injector for one of its folders and those below it
+# After `make build`, `make -o build-basic test UNCHECKED=` tests that build.
+AREA ?=
+AREA_FOLDER = tests/Pico.Tests/$(subst .,/,$(AREA))
+AREA_NAMESPACE = $(subst /,.,$(patsubst %/,%,Pico.Tests/$(AREA)))
+AREA_FILTER = --filter-namespace $(AREA_NAMESPACE) '$(AREA_NAMESPACE).*' --filter-not-trait 'Runs=*'
+test: $(if $(AREA),area-has-tests) build-basic
+	@ArtifactsPath="$(UNCHECKED)" bash tests/run basic $(CONFIGURATION) $(if $(AREA),$(AREA_FILTER)) $(ARGS)
+
+# A mistyped area fails before the build.
+area-has-tests:
+	@find "$(AREA_FOLDER)" -name '*Tests.cs' 2>/dev/null | grep -q . || { \
+		echo "$(AREA_FOLDER) has no tests. These areas have some:"; \
+		cd tests/Pico.Tests && find . -name '*Tests.cs' | sed -n 's:^\./\(.*\)/.*:  \1:p' | tr / . | sort -u; exit 1; } >&2
 
 ## test-full: these, and all other tests that hold on a busy machine and need no Kubernetes cluster: real clients, the chart, the gossip's simulation
 test-full: tools-quick build-quick
@@ -73,11 +89,11 @@ PARTS ?= waiting serial
 test-slow: tools-slow build
 	@$(call run_tests,$(PARTS))
 
-## test-unit: the quick loop; the faster namespaces of Pico.Tests, without fuzzing
-QUICK := Agent Codebase Compatibility Configuration Fixtures Options Resilience Server.Limits Server.Observing Server.Tunnels Server.Upstreams Tunnel
+## test-unit: the quick loop; the faster areas of Pico.Tests, the operator among them, without fuzzing
+QUICK := Agent Codebase Compatibility Configuration Fixtures Kubernetes Options Resilience Server.Limits Server.Observing Server.Tunnels Server.Upstreams Tunnel
 test-unit: build-basic
 	@ArtifactsPath="$(UNCHECKED)" bash tests/run basic $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') \
-		--filter-not-class '*FuzzTests' --filter-not-trait 'Runs=*' $(ARGS)
+		--filter-not-namespace Pico.Tests.Configuration.UserInput --filter-not-class '*FuzzTests' --filter-not-trait 'Runs=*' $(ARGS)
 
 ## test-cluster: on the Kubernetes that KUBECONFIG names, else in K3s where Docker runs; needs the images of `make test-images`
 test-cluster: tools-cluster build-quick
@@ -131,6 +147,7 @@ drill: tools-bench publish benchmarks
 simulate: benchmarks
 	@exec $(BENCHMARKS) simulate $(ARGS)
 
+## format: corrects the layout and the style of the code
 format:
 	@dotnet format
 
