@@ -49,7 +49,9 @@ internal sealed class FakeApiPort : IAsyncDisposable
     private static async Task CopyUntilTimeoutAsync(Stream body, HttpContext context)
     {
         var duration = int.TryParse(context.Request.Query["timeoutSeconds"], out var seconds) ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan;
+#pragma warning disable RS0030 // the client may be another process, which has the system's clock
         using var timeout = new CancellationTokenSource(duration, TimeProvider.System);
+#pragma warning restore RS0030
         using var end = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.RequestAborted);
         var buffer = new byte[16 * 1024];
         try
