@@ -12,8 +12,9 @@ public sealed class PublicTypesTests
     public void PublicTypes_KeepTheirFullNames()
     {
         var listed = File.ReadAllLines(Path.Combine(Repository.Root, List));
-        var types = ProductSource.LoadAssemblies().SelectMany(assembly => assembly.GetExportedTypes()).Where(type => !type.IsNested);
-        var names = types.Select(type => type.FullName).Order(StringComparer.Ordinal).ToArray();
+        var types = ProductSource.LoadAssemblies().SelectMany(assembly => assembly.GetExportedTypes());
+        var names = types.Where(type => type is { IsNested: false, Namespace: not null })
+            .Select(type => type.FullName).Order(StringComparer.Ordinal).ToArray();
 
         Assert.Empty(listed.Except(names));
         StoredFile.Check(List, string.Join('\n', names) + "\n", "Make the new type internal, or run this test with PICO_TEST_ACCEPT=1.");
