@@ -12,7 +12,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
     private const string Endpoint = "db";
 
     /// <summary>The chart's memory limits, in bytes.</summary>
-    private const long SidecarMemory = 128 << 20, NodeMemory = 1 << 30;
+    private const long SidecarMemory = 128 << 20;
 
     /// <summary>The agent's tunnel ends at a second node.</summary>
     public bool IsRelayed { get; init; }
@@ -71,7 +71,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
 
     private BackgroundProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)
     {
-        var limit = LimitsNodes ? ContainerMemory.LimitTo(NodeMemory) : null;
+        var limit = LimitsNodes ? ContainerMemory.LimitTo(ContainerMemory.OfServer) : null;
         if (!IsRelayed)
             return [Target.Server("node", context, limit, proxy, upstream, ports.Dequeue(), options)];
         var (first, second) = ($"127.0.0.1:{ports.Dequeue()}", $"127.0.0.1:{ports.Dequeue()}");

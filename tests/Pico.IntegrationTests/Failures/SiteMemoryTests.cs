@@ -55,7 +55,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
     [InlineData(false)]
     public async Task StalledUploads_AreResetOnlyForANeighbour_ThatWouldOtherwiseBeRefused(bool hasNeighbour)
     {
-        const int Uploads = 950;
+        const int Uploads = 1200;
         await StartAsync(hasNeighbour);
         var mayBegin = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         List<Task<string>> uploads = [];

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Pico.Model;
+using Pico.Server.Limits.Sites;
 
 namespace Pico.Server.Upstreams.Metrics;
 
@@ -16,6 +18,7 @@ internal sealed class EndpointNames<T>(int capacity, Func<string, T> create, Rou
     private readonly ConcurrentDictionary<string, T> _named = new(StringComparer.Ordinal);
     private readonly Lock _writing = new();
     private readonly Queue<string> _gone = []; // the result of the last search, the longest gone first; under _writing
+    private SiteId? _flooding; // a site whose IDs have left so quickly that the awaited ones have most names; under _writing
     private long? _searchedAt; // under _writing
     private volatile int _count; // written under _writing
 
@@ -36,7 +39,7 @@ internal sealed class EndpointNames<T>(int capacity, Func<string, T> create, Rou
         {
             if (_named.TryGetValue(endpointId, out counters))
                 return counters;
-            if (IsFull && !TryMakeRoom())
+            if (IsFull && !TryMakeRoom(routes.SiteOf(endpointId)))
                 return null;
             _count++;
             return _named[endpointId] = create(endpointId);
@@ -60,11 +63,11 @@ internal sealed class EndpointNames<T>(int capacity, Func<string, T> create, Rou
         routes.Offline.Find(endpointId)?.KnownTraffic?.Read(time.GetTimestamp(), time.TimestampFrequency) is { FailingFor: not null } figures
         && figures.SinceLastError < EndpointSeries.Memory;
 
-    // This method and the next need the lock.
-    private bool TryMakeRoom()
+    // This method and those below need the lock.
+    private bool TryMakeRoom(SiteId asking)
     {
         if (_searchedAt is not { } searchedAt || time.GetElapsedTime(searchedAt) >= SearchPause)
-            Search();
+            Search(asking);
         while (_gone.TryDequeue(out var endpointId))
         {
             if (IsGone(endpointId) && Remove(endpointId))
@@ -74,9 +77,13 @@ internal sealed class EndpointNames<T>(int capacity, Func<string, T> create, Rou
         return false;
     }
 
-    private void Search()
+    private void Search(SiteId asking)
     {
         _searchedAt = time.GetTimestamp();
+        _flooding = _named.Keys.Where(IsAwaited).CountBy(routes.SiteOf)
+            .Where(site => SiteRule.Dominates(site.Value, capacity, hasNeighbour: site.Key != asking))
+            .Select(static site => site.Key)
+            .FirstOrDefault();
         _gone.Clear();
         foreach (var endpointId in _named.Keys.Where(IsGone).OrderBy(id => routes.Offline.Find(id)?.Since))
             _gone.Enqueue(endpointId);
@@ -84,6 +91,13 @@ internal sealed class EndpointNames<T>(int capacity, Func<string, T> create, Rou
             routes.RaiseOverflowed("endpoints in the metrics", _named.Keys.CountBy(routes.SiteOf).MaxBy(static site => site.Value).Key);
     }
 
-    // An endpoint is still routed while its agent restarts.
-    private bool IsGone(string endpointId) => !routes.TryRoute(endpointId, out _) && !routes.IsDeclared(endpointId) && !IsStillRequested(endpointId);
+    // An endpoint is still routed while its agent may be restarting.
+    private bool IsAwaited(string endpointId) => !routes.TryGet(endpointId, out _) && routes.TryRoute(endpointId, out _);
+
+    private bool IsGone(string endpointId)
+    {
+        if (routes.TryGet(endpointId, out _) || routes.IsDeclared(endpointId) || IsStillRequested(endpointId))
+            return false;
+        return !routes.TryRoute(endpointId, out _) || routes.SiteOf(endpointId) == _flooding;
+    }
 }

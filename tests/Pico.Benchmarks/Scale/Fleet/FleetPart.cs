@@ -1,3 +1,4 @@
+using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Scale.Reports;
 
@@ -28,7 +29,8 @@ internal static class FleetPart
         FleetCase[] chosen = [.. Cases.Where(one => context.Chosen.Contains(Name) || context.Chosen.Contains(one.Name))];
         // The small fleet runs beside other tests, and must be free to use whichever core they leave.
         await using var cores = sizes.IsWhole ? await CoreSplit.CreateAsync() : null;
-        var figures = await FleetCase.RunAllAsync(context with { Cores = cores }, sizes, chosen, cancellationToken);
+        var limited = context with { Cores = cores, NodeEnvironment = ContainerMemory.LimitTo(ContainerMemory.OfServer) };
+        var figures = await FleetCase.RunAllAsync(limited, sizes, chosen, cancellationToken);
         var ran = $"{sizes.Agents:N0} agents with {sizes.SessionsEach} idle sessions each, and one with {sizes.Pool:N0}, at three nodes behind HAProxy.";
         return new(ran, figures) { Summary = string.Join('\n', Summarize(figures).Append(FleetCase.Note(context))) };
     }

@@ -12,7 +12,7 @@ internal static class WakeCase
     private const double AgentMiB = 20 + 20 + 4;
     private const double AgentKiBPerStream = 32 + 4;
     private const double TunnelMiB = 64;
-    private const double LinkMiB = 256;
+    private const double LinksMiB = 96; // an eighth of the heap
     private const double ResumingMiB = 32; // of one tunnel
     private const double NodeKiBPerStream = 32 + 64;
 
@@ -27,7 +27,7 @@ internal static class WakeCase
         int[] processes = [fleet.PoolAgent.Id, .. fleet.Nodes.Select(node => node.ProcessId)];
         var before = Array.ConvertAll(processes, id => ProcessUsage.Read(id).ResidentBytes);
         var grown = new double[processes.Length];
-        var (pool, all, links) = (fleet.PoolSessions.Count, fleet.PoolSessions.Count + fleet.OtherSessions.Count, fleet.Nodes.Count - 1);
+        var (pool, all) = (fleet.PoolSessions.Count, fleet.PoolSessions.Count + fleet.OtherSessions.Count);
         var ended = new EndedSessions(fleet, $"all {all:N0} connections burst", [.. fleet.PoolSessions, .. fleet.OtherSessions]);
 
         fleet.Context.Say("the large pool wakes");
@@ -42,7 +42,7 @@ internal static class WakeCase
         [
             Growth($"{pool:N0} connections burst: agent memory growth", grown[0], AgentMiB + (pool * AgentKiBPerStream / KiB)),
             Growth($"{pool:N0} connections burst: largest server memory growth", besidePool,
-                TunnelMiB + (links * LinkMiB) + ResumingMiB + (pool * NodeKiBPerStream / KiB)),
+                TunnelMiB + LinksMiB + ResumingMiB + (pool * NodeKiBPerStream / KiB)),
             // The bounds of hundreds of tunnels add up to more than the sessions send, so this is no goal.
             new($"all {all:N0} connections burst: largest server memory growth", $"{grown[1..].Max():N0} MiB") { IsPublished = true },
             ended.Report(),

@@ -16,7 +16,6 @@ internal sealed class Neighbourhood(ScaleContext context) : IAsyncDisposable
     /// <summary>The customer that misbehaves.</summary>
     public const string Bad = "bad";
 
-    private const long ChartMemory = 1024 * 1024 * 1024;
     private const int ServerCount = 3;
 
     private static readonly TimeSpan TimeToConnect = TimeSpan.FromSeconds(5);
@@ -50,7 +49,7 @@ internal sealed class Neighbourhood(ScaleContext context) : IAsyncDisposable
             .. options, "--upstream.auth.customers-file", WriteRecords(), "--cluster.key", Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)),
             "--cluster.join", string.Join(',', ports[..ServerCount].Select(own => $"127.0.0.1:{own.Gossip}")),
         ];
-        var limited = context with { NodeEnvironment = ContainerMemory.LimitTo(ChartMemory) };
+        var limited = context with { NodeEnvironment = ContainerMemory.LimitTo(ContainerMemory.OfServer) };
         for (var i = 0; i < ServerCount; i++)
         {
             var spare = ports[ServerCount + i];

@@ -83,4 +83,21 @@ public sealed class SharedListTests
 
         Assert.Null(names.Find("small-web"));
     }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("small-web", true)]
+    [InlineData("big-web", false)]
+    public async Task MetricName_OfASiteWhoseAwaitedIdsHaveMostNames_GivesWayOnlyToAnotherSitesItem(string item, bool getsName)
+    {
+        await using var scene = await SiteScene.StartAsync(1, options => options.Proxy.RestartWait = TimeSpan.FromMinutes(5));
+        var names = new EndpointNames<string>(3, id => id, scene.Routes, new TestClock());
+        scene.AddUpstream("big-served");
+        scene.Routes.Withdraw(scene.AddUpstream("big-1"));
+        scene.Routes.Withdraw(scene.AddUpstream("big-2"));
+        Assert.All(["big-served", "big-1", "big-2"], id => Assert.NotNull(names.Find(id)));
+
+        Assert.Equal(getsName, names.Find(item) is not null);
+
+        Assert.Contains("big-served", names.All.Select(entry => entry.Key));
+    }
 }
