@@ -17,6 +17,7 @@ using Pico.Server.Observing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.General;
+using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Opening;
@@ -56,7 +57,7 @@ internal sealed class ProxyTestServer : IAsyncDisposable
         var metrics = TestMetrics.Create();
         builder.Services.AddProxy().AddSingleton(options).AddSingleton(time).AddSingleton<IHttp1Path, NotForMe>()
             .AddSingleton(server.Routes).AddSingleton<NodeLifecycle>().AddSingleton(metrics).AddSingleton(new UpstreamConnector(options.ConnectTimeout, metrics, time)).AddSingleton(observer ?? Observed.Nobody(time))
-            .AddSingleton<OpenStreams>().AddLimits(options.Limits, new UpstreamLimits());
+            .AddSingleton<OpenStreams>().AddSingleton<AgentTunnels>().AddLimits(options.Limits, new UpstreamLimits());
         builder.Services.AddSingleton(new AuthGates(new ServerOptions { Proxy = options }.Auth, PacedClock.Shared, NullLogger<AuthGates>.Instance));
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
