@@ -39,8 +39,11 @@ internal sealed partial class Informer<T, TItem>(
 
     // No ping tests a connection after a GOAWAY (dotnet/runtime#120179), or over HTTP/1.1. Only a watch's overdue end then shows that it is dead.
     // With the half minute that the client allows for that end, this takes at most 110 s.
-    private static readonly TimeSpan LeastWatch = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan UsualWatch = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WatchJitter = TimeSpan.FromSeconds(20);
+
+    // Events get no bookmarks, so their next watch often begins with a list, which reads all Events from etcd. No access depends on them.
+    private static readonly TimeSpan LeastWatch = typeof(T) == typeof(Corev1Event) ? TimeSpan.FromMinutes(30) : UsualWatch;
 
     private static readonly TimeSpan ShortWatch = TimeSpan.FromSeconds(1);
 

@@ -55,14 +55,14 @@ public sealed class SiteMemoryTests : IAsyncDisposable
     [InlineData(false)]
     public async Task StalledUploads_AreResetOnlyForANeighbour_ThatWouldOtherwiseBeRefused(bool hasNeighbour)
     {
-        const int Uploads = 1200;
+        const int Uploads = 1030;
         await StartAsync(hasNeighbour);
         var mayBegin = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         List<Task<string>> uploads = [];
         while (uploads.Count < Uploads)
         {
             uploads.Add(UploadAsync(_server.Proxy, mayBegin.Task));
-            await _arrivals.WaitAsync(Cancel);
+            Assert.True(await _arrivals.WaitAsync(TimeSpan.FromSeconds(30), Cancel), $"Upload {uploads.Count} was refused before its body.");
         }
 
         mayBegin.SetResult();

@@ -107,6 +107,18 @@ public sealed class InformerTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
+    public async Task WatchOfEvents_WhichGetsNoBookmarks_LastsHalfAnHour()
+    {
+        var informer = new Informer<Corev1Event, Corev1Event>(
+            _api.Connect(PacedClock.Shared), ResourceTypes.Events, new(null), static e => e, new(), new TestClock(), NullLogger.Instance);
+
+        _ = informer.RunAsync(_stop.Token);
+
+        await _api.WaitAsync(static api => api.Count("GET /api/v1/events?watch=true") == 1, "it watches");
+        Assert.InRange(int.Parse(_api.Requests[^1].Split("timeoutSeconds=")[1], CultureInfo.InvariantCulture), 1800, 1820);
+    }
+
+    [Fact(Timeout = 60_000)]
     public async Task QuietWatches_ThatEndALittleLate_CauseNoFailureAndNoList()
     {
         var time = new TestClock();
