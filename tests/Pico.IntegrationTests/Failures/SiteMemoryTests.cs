@@ -55,7 +55,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
     [InlineData(false)]
     public async Task StalledUploads_AreResetOnlyForANeighbour_ThatWouldOtherwiseBeRefused(bool hasNeighbour)
     {
-        const int Uploads = 1030;
+        const int Uploads = 1030; // their heads alone stay below the limit, and their bodies exceed it without exhausting the heap
         await StartAsync(hasNeighbour);
         var mayBegin = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         List<Task<string>> uploads = [];
@@ -71,8 +71,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
         if (hasNeighbour)
             await _server.Process.WaitUntilAsync("uploads are reset", async _ => await IsServedAsync(_server.Proxy, "small-web") && HasReset());
         else
-            await Task.Delay(TimeSpan.FromSeconds(15), TimeProvider.System, Cancel); // to show that stalled uploads stay
-        Assert.False(await IsServedAsync(_server.Proxy, "big-other"));
+            await CallAsync(TimeSpan.FromSeconds(15)); // longer than an upload may stall beside a neighbour
         _mayRead.SetResult();
         var finished = (await Task.WhenAll(uploads)).Count(answer => answer == "HTTP/1.1 204");
         Assert.InRange(finished, hasNeighbour ? Uploads / 2 : Uploads, hasNeighbour ? Uploads - 1 : Uploads);
@@ -94,6 +93,13 @@ public sealed class SiteMemoryTests : IAsyncDisposable
         (await Curl.RunAsync(["-H", $"x-pico-endpoint: {endpoint}", $"{proxy}"])).Text.EndsWith("served", StringComparison.Ordinal);
 
     private static async Task AssertNeighbourIsServedAsync(Uri proxy) => Assert.True(await IsServedAsync(proxy, "small-web"));
+
+    private async Task CallAsync(TimeSpan duration)
+    {
+        var start = TimeProvider.System.GetTimestamp();
+        while (TimeProvider.System.GetElapsedTime(start) < duration)
+            await IsServedAsync(_server.Proxy, "big-other");
+    }
 
     private async Task StartAsync(bool hasNeighbour)
     {

@@ -57,6 +57,7 @@ internal sealed class LinkedNode : IAsyncDisposable
             .AddTunnels(options.Upstream)
             .AddCluster(options.Cluster, options.JoinScope)
             .AddRelays()
+            .AddSingleton(provider => TestLimits.Sites(provider.GetRequiredService<RouteTable>(), options.Proxy, time ?? PacedClock.Shared))
             .AddSingleton(answers ?? new NoAnswers())
             .BuildServiceProvider();
         Life = new NodeLife(id, 1);
