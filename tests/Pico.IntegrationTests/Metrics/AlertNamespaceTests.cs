@@ -5,8 +5,10 @@ namespace Pico.IntegrationTests.Metrics;
 /// <summary>An AlertmanagerConfig routes only the alerts whose <c>namespace</c> label names its own namespace.</summary>
 public sealed class AlertNamespaceTests
 {
+    // "unless on ()" only filters, and keeps the labels of its left side.
     [Fact]
-    public void Aggregations_KeepNamespaceAndCluster() => Assert.DoesNotMatch(@"\b(by|on) \((?!namespace, cluster\b)", File.ReadAllText(Alerts.File));
+    public void Aggregations_KeepNamespaceAndCluster() =>
+        Assert.DoesNotMatch(@"\b(by|on) \((?!namespace, cluster\b)(?!(?<=unless on \()\))", File.ReadAllText(Alerts.File));
 
     [Fact]
     public async Task RenderedAlerts_HaveTheNamespaceOfTheirSeries_OrElseThatOfTheRelease()

@@ -32,7 +32,7 @@ public sealed class SystemAuthoritiesTests
                 endpoints:
                 - known/https://127.0.0.1:{known.Port}
                 - shown/https://127.0.0.1:{known.Port}?client-certificate={client.Certificate}&client-key={client.Key}
-                - unknown/https://127.0.0.1:{unknown.Port}?health=tcp&health-interval=200ms
+                - unknown/https://127.0.0.1:{unknown.Port}?health=tcp&health-interval=200ms&health-timeout=20s
                 """),
             endpoints,
             overwrite: true);
