@@ -10,6 +10,9 @@ internal sealed record ResourceType<T>(string Group, string Version, string Plur
 {
     public string ApiVersion => Group.Length == 0 ? Version : $"{Group}/{Version}";
 
+    /// <summary>How long a watch of this kind lasts at least; null for the informer's usual time.</summary>
+    public TimeSpan? WatchDuration { get; init; }
+
     /// <summary>A reference by which Kubernetes deletes an object together with <paramref name="owner"/>, which is of this kind.</summary>
     public V1OwnerReference AsOwner(V1ObjectMeta owner) =>
         new() { ApiVersion = ApiVersion, Kind = Kind, Name = owner.Name, Uid = owner.Uid, Controller = true, BlockOwnerDeletion = false };

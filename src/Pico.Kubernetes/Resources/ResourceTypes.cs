@@ -14,7 +14,10 @@ internal static class ResourceTypes
     public static readonly ResourceType<V1Secret> Secrets = new("", "v1", "secrets", "Secret");
     public static readonly ResourceType<V1ServiceAccount> ServiceAccounts = new("", "v1", "serviceaccounts", "ServiceAccount");
     public static readonly ResourceType<V1Node> Nodes = new("", "v1", "nodes", "Node");
-    public static readonly ResourceType<Corev1Event> Events = new("", "v1", "events", "Event");
+
+    // Events get no bookmarks, so their next watch often begins with a list, which reads all Events from etcd. No access depends on them.
+    public static readonly ResourceType<Corev1Event> Events = new("", "v1", "events", "Event") { WatchDuration = TimeSpan.FromMinutes(30) };
+
     public static readonly ResourceType<V1Deployment> Deployments = new("apps", "v1", "deployments", "Deployment");
     public static readonly ResourceType<V1ReplicaSet> ReplicaSets = new("apps", "v1", "replicasets", "ReplicaSet");
     public static readonly ResourceType<V1StatefulSet> StatefulSets = new("apps", "v1", "statefulsets", "StatefulSet");

@@ -42,9 +42,6 @@ internal sealed partial class Informer<T, TItem>(
     private static readonly TimeSpan UsualWatch = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WatchJitter = TimeSpan.FromSeconds(20);
 
-    // Events get no bookmarks, so their next watch often begins with a list, which reads all Events from etcd. No access depends on them.
-    private static readonly TimeSpan LeastWatch = typeof(T) == typeof(Corev1Event) ? TimeSpan.FromMinutes(30) : UsualWatch;
-
     private static readonly TimeSpan ShortWatch = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -122,7 +119,7 @@ internal sealed partial class Informer<T, TItem>(
         var isBrief = guarded.IsCancellationRequested;
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, isBrief ? CancellationToken.None : guarded);
         // Not all at once, when many began at once.
-        var duration = isBrief ? WatchGuard.BriefWatch : LeastWatch + (WatchJitter * Random.Shared.NextDouble());
+        var duration = isBrief ? WatchGuard.BriefWatch : (type.WatchDuration ?? UsualWatch) + (WatchJitter * Random.Shared.NextDouble());
         var start = time.GetTimestamp();
         try
         {
