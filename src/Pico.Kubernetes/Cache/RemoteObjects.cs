@@ -113,7 +113,10 @@ internal sealed class RemoteObjects(RemoteOptions options, string release)
         {
             PodSelector = new() { MatchLabels = _selector },
             PolicyTypes = ["Ingress"],
-            Ingress = [new() { Ports = [new() { Protocol = "TCP", Port = port }], FromProperty = PeersOf(endpoint)?.Select(NetworkPeers.ClearHostBits).ToList() }],
+            Ingress =
+            [
+                new() { Ports = [new() { Protocol = "TCP", Port = port }], FromProperty = PeersOf(endpoint)?.Select(NetworkPeers.ClearHostBits).ToList() },
+            ],
         },
     };
 

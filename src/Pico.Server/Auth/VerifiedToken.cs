@@ -18,7 +18,9 @@ internal sealed record VerifiedToken
     /// <summary>The claim <c>sub</c>, for people; empty if there is none.</summary>
     public string Subject { get; init; } = "";
 
-    /// <summary>Tells tokens apart for limits: <c>iss</c> and <c>jti</c>, else <c>iss</c> and <c>sub</c>, else a hash of what is signed. Never the token itself.</summary>
+    /// <summary>
+    /// Tells tokens apart for limits: <c>iss</c> and <c>jti</c>, else <c>iss</c> and <c>sub</c>, else a hash of what is signed. Never the token itself.
+    /// </summary>
     public required string Identity { get; init; }
 
     /// <summary>Who holds it: issuer, subject, and a ServiceAccount's pod. A renewed token has the same. Nodes of all versions must agree on it.</summary>

@@ -6,7 +6,9 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Tunnels;
 
-/// <summary>This server's tunnels by site. At <c>upstream.max-tunnels</c>, a dominating site's idle tunnel makes room for another site's. Thread-safe.</summary>
+/// <summary>
+/// This server's tunnels by site. At <c>upstream.max-tunnels</c>, a dominating site's idle tunnel makes room for another site's. Thread-safe.
+/// </summary>
 internal sealed class SiteTunnels
 {
     private readonly Lock _lock = new();

@@ -10,8 +10,8 @@ namespace Pico.Server.Auth.Platform;
 /// It sends no request until <see cref="Activate"/> is called.
 /// </summary>
 /// <remarks>
-/// A <c>local</c> issuer whose keys verify the server's own token is a <i>fallback</i>: while discovery has no keys, its keys serve instead, and that is no problem.
-/// They never add to discovered keys, because the set may hold a key that the issuer has retired.
+/// A <c>local</c> issuer whose keys verify the server's own token is a <i>fallback</i>: while discovery has no keys, its keys serve instead,
+/// and that is no problem. They never add to discovered keys, because the set may hold a key that the issuer has retired.
 /// An equal <c>iss</c> would prove nothing, because clusters share it.
 /// </remarks>
 internal sealed class DiscoveredKeySource : RemoteKeySource, IDisposable

@@ -274,7 +274,8 @@ internal sealed partial class Http1Connection
         _upstream = found.Upstream;
         _stream = found.Stream;
         var request = _intake.Request;
-        _relay.Begin(new RequestTraits(request.Method == HttpMethod.Head, request.IsHttp10, request.KeepsAlive, request.IsUpgrade, _intake.Rewrite, _intake.Vary));
+        var isHead = request.Method == HttpMethod.Head;
+        _relay.Begin(new RequestTraits(isHead, request.IsHttp10, request.KeepsAlive, request.IsUpgrade, _intake.Rewrite, _intake.Vary));
         _intake.Rewrite?.Session?.Chosen = _upstream!.AgentKey;
         if (request.IsLong && _connection.Features.Get<ConnectionWork>() is { } work)
         {

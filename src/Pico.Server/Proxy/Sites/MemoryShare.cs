@@ -31,7 +31,9 @@ internal sealed class MemoryShare(MemoryReserve memory, UnreadBytes unread, Open
     /// <summary>How often requests ask for the heap's size, which takes the collector's lock.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>How long a shortage counts as confirmed while its site holds as much as before. Confirming takes a collection, which all clients wait for.</summary>
+    /// <summary>
+    /// How long a shortage counts as confirmed while its site holds as much as before. Confirming takes a collection, which all clients wait for.
+    /// </summary>
     private static readonly TimeSpan ConfirmedFor = TimeSpan.FromSeconds(30);
 
     private readonly SiteSurvey _survey = new(routes, unread.Measure, time);

@@ -52,7 +52,8 @@ internal sealed class ReportTrimmer(long excess, Func<string, SiteId> siteOf)
     {
         if (_excess <= 0)
             return entries;
-        var candidates = entries.Select((entry, index) => (Index: index, Site: ownerOf(entry), Size: SizeOf(entry))).Where(static each => each.Site is not null);
+        var candidates = entries.Select((entry, index) => (Index: index, Site: ownerOf(entry), Size: SizeOf(entry)))
+            .Where(static each => each.Site is not null);
         var dropped = new HashSet<int>();
         foreach (var (index, _, size) in SiteRule.InEvictionOrder(candidates, static each => each.Site!, static each => each.Size))
         {
