@@ -55,7 +55,7 @@ internal static class ResponseHeadWriter
 
         if (runStart >= 0)
             output.Write(head[runStart..runEnd]);
-        if (vary is not null && lastVary < 0)
+        if (vary is not null && lastVary < 0 && PicoVary.MayAddLine(response.Status))
             WriteVary(output, "Vary"u8, default, vary);
         if (rewrite is not null)
             RewrittenField.Write(output, "Set-Cookie"u8, rewrite.NewCookie);

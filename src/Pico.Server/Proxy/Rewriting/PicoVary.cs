@@ -52,6 +52,10 @@ internal sealed class PicoVary
     public static PicoVary? Of(IHeaderDictionary headers) =>
         Of(headers.ContainsKey(EndpointResolver.HeaderName), headers.ContainsKey(ClientCredential.HeaderName));
 
+    /// <summary>False if a response with that <paramref name="status"/> gets the names only if the service has sent <c>Vary</c>.</summary>
+    /// <remarks>A 304's line replaces the stored response's, which has these names and the service's own (RFC 9111 3.2).</remarks>
+    public static bool MayAddLine(int status) => status != StatusCodes.Status304NotModified;
+
     /// <summary>Adds the instance that is a feature of <paramref name="context"/> to the service's response, if there is one.</summary>
     public static void AddToResponse(HttpContext context)
     {
@@ -64,7 +68,8 @@ internal sealed class PicoVary
             return;
         if (lines.Count == 0)
         {
-            context.Response.Headers.Vary = missing._text;
+            if (MayAddLine(context.Response.StatusCode))
+                context.Response.Headers.Vary = missing._text;
             return;
         }
 

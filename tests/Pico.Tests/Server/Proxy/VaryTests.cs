@@ -61,7 +61,7 @@ public sealed class VaryTests
     [Theory(Timeout = 120_000)]
     [InlineData(Fresh)]
     [InlineData(HandedOver)]
-    public async Task ServicesVary_IsKept_AlikeIn200And304(string way)
+    public async Task ServicesVary_IsKept_In200And304(string way)
     {
         await using var ways = await StartAsync(hasAuth: false);
         await using var client = await ways.ConnectAsync(way);
@@ -71,7 +71,7 @@ public sealed class VaryTests
             foreach (var status in (int[])[200, 304])
             {
                 ways.Response = Answer(status, ofService);
-                Assert.Equal(forClient, await AskAsync(client, Get + Endpoint));
+                Assert.Equal(Expect(status, ofService, forClient), await AskAsync(client, Get + Endpoint));
             }
         }
 
@@ -83,7 +83,7 @@ public sealed class VaryTests
     [InlineData(EndpointProtocol.Http, "2.0")]
     [InlineData(EndpointProtocol.H2C, "2.0")]
     [InlineData(EndpointProtocol.H2C, "1.1")]
-    public async Task ServicesVary_WithHttp2_IsKept_AlikeIn200And304(EndpointProtocol protocol, string version)
+    public async Task ServicesVary_WithHttp2_IsKept_In200And304(EndpointProtocol protocol, string version)
     {
         await using var service = await Fixtures.Proxy.TestService.StartAsync(protocol == EndpointProtocol.H2C ? HttpProtocols.Http2 : HttpProtocols.Http1, context =>
         {
@@ -101,10 +101,14 @@ public sealed class VaryTests
             foreach (var status in (HttpStatusCode[])[HttpStatusCode.OK, HttpStatusCode.NotModified])
             {
                 using var response = await client.GetAsync($"/?row={row}&status={status:D}", TestContext.Current.CancellationToken);
-                Assert.Equal((status, merge.ForClient), (response.StatusCode, string.Join('|', response.Headers.NonValidated["Vary"])));
+                var lines = response.Headers.NonValidated.TryGetValues("Vary", out var sent) ? string.Join('|', sent) : "";
+                Assert.Equal((status, Expect((int)status, merge.OfService, merge.ForClient)), (response.StatusCode, lines));
             }
         }
     }
+
+    // nginx sends Vary with a 200, but not with its 304. A line of Pico's own would replace the stored one.
+    private static string Expect(int status, string? ofService, string forClient) => status == 304 && ofService is null ? "" : forClient;
 
     private static string Answer(int status, string? vary) =>
         $"HTTP/1.1 {status} -\r\n{string.Concat(vary?.Split('|').Select(line => $"Vary: {line}\r\n") ?? [])}Content-Length: 0\r\n\r\n";
