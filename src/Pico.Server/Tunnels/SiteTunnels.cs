@@ -49,8 +49,7 @@ internal sealed class SiteTunnels
 
     /// <summary>Removes and returns a tunnel that must end for one of <paramref name="newcomer"/>; null if none must.</summary>
     /// <param name="newcomer">The site of the new tunnel.</param>
-    /// <param name="isSpare">True if its agent has a tunnel already. It must then take no other agent offline.</param>
-    public TunnelRecord? TakeIdle(SiteId newcomer, bool isSpare)
+    public TunnelRecord? TakeIdle(SiteId newcomer)
     {
         SiteShare? largest;
         TunnelRecord? idle;
@@ -62,7 +61,7 @@ internal sealed class SiteTunnels
             if (wouldDominate || largest is null || !SiteRule.Dominates(largest.Held, _limit, hasNeighbour: largest.Site != newcomer))
                 return null;
             idle = _bySite[largest.Site]
-                .Where(tunnel => tunnel.Connection.StreamCount == 0 && (!isSpare || IsSpare(tunnel.Connection.Remote)))
+                .Where(static tunnel => tunnel.Connection.StreamCount == 0)
                 .MaxBy(static tunnel => (IsSpare(tunnel.Connection.Remote), tunnel.Number));
             if (idle is null)
                 return null;
