@@ -37,8 +37,8 @@ internal sealed partial class Informer<T, TItem>(
     private const int PageSize = 500;
     private const int FailuresBeforeListing = 3;
 
-    // No ping tests a connection after a GOAWAY (dotnet/runtime#120179), or over HTTP/1.1. Only a watch's overdue end then shows that it is dead.
-    // With the half minute that the client allows for that end, this takes at most 110 s.
+    // No ping tests a connection after a GOAWAY or past its lifetime (dotnet/runtime#120179), or over HTTP/1.1.
+    // Only a watch's overdue end then shows that it is dead. With the half minute that the client allows, this takes at most 110 s.
     private static readonly TimeSpan UsualWatch = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WatchJitter = TimeSpan.FromSeconds(20);
 

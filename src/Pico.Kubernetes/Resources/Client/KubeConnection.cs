@@ -18,7 +18,6 @@ internal static partial class KubeConnection
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     // A connection that was cut without a word is found dead within half a minute, and its watches begin anew.
-    // The pool sets no PooledConnectionLifetime, because .NET does not ping a connection that has outlived it (dotnet/runtime#120179).
     private static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(15);
 
@@ -69,6 +68,8 @@ internal static partial class KubeConnection
             KeepAlivePingTimeout = PingTimeout,
             KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
             EnableMultipleHttp2Connections = true,
+            // Addresses of a load-balanced API server change.
+            PooledConnectionLifetime = TimeSpan.FromMinutes(10),
             AutomaticDecompression = System.Net.DecompressionMethods.GZip,
             UseCookies = false,
             AllowAutoRedirect = false,
