@@ -10,8 +10,8 @@
 {{- /* A parent chart belongs to the same release, and may render a Secret of that name itself. */}}
 {{- $labels := dig "metadata" "labels" dict $existing }}
 {{- $isOfChart := and (eq (get $labels "app.kubernetes.io/name") (include "pico.name" .)) (eq (get $labels "app.kubernetes.io/component") "server") }}
-{{- $isKept := eq (dig "metadata" "annotations" "helm.sh/resource-policy" "" $existing) "keep" }}
-{{- $handsOver := and $isNamed $isOfRelease $isOfChart (not $isKept) }}
+{{- /* It stays in each later revision too, because Helm 3 cannot roll back to a revision with an object that the current one lacks. */}}
+{{- $handsOver := and $isNamed $isOfRelease $isOfChart }}
 {{- if or $handsOver (and $generates (not $isOfController) (or $existing (include "pico.hasCluster" .))) }}
 {{- $annotations := dict }}
 {{- if $handsOver }}{{ $_ := set $annotations "helm.sh/resource-policy" "keep" }}{{ end }}
