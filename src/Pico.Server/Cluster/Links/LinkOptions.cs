@@ -30,7 +30,7 @@ internal static class LinkOptions
     public static readonly EndlessRetry Dialling = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
 
     /// <summary>What the windows of all links may add up to, in both directions. It belongs to the process, as the heap does.</summary>
-    private static readonly long Windows = Math.Clamp(MemoryReserve.Limit / 8, 16 * MiB, 1024 * MiB);
+    private static readonly long Windows = Math.Clamp(MemoryReserve.Limit / 4, 16 * MiB, 1024 * MiB);
 
     /// <summary>
     /// A link carries the streams of many clients, so it may have more than a tunnel: streams by the hundred thousand, and windows that let a few slow
