@@ -75,9 +75,10 @@ internal sealed partial class LeaderElector(
     /// <summary>True when the lease is lost; false when the work has ended or <paramref name="stop"/> fires.</summary>
     private async Task<bool> RenewAsync(long renewedAt, Task working, CancellationToken stop)
     {
+        var pause = options.RetryPeriod;
         while (true)
         {
-            await Task.WhenAny(working, Task.Delay(options.RetryPeriod, time, stop));
+            await Task.WhenAny(working, Task.Delay(pause, time, stop));
             if (working.IsCompleted || stop.IsCancellationRequested)
                 return false;
             var left = options.RenewDeadline - time.GetElapsedTime(renewedAt);
@@ -90,6 +91,9 @@ internal sealed partial class LeaderElector(
                 renewedAt = start;
             else if (_observed?.Spec.HolderIdentity != identity)
                 return true;
+            // After a request that hung, another pause would leave no time for the next attempt.
+            var hasHung = renewedAt != start && time.GetElapsedTime(start) >= options.RetryPeriod;
+            pause = hasHung ? TimeSpan.Zero : options.RetryPeriod;
         }
     }
 

@@ -61,11 +61,12 @@ public sealed class LeaderElectorTests : IDisposable
     }
 
     [Theory]
-    [InlineData("GET")]
-    [InlineData("PUT")]
-    public async Task Leader_WithOneRequestThatHangs_KeepsLeading(string method)
+    [InlineData("GET", 0.1)]
+    [InlineData("PUT", 0.1)]
+    [InlineData("PUT", 1.5)] // two pauses and the hung request take the whole deadline
+    public async Task Leader_WithOneRequestThatHangs_KeepsLeading(string method, double retrySeconds)
     {
-        _ = Start("first", renewSeconds: 6);
+        _ = Start("first", renewSeconds: 6, retrySeconds: retrySeconds);
         await WaitAsync("first begins");
 
         var writes = int.MaxValue;
@@ -106,13 +107,13 @@ public sealed class LeaderElectorTests : IDisposable
     }
 
     // Where nobody is to lose the lease, a machine that stands still for a while must not bring it about.
-    private Task Start(string identity, CancellationToken? stop = null, int renewSeconds = 30)
+    private Task Start(string identity, CancellationToken? stop = null, int renewSeconds = 30, double retrySeconds = 0.1)
     {
         var options = new LeadershipOptions
         {
             LeaseDuration = TimeSpan.FromSeconds(2 * renewSeconds),
             RenewDeadline = TimeSpan.FromSeconds(renewSeconds),
-            RetryPeriod = TimeSpan.FromMilliseconds(100),
+            RetryPeriod = TimeSpan.FromSeconds(retrySeconds),
         };
         var elector = new LeaderElector(_api.Connect(PacedClock.Shared), "pico", identity, options, PacedClock.Shared, NullLogger.Instance);
         return elector.RunAsync(
