@@ -49,7 +49,8 @@ internal sealed class SiteTunnels
 
     /// <summary>Removes and returns a tunnel that must end for one of <paramref name="newcomer"/>; null if none must.</summary>
     /// <param name="newcomer">The site of the new tunnel.</param>
-    public TunnelRecord? TakeIdle(SiteId newcomer)
+    /// <param name="isSpare">True if its agent has a tunnel already. It must then take no other agent offline.</param>
+    public TunnelRecord? TakeIdle(SiteId newcomer, bool isSpare)
     {
         SiteShare? largest;
         TunnelRecord? idle;
@@ -61,7 +62,7 @@ internal sealed class SiteTunnels
             if (wouldDominate || largest is null || !SiteRule.Dominates(largest.Held, _limit, hasNeighbour: largest.Site != newcomer))
                 return null;
             idle = _bySite[largest.Site]
-                .Where(static tunnel => tunnel.Connection.StreamCount == 0)
+                .Where(tunnel => tunnel.Connection.StreamCount == 0 && (!isSpare || IsSpare(tunnel.Connection.Remote)))
                 .MaxBy(static tunnel => (IsSpare(tunnel.Connection.Remote), tunnel.Number));
             if (idle is null)
                 return null;

@@ -206,9 +206,8 @@ internal sealed class TunnelAdmission(
             // The displaced tunnel must end: if it only did not count, its resume would exceed the limit.
             if ((isNodeFull || isTokenFull) && !agent.IsDry)
                 displaced = _waiting.TakeIdle(token.Identity) ?? (isTokenFull ? null : _waiting.TakeIdle(null));
-            // An agent that is online must take no other offline. After a server's loss, any tunnel may be its agent's last.
-            if (isNodeFull && !isTokenFull && agent is { IsDry: false, IsMoving: false } && !SiteTunnels.IsSpare(agent))
-                displaced ??= Sites.TakeIdle(token.Site);
+            if (isNodeFull && !isTokenFull && agent is { IsDry: false, IsMoving: false })
+                displaced ??= Sites.TakeIdle(token.Site, SiteTunnels.IsSpare(agent));
             if (isNodeFull && displaced is null)
                 return Full(Limit.Tunnels, agent, token, $"Server {node.Id} has reached its limit of {options.MaxTunnels} tunnels.");
             if (isTokenFull && displaced is null)

@@ -74,18 +74,17 @@ public sealed class SiteTunnelsTests
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task SpareTunnel_DisplacesNobody_AndIsDisplacedFirst()
+    public async Task SpareTunnel_DisplacesOnlyASpareOne()
     {
         await using var scene = await SiteScene.StartAsync(1, options => options.Upstream.MaxTunnels = 4);
         var second = new TunnelHello { Id = "", HeldNodes = ["another-server"] };
         var spare = await scene.ConnectAsync("big", hello: second);
         TestAgent[] only = [await scene.ConnectAsync("big"), await scene.ConnectAsync("big"), await scene.ConnectAsync("big")];
 
-        await Assert.ThrowsAsync<TunnelException>(() => scene.ConnectAsync("small", hello: second));
-        Assert.True(spare.Tunnel.IsOpen);
-        await scene.ConnectAsync("small");
+        await scene.ConnectAsync("small", hello: second);
 
         await spare.Tunnel.Completion;
+        await Assert.ThrowsAsync<TunnelException>(() => scene.ConnectAsync("third", hello: second));
         Assert.All(only, agent => Assert.True(agent.Tunnel.IsOpen));
     }
 
