@@ -29,6 +29,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
             return null;
         try
         {
+            var began = time.GetUtcNow();
             var obstacle = FindObstacle(key); // 1.
             var status = obstacle is null ? await ServeAsync(customer, stop) : CustomerFindings.Unserved(customer, obstacle, time.GetUtcNow());
             if (status is null)
@@ -40,7 +41,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
             var isPending = states.Contains(CustomerFindings.Pending) || Find(status, RemoteStatus.Connected)?.Reason == CustomerFindings.Pending;
             return isPending ? CustomerFacts.TimeToRegister
                 : states.Contains(Programming.Refused) ? AfterRefusal
-                : UntilNextExpiry(customer);
+                : UntilNextExpiry(customer, began);
         }
         catch (KubeApiException e) when (e.IsConflict || e.IsMissingObject)
         {
@@ -92,9 +93,9 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
         return status;
     }
 
-    private TimeSpan? UntilNextExpiry(PicoCustomer customer)
+    // Count from before the status was computed. A timer can fire early, and what falls due during the run would get neither that status nor a timer.
+    private TimeSpan? UntilNextExpiry(PicoCustomer customer, DateTimeOffset now)
     {
-        var now = time.GetUtcNow();
         var inUse = ExpiringCredential.Of(customer.Record, view.Remote.Survey.PresenceOf(customer.Key.Name));
         var untilWarnings = inUse.Select(credential => (TimeSpan?)credential.UntilDue(now));
         var untilExpiries = customer.Record.Credentials.Select(credential => credential.Expires - now);

@@ -206,6 +206,22 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
         await UntilAsync("acme", "Connected False NoCredential");
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Secret_ThatExpiresDuringAReconciliation_IsReportedWithoutAnotherEvent(int readingsBeforeExpiry)
+    {
+        var clock = new ClockBeforeExpiry();
+        Api.Put(Records + "acme", Manifests.Parse($"spec: {{credentials: [{{sha256: {new string('a', 64)}, expires: '{ClockBeforeExpiry.Expiry:s}Z'}}]}}"));
+        await using var leader = new RunningLeader(Api, new() { Remote = { ServerLabels = ["app=pico"], NetworkPolicy = "pico-server" } }, clock);
+        await UntilAsync("acme", "Connected False NotConnected");
+        await Eventually.TrueAsync(() => clock.Readings > 30); // by now only the expiry's timer causes runs
+
+        clock.PassExpiryAfter(readingsBeforeExpiry);
+
+        await UntilAsync("acme", "Connected False NoCredential");
+    }
+
     [Fact]
     public async Task Record_InAnotherNamespace_MakesNothing_AndIsToldWhy()
     {
@@ -270,4 +286,19 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
 
     private Task UntilSpecAsync(string id, string fields) => Api.WaitAsync(
         api => JsonNode.DeepEquals(api.Get(RemoteScene.Endpoints + id)?["spec"], Manifests.Parse($"{{endpointId: {id}, remote: {{}}, {fields}}}")), $"{id} has {fields}");
+
+    /// <summary>Stands just before <see cref="Expiry"/>, so each timer for it fires too early.</summary>
+    private sealed class ClockBeforeExpiry : DelegatingClock
+    {
+        public static readonly DateTimeOffset Expiry = new(2999, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+        private int _readings;
+        private volatile int _lastBefore = int.MaxValue;
+
+        public int Readings => Volatile.Read(ref _readings);
+
+        public void PassExpiryAfter(int readings) => _lastBefore = Readings + readings;
+
+        public override DateTimeOffset GetUtcNow() => Expiry.AddMilliseconds(Interlocked.Increment(ref _readings) <= _lastBefore ? -100 : 100);
+    }
 }
