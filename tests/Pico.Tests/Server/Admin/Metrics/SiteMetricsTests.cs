@@ -90,6 +90,8 @@ public sealed class SiteMetricsTests
         client.DefaultRequestHeaders.Authorization = new("Bearer", scene.Token("acme-net"));
         var first = GetAsync();
         using var pooled = await listener.AcceptTcpClientAsync(Stop);
+        // The server sends the request once it has recorded this connection. If it did that after the refusal, the service would count as recovered.
+        await pooled.GetStream().ReadExactlyAsync(new byte[1], Stop);
         listener.Stop();
         Assert.Equal(HttpStatusCode.BadGateway, await GetAsync());
         await ProblemsAreAsync(scene.Server, "acme-net acme 1");
