@@ -38,7 +38,7 @@ internal sealed partial class Informer<T, TItem>(
     private const int FailuresBeforeListing = 3;
 
     // No ping tests a connection after a GOAWAY or past its lifetime (dotnet/runtime#120179), or over HTTP/1.1.
-    // Only a watch's overdue end then shows that it is dead. With the half minute that the client allows, this takes at most 110 s.
+    // Only a watch's overdue end then shows that it is dead. With the half minute that the client allows, a usual watch needs at most 110 s for that.
     private static readonly TimeSpan UsualWatch = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WatchJitter = TimeSpan.FromSeconds(20);
 
