@@ -70,8 +70,10 @@ internal sealed class RemoteScene : IAsyncDisposable
         PutServer("new", "app: pico, pico.dev/service-ports: 'true'");
     }
 
-    public RunningLeader Lead(params V1NetworkPolicyPeer[] defaultFrom) =>
-        new(Api, new() { Remote = { ServerLabels = ["app=pico"], NetworkPolicy = "pico-server", DefaultFrom = defaultFrom, IpFamilyPolicy = IpFamilyPolicy } });
+    public RunningLeader Lead(V1NetworkPolicyPeer[]? defaultFrom = null, TimeProvider? clock = null) => new(
+        Api,
+        new() { Remote = { ServerLabels = ["app=pico"], NetworkPolicy = "pico-server", DefaultFrom = defaultFrom ?? [], IpFamilyPolicy = IpFamilyPolicy } },
+        clock);
 
     public void PutServer(string name, string labels) => Api.Put($"/api/v1/namespaces/pico/pods/{name}", Manifests.Parse($$"""
         metadata:

@@ -211,13 +211,9 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
     [InlineData(2)]
     public async Task Secret_ThatExpiresDuringAReconciliation_IsReportedWithoutAnotherEvent(int readingsBeforeExpiry)
     {
-        var clock = new ClockBeforeExpiry();
         Api.Put(Records + "acme", Manifests.Parse($"spec: {{credentials: [{{sha256: {new string('a', 64)}, expires: '{ClockBeforeExpiry.Expiry:s}Z'}}]}}"));
-        await using var leader = new RunningLeader(Api, new() { Remote = { ServerLabels = ["app=pico"], NetworkPolicy = "pico-server" } }, clock);
-        await UntilAsync("acme", "Connected False NotConnected");
-        await Eventually.TrueAsync(() => clock.Readings > 30); // by now only the expiry's timer causes runs
 
-        clock.PassExpiryAfter(readingsBeforeExpiry);
+        await using var leader = _scene.Lead(clock: new ClockBeforeExpiry(readingsBeforeExpiry));
 
         await UntilAsync("acme", "Connected False NoCredential");
     }
@@ -287,18 +283,25 @@ public sealed class CustomerReconcileTests : IAsyncLifetime
     private Task UntilSpecAsync(string id, string fields) => Api.WaitAsync(
         api => JsonNode.DeepEquals(api.Get(RemoteScene.Endpoints + id)?["spec"], Manifests.Parse($"{{endpointId: {id}, remote: {{}}, {fields}}}")), $"{id} has {fields}");
 
-    /// <summary>Stands just before <see cref="Expiry"/>, so each timer for it fires too early.</summary>
-    private sealed class ClockBeforeExpiry : DelegatingClock
+    /// <summary>Stands just before <see cref="Expiry"/>, so each timer for it fires too early. The expiry passes during such a timer's run.</summary>
+    private sealed class ClockBeforeExpiry(int readingsBeforeExpiry) : DelegatingClock
     {
         public static readonly DateTimeOffset Expiry = new(2999, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-        private int _readings;
-        private volatile int _lastBefore = int.MaxValue;
+        private const int TimersUntilQuiet = 15; // by then, the events of the controller's start cause no more runs
 
-        public int Readings => Volatile.Read(ref _readings);
+        private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(70);
 
-        public void PassExpiryAfter(int readings) => _lastBefore = Readings + readings;
+        private int _timers;
+        private int _readingsLeft = int.MaxValue;
 
-        public override DateTimeOffset GetUtcNow() => Expiry.AddMilliseconds(Interlocked.Increment(ref _readings) <= _lastBefore ? -100 : 100);
+        public override DateTimeOffset GetUtcNow() => Interlocked.Decrement(ref _readingsLeft) >= 0 ? Expiry - Margin : Expiry + Margin;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            if (dueTime == Margin && Interlocked.Increment(ref _timers) == TimersUntilQuiet)
+                Volatile.Write(ref _readingsLeft, readingsBeforeExpiry);
+            return base.CreateTimer(callback, state, dueTime, period);
+        }
     }
 }
