@@ -23,6 +23,7 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
     private TimeSpan _arrivalAt;
     private TimeSpan _resetAt;
     private string? _resetEndpoint;
+    private UploadSample[] _samples = []; // each poll overwrites them
 
     /// <summary>Begins to watch what the client of <paramref name="context"/> sends. Null if it sends nothing, or not by HTTP/2.</summary>
     public static Upload? Begin(HttpContext context, string endpointId)
@@ -89,29 +90,39 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
         var window = Volatile.Read(ref _window);
         if (Interlocked.Exchange(ref _hasArrival, false))
             _arrivalAt = now;
-        Upload[] open;
-        lock (_lock)
-            open = [.. _open.Values];
-
-        var (uploads, samples) = (new List<Upload>(open.Length), new List<UploadSample>(open.Length));
-        foreach (var upload in open)
-        {
-            if (upload.Sample(now) is not { } sample)
-                continue;
-            uploads.Add(upload);
-            samples.Add(sample);
-            if (!sample.WaitsForClient)
-                RequestPoll();
-        }
+        var (uploads, samples) = SampleAll(now);
+        if (Array.Exists(samples, static sample => !sample.WaitsForClient))
+            RequestPoll();
 
         var lastReset = now - _resetAt < StallRules.RepeatPeriod ? _resetEndpoint : null;
-        foreach (var index in StallRules.ChooseForWindow([.. samples], MemoryReserve.Limit, window, now - _arrivalAt, lastReset))
+        foreach (var index in StallRules.ChooseForWindow(samples, MemoryReserve.Limit, window, now - _arrivalAt, lastReset))
         {
             uploads[index].Reset(ForWindow);
             (_resetAt, _resetEndpoint) = (now, samples[index].EndpointId);
             samples[index] = samples[index] with { Unread = 0 };
         }
 
-        return ([.. uploads], [.. samples]);
+        return (uploads, samples);
+    }
+
+    // Thousands of stalled uploads are polled five times a second. Their garbage would cause collections, which all clients wait for.
+    private (Upload[] Uploads, UploadSample[] Samples) SampleAll(TimeSpan now)
+    {
+        Upload[] uploads;
+        lock (_lock)
+            uploads = [.. _open.Values];
+
+        Array.Resize(ref _samples, uploads.Length);
+        var count = 0;
+        foreach (var upload in uploads)
+        {
+            if (upload.Sample(now) is not { } sample)
+                continue;
+            uploads[count] = upload;
+            _samples[count] = sample;
+            count++;
+        }
+
+        return count == uploads.Length ? (uploads, _samples) : (uploads[..count], _samples[..count]);
     }
 }

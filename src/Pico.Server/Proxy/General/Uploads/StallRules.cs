@@ -142,9 +142,11 @@ internal static class StallRules
             return [];
 
         var reading = uploads.Where(upload => upload.Unread > FewBytes && !IsStalled(upload, patience)).Select(upload => upload.EndpointId).ToHashSet();
-        foreach (var waiting in uploads.Where(upload => upload.WaitsForClient && upload.Still >= leastWait).GroupBy(upload => upload.EndpointId))
+        var waitingByEndpoint = uploads.Where(upload => upload.WaitsForClient && upload.Still >= leastWait)
+            .GroupBy(upload => upload.EndpointId, upload => !upload.MayBeIdle && upload.Still >= patience / 2);
+        foreach (var waiting in waitingByEndpoint)
         {
-            var isHeldUp = waiting.Any(upload => !upload.MayBeIdle && upload.Still >= patience / 2);
+            var isHeldUp = waiting.Contains(true);
             var stalled = LongestFirst(uploads).Where(i => uploads[i].Still >= LongPatience || (isHeldUp && !reading.Contains(uploads[i].EndpointId)));
             if (FreeWindow(uploads, budget, [.. stalled], waiting.Key) is { Count: > 0 } chosen)
                 return chosen;
