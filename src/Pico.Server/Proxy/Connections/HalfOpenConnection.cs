@@ -36,6 +36,9 @@ internal sealed class HalfOpenConnection : LentConnection
     /// <summary>Tells the service of the present request when the client has left.</summary>
     public ClientFin Fin { get; }
 
+    /// <summary>True if the kernel knows that the connection is over in both directions.</summary>
+    public bool IsReset => Inner.IsOver() == true;
+
     /// <summary>
     /// Makes a later abort close the connection gracefully. The client receives the output and detects the truncation from the length or the missing
     /// last chunk (RFC 9112 8).

@@ -69,8 +69,9 @@ internal readonly record struct ContextAdmission(
         return PicoVary.Of(sent.HasEndpoint && mayChoose, sent.HasToken && Pass is null && Token.IsValid);
     }
 
-    /// <summary>Tells that watch where the request goes. False if its permission has ended since admission: it is aborted, and must not be sent.</summary>
-    public static bool MayPass(HttpContext context, Upstream upstream) => context.Features.Get<StreamWatch>()?.Follow(upstream) != false;
+    /// <summary>Tells that watch where the request goes. False if it must not be sent: its permission has ended, or its client has reset it.</summary>
+    public static bool MayPass(HttpContext context, Upstream upstream) =>
+        context.Features.Get<StreamWatch>()?.Follow(upstream) != false && !GeneralPath.IsUploadReset(context);
 
     /// <summary>The address that access rules judge. Null if it is in doubt (<see cref="ForwardedClient.FindSurely"/>).</summary>
     public static IPAddress? ClientOf(HttpContext context)

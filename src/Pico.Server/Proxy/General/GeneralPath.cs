@@ -107,6 +107,12 @@ internal sealed partial class GeneralPath(
     public static ClientFin? FinOf(HttpContext context) =>
         HttpProtocol.IsHttp2(context.Request.Protocol) ? null : context.Features.Get<HalfOpenConnection>()?.Fin;
 
+    /// <summary>True if the client of an HTTP/1.1 upload has reset its connection. No event reports that while the upload fills the read-ahead.</summary>
+    public static bool IsUploadReset(HttpContext context) =>
+        !HttpProtocol.IsHttp2(context.Request.Protocol)
+        && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true }
+        && context.Features.Get<HalfOpenConnection>() is { IsReset: true };
+
     /// <summary>What the request's connection is used for. Null for HTTP/2, whose connections sites may share.</summary>
     public static ConnectionUse? UseOf(HttpContext context) =>
         HttpProtocol.IsHttp2(context.Request.Protocol) ? null : context.Features.Get<ConnectionWork>()?.Use;

@@ -151,6 +151,9 @@ internal sealed partial class Http1Connection : IDeadline, IBodyObserver
 
     private bool IsSocketClosed => _connection.IsOver() == true;
 
+    /// <summary>Nobody reads a connection whose upload has filled the read-ahead, so no event reports its reset.</summary>
+    private bool IsUploadReset => !_intake.Body.IsComplete && IsSocketClosed;
+
     /// <summary>
     /// Extends the deadline to <paramref name="ticks"/> from now if the client has acknowledged more bytes. Returns false once the deadline has
     /// passed.

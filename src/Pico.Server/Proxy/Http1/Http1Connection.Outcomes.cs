@@ -26,8 +26,7 @@ internal sealed partial class Http1Connection
 
     private ProxyError OnNotConnected(in ConnectResult found)
     {
-        // Nobody reads a connection whose upload has filled the read-ahead, so its reset has gone unnoticed.
-        if (!_intake.Body.IsComplete && IsSocketClosed)
+        if (IsUploadReset)
             return ProxyError.ClientGone;
         _outcome = ExchangeRules.Judge(found);
         if (_intake.Endpoint!.MayLogFault(found.Error, _path.Heartbeat.Time))

@@ -286,6 +286,8 @@ internal sealed partial class Http1Connection
         _leftover = false;
         _writtenBefore = found.IsReused ? _stream!.Written : 0;
         WatchPermission();
+        if (!found.IsReused && IsUploadReset) // only a new stream was waited for
+            OnClientGone();
         _slot.Begin(_stream!);
         _watch.Connected(_upstream!, found.IsReused);
         if (_intake.ParentAt > 0)

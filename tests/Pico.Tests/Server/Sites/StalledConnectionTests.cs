@@ -1,7 +1,9 @@
+using System.Net.Sockets;
 using System.Text;
 using Pico.Server.Limits;
 using Pico.Server.Proxy.Sites;
 using Pico.Tests.Fixtures.Server;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Fixtures.Server.PortClients;
 
@@ -11,6 +13,7 @@ namespace Pico.Tests.Server.Sites;
 public sealed class StalledConnectionTests
 {
     private const int Size = 32 * 1024 * 1024;
+    private const int BeyondReadAhead = 2 * ProxyLimits.ReadAhead;
 
     [Theory(Timeout = 120_000)]
     [InlineData(EndpointProtocol.Tcp, 2 * 1024)]
@@ -38,17 +41,14 @@ public sealed class StalledConnectionTests
         await received.Task;
     }
 
-    [Fact(Timeout = 120_000)]
-    public async Task Upload_ThatIsResetWhileItWaitsForItsAgent_IsNoFailureOfTheEndpoint()
+    [Theory(Timeout = 120_000)]
+    [InlineData("")]
+    [InlineData(SiteScene.ToGeneralPath)]
+    public async Task Upload_ThatIsResetWhileItWaitsForItsAgent_IsNoFailureOfTheEndpoint(string first)
     {
         await using var scene = await SiteScene.StartAsync();
-        var agent = await scene.ConnectAsync("big");
-        agent.Handler.AutoAccept = false;
-        Assert.Null(await agent.RegisterAsync("big-web", EndpointProtocol.Http));
         await using var client = await ConnectAsync(scene.OfClients.Server.ProxyAddress.Port);
-        var head = $"PUT / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: big-web\r\nContent-Length: {Size}\r\n\r\n";
-        await client.WriteAsync(Encoding.ASCII.GetBytes(head.PadRight(2 * ProxyLimits.ReadAhead)), Stop);
-        var (stream, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        var stream = await BeginWaitingUploadAsync(scene, client, first);
 
         client.Socket.Close(timeout: 0);
         stream.Refuse(StreamError.ServiceUnreachable, "It is down.");
@@ -61,6 +61,40 @@ public sealed class StalledConnectionTests
             using var page = await scene.OfClients.AdminAsync("/metrics");
             return await page.Content.ReadAsStringAsync(Stop);
         }
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("")]
+    [InlineData(SiteScene.ToGeneralPath)]
+    public async Task Upload_ThatIsResetWhileItWaitsForItsAgent_IsNotSent(string first)
+    {
+        await using var scene = await SiteScene.StartAsync();
+        await using var client = await ConnectAsync(scene.OfClients.Server.ProxyAddress.Port);
+        var stream = await BeginWaitingUploadAsync(scene, client, first);
+
+        client.Socket.Close(timeout: 0);
+        stream.Accept();
+
+        await Assert.ThrowsAsync<StreamException>(async () => await stream.Input.ReadAsync(Stop));
+        Assert.False(stream.HasReceived);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("")]
+    [InlineData(SiteScene.ToGeneralPath)]
+    public async Task Upload_WhoseClientHalfClosesWhileItWaitsForItsAgent_IsSentWhole(string first)
+    {
+        await using var scene = await SiteScene.StartAsync();
+        await using var client = await ConnectAsync(scene.OfClients.Server.ProxyAddress.Port);
+        var stream = await BeginWaitingUploadAsync(scene, client, first);
+
+        client.Socket.Shutdown(SocketShutdown.Send);
+        stream.Accept();
+
+        await TestService.ReadHeadAsync(stream);
+        await stream.AsStream().ReadExactlyAsync(new byte[BeyondReadAhead], Stop);
+        await stream.WriteAsync("HTTP/1.1 204 No Content\r\n\r\n"u8.ToArray(), Stop);
+        await SiteScene.ReadUntilAsync(client, "HTTP/1.1 204");
     }
 
     [Theory(Timeout = 120_000)]
@@ -81,5 +115,17 @@ public sealed class StalledConnectionTests
         await client.WriteAsync(Encoding.ASCII.GetBytes($"{first}{Start.PadRight(Longest - 4, 'x')}\r\n\r\n"), Stop);
 
         await SiteScene.ReadUntilAsync(client, "HTTP/1.1 204");
+    }
+
+    /// <summary>Sends a whole upload that fills the read-ahead. Returns the agent's stream, which is not accepted yet.</summary>
+    private static async Task<TunnelStream> BeginWaitingUploadAsync(SiteScene scene, NetworkStream client, string first)
+    {
+        var agent = await scene.ConnectAsync("big");
+        agent.Handler.AutoAccept = false;
+        Assert.Null(await agent.RegisterAsync("big-web", EndpointProtocol.Http));
+        var head = $"{first}PUT / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: big-web\r\nContent-Length: {BeyondReadAhead}\r\n\r\n";
+        await client.WriteAsync(Encoding.ASCII.GetBytes(head + new string('x', BeyondReadAhead)), Stop);
+        var (stream, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        return stream;
     }
 }

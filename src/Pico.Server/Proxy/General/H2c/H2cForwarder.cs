@@ -138,7 +138,8 @@ internal sealed class H2cForwarder(
             restart?.Dispose();
         }
 
-        return !isOver && exchange.Context.RequestAborted.IsCancellationRequested ? new(ProxyError.ClientGone) : result;
+        var hasClientLeft = !isOver && (exchange.Context.RequestAborted.IsCancellationRequested || GeneralPath.IsUploadReset(exchange.Context));
+        return hasClientLeft ? new(ProxyError.ClientGone) : result;
     }
 
     /// <summary>Waits until a silent line may have returned. False if the connect time-out has passed, or the request has ended.</summary>

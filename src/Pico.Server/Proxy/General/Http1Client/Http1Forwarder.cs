@@ -74,6 +74,8 @@ internal sealed class Http1Forwarder(UpstreamConnector connector, ServerMetrics 
                     : await connector.ConnectRawAsync(destination, job, trace, context.RequestAborted, context.RequestAborted);
             }
 
+            if (!connected.IsConnected && GeneralPath.IsUploadReset(context))
+                return new(ProxyError.ClientGone);
             if (!connected.IsConnected)
                 return new(connected.Error, connected.Detail) { Outcome = ExchangeRules.Judge(connected) };
 
