@@ -150,7 +150,7 @@ groups:
         annotations:
           summary: 'A workload cluster''s renewed token is refused ({{ $labels.workload_cluster }})'
           description: 'Its tunnels close within minutes. `pico status clusters` shows when, and why.'
-          cause: 'It signs with a new key, or its clock is wrong.'
+          cause: 'It signs with a new key, or its clock is wrong. The alert lasts until a new token is accepted.'
           remedy: '[Add the key](rotation.md#signing-keys) while the tunnels still work.'
           runbook_url: 'runbook.md#picorenewalrefused'
       - alert: PicoCustomerOffline
