@@ -34,6 +34,7 @@ networkPolicy.adminFrom has no effect. Set networkPolicy.enabled to true.
 {{- end -}}
 
 {{- define "pico.warnings.servers" -}}
+{{- include "pico.warnings.gossipKey" . }}
 {{- include "pico.missingSecrets" . }}
 {{- include "pico.missingIssuerKeys" . }}
 {{- $isPublished := or .Values.ingress.proxy.enabled .Values.gateway.proxy.enabled (ne .Values.server.services.proxy.type "ClusterIP") }}
@@ -70,6 +71,18 @@ helm test needs a token. Specify a Secret that contains one in {{ join " and " $
 This upgrade removes clusterName, which was {{ $old }}. New pods cannot expose endpoints whose IDs have $(CLUSTER_NAME). {{ $remedy }}
 {{- else if and $old (ne $old $new) }}
 This upgrade changes clusterName from {{ $old }} to {{ $new }}, and with it the endpoint IDs that have $(CLUSTER_NAME). {{ $remedy }}
+{{- end }}
+{{- end -}}
+
+{{/* Helm deletes the generated Secret when it leaves the release. The chart cannot keep it there, or a rollback would undo the user's rotation of the key. */}}
+{{- define "pico.warnings.gossipKey" -}}
+{{- $name := .Values.cluster.gossipKey.existingSecret | default "" | toString }}
+{{- $generated := get (include "pico.controller.liveOptions" . | fromJson) "--gossip-key.secret-name" }}
+{{- if and $name (eq $name $generated) }}
+{{- $annotations := dig "metadata" "annotations" dict (lookup "v1" "Secret" .Release.Namespace $name) }}
+{{- if and (hasKey $annotations "meta.helm.sh/release-name") (ne (get $annotations "helm.sh/resource-policy") "keep") }}
+This upgrade deletes the generated Secret {{ $name }}, so new servers cannot start. Roll back, copy the Secret under another name, and set cluster.gossipKey.existingSecret to the copy.
+{{- end }}
 {{- end }}
 {{- end -}}
 

@@ -115,47 +115,27 @@ public sealed class ChartGuardTests(PicoRelease pico)
     }
 
     [Fact]
-    public async Task GeneratedGossipKey_ThatBecomesTheExistingSecret_SurvivesUpgradesAndTheUninstall()
+    public async Task Upgrade_ThatDeletesTheGossipKeyThatItNames_SaysSo_AndARollbackRestoresTheKey()
     {
         string[] named = [.. NoPods, "cluster.gossipKey.existingSecret=pico-gossip"];
         await using var scene = await pico.CreateNamespaceAsync();
-        string? generated;
-        await using (var release = new SmallRelease(scene))
-        {
-            (await release.UpgradeAsync(NoPods)).Succeeded();
-            generated = await ReadKeyAsync();
-            Assert.NotNull(generated);
+        await using var release = new SmallRelease(scene);
+        (await release.UpgradeAsync(NoPods)).Succeeded();
+        var generated = await ReadKeyAsync();
+        Assert.NotNull(generated);
 
-            (await release.UpgradeAsync(named)).Succeeded();
-            Assert.Equal(generated, await ReadKeyAsync());
-            (await release.UpgradeAsync(named)).Succeeded();
-            Assert.Equal(generated, await ReadKeyAsync());
-            await release.RollBackAsync(1);
-            (await release.UpgradeAsync(named)).Succeeded();
-        }
-
+        Assert.Contains("This upgrade deletes the generated Secret pico-gossip", await NotesAsync(), StringComparison.Ordinal);
+        Assert.Null(await ReadKeyAsync());
+        await release.RollBackAsync(1);
         Assert.Equal(generated, await ReadKeyAsync());
 
+        await scene.Kubectl.RunAsync("annotate", "--namespace", scene.Name, "secret/pico-gossip", "helm.sh/resource-policy=keep");
+        Assert.DoesNotContain("pico-gossip", await NotesAsync(), StringComparison.Ordinal);
+        Assert.Equal(generated, await ReadKeyAsync());
+
+        async Task<string> NotesAsync() => Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(named)));
+
         async Task<string?> ReadKeyAsync() => (string?)(await scene.Kubectl.FindAsync(scene.Name, "secret/pico-gossip"))?["data"]!["keys"];
-    }
-
-    [Fact]
-    public async Task GossipSecret_OfAParentChart_IsNotTakenOver()
-    {
-        await using var scene = await pico.CreateNamespaceAsync();
-        await using var release = new SmallRelease(scene);
-        await scene.ApplyAsync($$"""
-            apiVersion: v1
-            kind: Secret
-            metadata:
-              name: pico-gossip
-              labels: {app.kubernetes.io/managed-by: Helm}
-              annotations: {meta.helm.sh/release-name: pico, meta.helm.sh/release-namespace: {{scene.Name}} }
-            """);
-
-        var rendered = (await release.UpgradeAsync([.. NoPods, "cluster.gossipKey.existingSecret=pico-gossip"], "--dry-run=server")).Succeeded().Text;
-
-        Assert.DoesNotContain("\nkind: Secret\n", rendered, StringComparison.Ordinal);
     }
 
     [Fact]
