@@ -16,8 +16,8 @@ namespace Pico.Kubernetes.Controller;
 internal sealed partial class LeaderElector(
     KubeClient client, string @namespace, string identity, LeadershipOptions options, TimeProvider time, ILogger logger)
 {
-    // As in client-go: a request that hangs must leave time for another attempt.
-    private readonly TimeLimit _requestLimit = new(options.RenewDeadline / 2, time);
+    // A read that hangs must leave time for another attempt. A write is not abandoned: it may still commit, and its retry would then conflict with it.
+    private readonly TimeLimit _readLimit = new(options.RenewDeadline / 2, time);
 
     private V1Lease? _observed;
     private long _observedAt;
@@ -102,10 +102,10 @@ internal sealed partial class LeaderElector(
     {
         try
         {
-            var lease = await RequestAsync(token => client.GetAsync(ResourceTypes.Leases, @namespace, options.LeaseName, token), cancellationToken);
+            var lease = await ReadAsync(cancellationToken);
             if (lease is null)
             {
-                Observe(await RequestAsync(token => client.CreateAsync(ResourceTypes.Leases, NewLease(), token), cancellationToken));
+                Observe(await client.CreateAsync(ResourceTypes.Leases, NewLease(), cancellationToken));
                 return true;
             }
 
@@ -118,7 +118,7 @@ internal sealed partial class LeaderElector(
                 return false;
             }
 
-            Observe(await RequestAsync(token => client.ReplaceAsync(ResourceTypes.Leases, Renewed(lease), token), cancellationToken));
+            Observe(await client.ReplaceAsync(ResourceTypes.Leases, Renewed(lease), cancellationToken));
             return true;
         }
         catch (KubeApiException e) when (e.IsConflict)
@@ -136,8 +136,10 @@ internal sealed partial class LeaderElector(
         }
     }
 
-    private Task<T> RequestAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellationToken) =>
-        _requestLimit.RunAsync(request, "The API server did not respond within half of leadership.renew-deadline.", cancellationToken);
+    private Task<V1Lease?> ReadAsync(CancellationToken cancellationToken) => _readLimit.RunAsync(
+        token => client.GetAsync(ResourceTypes.Leases, @namespace, options.LeaseName, token),
+        "The API server did not respond within half of leadership.renew-deadline.",
+        cancellationToken);
 
     private async Task GiveBackAsync()
     {

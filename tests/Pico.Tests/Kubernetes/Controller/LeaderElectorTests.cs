@@ -61,10 +61,9 @@ public sealed class LeaderElectorTests : IDisposable
     }
 
     [Theory]
-    [InlineData("GET", 0.1)]
-    [InlineData("PUT", 0.1)]
-    [InlineData("PUT", 1.5)] // two pauses and the hung request take the whole deadline
-    public async Task Leader_WithOneRequestThatHangs_KeepsLeading(string method, double retrySeconds)
+    [InlineData(0.1)]
+    [InlineData(1.5)] // two pauses and the hung request take the whole deadline
+    public async Task Leader_WithOneReadThatHangs_KeepsLeading(double retrySeconds)
     {
         _ = Start("first", renewSeconds: 6, retrySeconds: retrySeconds);
         await WaitAsync("first begins");
@@ -72,7 +71,7 @@ public sealed class LeaderElectorTests : IDisposable
         var writes = int.MaxValue;
         _api.Intercept = request =>
         {
-            if (request.Method.Method != method || writes != int.MaxValue)
+            if (request.Method != HttpMethod.Get || writes != int.MaxValue)
                 return null;
             writes = _api.Count("PUT");
             return FakeApiServer.Hang();
@@ -80,6 +79,26 @@ public sealed class LeaderElectorTests : IDisposable
         await _api.WaitAsync(api => api.Count("PUT") - 3 >= writes, "the lease is renewed again");
 
         Assert.Equal(["first begins"], Story());
+    }
+
+    [Fact]
+    public async Task Write_ThatStalls_IsNotRepeatedWhileItsAuthorLeads()
+    {
+        _ = Start("first", renewSeconds: 6);
+        await WaitAsync("first begins");
+
+        var writes = 0;
+        _api.Intercept = request =>
+        {
+            if (request.Method != HttpMethod.Put)
+                return null;
+            if (Story() is ["first begins"])
+                writes++;
+            return FakeApiServer.Hang();
+        };
+        await WaitAsync("first ends");
+
+        Assert.Equal(1, writes);
     }
 
     [Fact]
