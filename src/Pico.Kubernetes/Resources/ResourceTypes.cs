@@ -16,7 +16,8 @@ internal static class ResourceTypes
     public static readonly ResourceType<V1Node> Nodes = new("", "v1", "nodes", "Node");
 
     // Events get no bookmarks, so their next watch often begins with a list, which reads all Events from etcd. No access depends on them.
-    public static readonly ResourceType<Corev1Event> Events = new("", "v1", "events", "Event") { WatchDuration = TimeSpan.FromMinutes(30) };
+    // A longer watch would be left alone on a connection past its lifetime, which no ping tests or keeps open.
+    public static readonly ResourceType<Corev1Event> Events = new("", "v1", "events", "Event") { WatchDuration = TimeSpan.FromMinutes(6) };
 
     public static readonly ResourceType<V1Deployment> Deployments = new("apps", "v1", "deployments", "Deployment");
     public static readonly ResourceType<V1ReplicaSet> ReplicaSets = new("apps", "v1", "replicasets", "ReplicaSet");

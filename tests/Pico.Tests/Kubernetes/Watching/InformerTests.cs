@@ -107,7 +107,7 @@ public sealed class InformerTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task WatchOfEvents_WhichGetsNoBookmarks_LastsHalfAnHour()
+    public async Task WatchOfEvents_WhichGetsNoBookmarks_LastsSixMinutes()
     {
         var informer = new Informer<Corev1Event, Corev1Event>(
             _api.Connect(PacedClock.Shared), ResourceTypes.Events, new(null), static e => e, new(), new TestClock(), NullLogger.Instance);
@@ -115,7 +115,7 @@ public sealed class InformerTests : IDisposable
         _ = informer.RunAsync(_stop.Token);
 
         await _api.WaitAsync(static api => api.Count("GET /api/v1/events?watch=true") == 1, "it watches");
-        Assert.InRange(int.Parse(_api.Requests[^1].Split("timeoutSeconds=")[1], CultureInfo.InvariantCulture), 1800, 1820);
+        Assert.InRange(int.Parse(_api.Requests[^1].Split("timeoutSeconds=")[1], CultureInfo.InvariantCulture), 360, 380);
     }
 
     [Fact(Timeout = 60_000)]
