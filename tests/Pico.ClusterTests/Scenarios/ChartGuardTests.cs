@@ -139,6 +139,25 @@ public sealed class ChartGuardTests(PicoRelease pico)
     }
 
     [Fact]
+    public async Task GossipSecret_OfAParentChart_IsNotTakenOver()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        await using var release = new SmallRelease(scene);
+        await scene.ApplyAsync($$"""
+            apiVersion: v1
+            kind: Secret
+            metadata:
+              name: pico-gossip
+              labels: {app.kubernetes.io/managed-by: Helm}
+              annotations: {meta.helm.sh/release-name: pico, meta.helm.sh/release-namespace: {{scene.Name}} }
+            """);
+
+        var rendered = (await release.UpgradeAsync([.. NoPods, "cluster.gossipKey.existingSecret=pico-gossip"], "--dry-run=server")).Succeeded().Text;
+
+        Assert.DoesNotContain("\nkind: Secret\n", rendered, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Upgrade_ThatTakesRunningSidecarsOffline_SaysSoFirst()
     {
         string[] tls = ["server.tls.upstreamSecret=agents-tls", "injector.agent.serverCa=configmap/pico-ca"];
