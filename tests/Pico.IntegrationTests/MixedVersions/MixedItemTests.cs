@@ -13,6 +13,7 @@ public sealed class MixedItemTests
     [Theory(Timeout = 900_000)]
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
+    [InlineData(ReleasedPrograms.Fourteenth)]
     public async Task Items_BesideAServerOfAReleaseWithItems_HaveTheSameAccessAtBoth(string commit)
     {
         var release = await ReleasedPrograms.GetAsync(commit);

@@ -23,6 +23,7 @@ public sealed class MixedRestartTests
     [InlineData(ReleasedPrograms.Eleventh, true)]
     [InlineData(ReleasedPrograms.Twelfth, true)]
     [InlineData(ReleasedPrograms.Thirteenth, true)]
+    [InlineData(ReleasedPrograms.Fourteenth, true)]
     [InlineData(ReleasedPrograms.Seventh, false)]
     [InlineData(ReleasedPrograms.Eighth, false)]
     [InlineData(ReleasedPrograms.Ninth, false)]
@@ -30,6 +31,7 @@ public sealed class MixedRestartTests
     [InlineData(ReleasedPrograms.Eleventh, false)]
     [InlineData(ReleasedPrograms.Twelfth, false)]
     [InlineData(ReleasedPrograms.Thirteenth, false)]
+    [InlineData(ReleasedPrograms.Fourteenth, false)]
     public async Task Server_ThatIsKilledAndStarted_GetsBothTunnelsBack_WithARelease(string release, bool isServerOld)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -47,6 +47,7 @@ public sealed class MixedSessionTests
     [InlineData(ReleasedPrograms.Eleventh)]
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
+    [InlineData(ReleasedPrograms.Fourteenth)]
     public async Task Connection_OfARelease_GoesOnWhileItsClusterIsUpgraded(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

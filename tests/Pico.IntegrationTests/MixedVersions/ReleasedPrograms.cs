@@ -47,11 +47,14 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the thirteenth release, 0.12.0.</summary>
     public const string Thirteenth = "3e9b262";
 
+    /// <summary>The commit of the fourteenth release, 0.13.0.</summary>
+    public const string Fourteenth = "e77ae29";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
     public static IReadOnlyList<string> All { get; } =
-        [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Thirteenth];
+        [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Thirteenth, Fourteenth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

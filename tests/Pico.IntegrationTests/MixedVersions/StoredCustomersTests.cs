@@ -21,6 +21,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Eleventh)]
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
+    [InlineData(ReleasedPrograms.Fourteenth)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -58,6 +59,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Eleventh)]
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
+    [InlineData(ReleasedPrograms.Fourteenth)]
     public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -205,6 +205,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     [InlineData(ReleasedPrograms.Eleventh)]
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
+    [InlineData(ReleasedPrograms.Fourteenth)]
     public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
     {
         const string Installed = "/etc/pico-agent/acme.yaml";
@@ -241,7 +242,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     public async Task Agent_OfTheLastRelease_IsUpgradedAndRolledBack_WithItsFileUnchanged()
     {
         const string Installed = "/etc/pico-agent/acme.yaml";
-        File.Copy((await ReleasedPrograms.GetAsync(ReleasedPrograms.Thirteenth)).Programs!.Agent!, _root.File("/root/released"));
+        File.Copy((await ReleasedPrograms.GetAsync(ReleasedPrograms.Fourteenth)).Programs!.Agent!, _root.File("/root/released"));
         WriteFile($"token: {_secret}");
         await RunAsync($"./released install acme.yaml; cp {Installed} first.yaml");
 
