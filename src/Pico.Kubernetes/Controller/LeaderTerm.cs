@@ -40,7 +40,7 @@ internal sealed partial class LeaderTerm(
         var remotes = new RemoteReconciler(client, view, new ServiceReconciler(client, view.Remote, releases.Own, logger), events, options, time);
         var customers = new CustomerReconciler(client, view, new CustomerEndpoints(new(client, releases.Own, logger), view), events, time);
         var workloadClusters = new WorkloadClusterReconciler(client, view, events, time);
-        var pods = options.TouchPods ? new PodAnnotator(client, view, logger) : null;
+        using var pods = options.TouchPods ? new PodAnnotator(client, view, events, metrics, time, logger) : null;
         var namespaces = new NamespaceReconciler(client, view, pods, time, logger);
         var pullSecrets = new PullSecretCopier(client, view, options, logger);
         var auditor = new PodAuditor(view, options, version, events);
@@ -84,7 +84,8 @@ internal sealed partial class LeaderTerm(
             await view.Synced.WaitAsync(stop);
             LogSynced(view.Endpoints.Count, view.Pods.Count);
             var checking = options.CheckAgents ? checker.RunAsync(stop) : Task.CompletedTask;
-            await Loops.WhenAllAsync(over, workers.RunAsync(options.Workers, stop), LookAgainAsync(planner, stop), checking); // 2.
+            var retrying = pods?.RunAsync(stop) ?? Task.CompletedTask;
+            await Loops.WhenAllAsync(over, workers.RunAsync(options.Workers, stop), LookAgainAsync(planner, stop), checking, retrying); // 2.
         }
 
         async Task<TimeSpan?> WorkAsync(WorkItem item, CancellationToken token)

@@ -58,7 +58,11 @@ internal sealed partial class NamespaceReconciler(KubeClient client, ClusterView
         {
             var hash = AgentConfigWriter.HashFor(pod.Labels, endpoints);
             if (hash == pod.ConfigHash)
+            {
+                pods!.Withdraw(pod, PicoNames.ConfigHash);
                 continue;
+            }
+
             var since = FirstTouch.Of(pod.ConfigHash) is { } first && first.Hash == hash ? time.GetUtcNow() - first.At : (TimeSpan?)null;
             if (since >= BeforeSecondTouch)
                 await TouchAsync(pod, hash, stop); // 5.

@@ -1,8 +1,11 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Watching;
 
 namespace Pico.Kubernetes.Endpoints.Sidecars;
 
@@ -10,9 +13,20 @@ namespace Pico.Kubernetes.Endpoints.Sidecars;
 /// <remarks>
 /// A new agent registers anyway if its readiness annotation is not set within 30 s.
 /// A copy made by <c>kubectl debug</c> gets requests only if it keeps the pod's labels.
+/// An admission policy can refuse every update of a running pod. <see cref="RunAsync"/> retries such writes, so that they hold up no other pod.
 /// </remarks>
-internal sealed partial class PodAnnotator(KubeClient client, ClusterView view, ILogger logger)
+internal sealed partial class PodAnnotator(
+    KubeClient client, ClusterView view, EventRecorder events, ControllerMetrics metrics, TimeProvider time, ILogger logger) : IDisposable
 {
+    /// <summary>One policy can refuse thousands of pods, so all of them share five retries a second.</summary>
+    private static readonly TimeSpan BetweenRetries = TimeSpan.FromMilliseconds(200);
+
+    private readonly ConcurrentDictionary<Annotation, RefusedWrite> _refused = new();
+    private readonly WorkQueue<Annotation> _retries = new(time);
+
+    /// <summary>Retries the refused writes until <paramref name="stop"/>.</summary>
+    public Task RunAsync(CancellationToken stop) => new Workers<Annotation>(_retries, RetryAsync, static (_, _, _) => { }, time, logger).RunAsync(1, stop);
+
     /// <summary>
     /// Tells the pod's agent whether the other containers are ready. The agent cannot run their probes, and the pod's own condition includes the agent.
     /// A terminating pod's annotation is left unchanged, because its agent keeps serving until another pod's agent takes over.
@@ -22,32 +36,135 @@ internal sealed partial class PodAnnotator(KubeClient client, ClusterView view, 
         if (view.Pods.Get(key) is not { IsLive: true, ReadyMark: { } written } pod || !view.Releases.Serves(key.Namespace))
             return;
         var verdict = pod.UnreadyContainer is null ? "true" : "false";
-        if (verdict != written)
+        if (verdict == written)
+            Withdraw(pod, PicoNames.Ready);
+        else
             await SetAsync(pod, PicoNames.Ready, verdict, cancellationToken);
     }
 
-    /// <summary>Sets an annotation, or removes it if <paramref name="value"/> is empty. Returns false if the pod is gone, or may not be changed.</summary>
+    /// <summary>
+    /// Sets an annotation, or removes it if <paramref name="value"/> is empty. Returns false if the pod is gone, or if the write is left to a retry.
+    /// </summary>
     public async Task<bool> SetAsync(AgentPod pod, string name, string value, CancellationToken cancellationToken)
     {
-        // A null value removes the annotation (RFC 7396). The UID makes the patch fail on a StatefulSet's next pod of the same name.
-        var metadata = new JsonObject { ["uid"] = pod.Uid, ["annotations"] = new JsonObject { [name] = value.Length > 0 ? value : null } };
-        try
+        var annotation = new Annotation(pod.Key, pod.Uid, name);
+        while (_refused.TryGetValue(annotation, out var waiting))
         {
-            await client.MergeAsync(ResourceTypes.Pods, pod.Key, null, new JsonObject { ["metadata"] = metadata }, cancellationToken);
-            return true;
-        }
-        catch (KubeApiException e) when (e.IsNotFound)
-        {
+            if (!_refused.TryUpdate(annotation, waiting with { Value = value, PodVersion = pod.Version }, waiting))
+                continue;
+            // The change may have made the pod meet the policy, so its retry skips the backoff.
+            if (waiting.PodVersion != pod.Version)
+                _retries.Add(annotation);
             return false;
         }
-        catch (KubeApiException e) when (e.IsForbidden)
+
+        try
         {
+            return await PatchAsync(annotation, value, cancellationToken);
+        }
+        catch (KubeApiException e) when (e.IsRefusal)
+        {
+            if (FindPod(annotation) is null)
+                return false;
             LogNotAnnotated(pod.Key, e.Message);
+            var write = new RefusedWrite(value, pod.Version, FirstReason(annotation) ?? e.Message, Refusals: 1);
+            _refused[annotation] = write;
+            Warn(pod, write);
+            _retries.AddAfter(annotation, KubeRetries.Reconciling.Pause(write.Refusals));
             return false;
         }
     }
+
+    /// <summary>Ends the retries for an annotation, because the value that the pod has is right again.</summary>
+    public void Withdraw(AgentPod pod, string name) => _refused.TryRemove(new(pod.Key, pod.Uid, name), out _);
+
+    /// <inheritdoc/>
+    public void Dispose() => _retries.Dispose();
+
+    private async Task<TimeSpan?> RetryAsync(Annotation annotation, CancellationToken stop)
+    {
+        if (!_refused.TryGetValue(annotation, out var write))
+            return null;
+        if (FindPod(annotation) is not { } pod)
+        {
+            _refused.TryRemove(annotation, out _);
+            return null;
+        }
+
+        var start = time.GetTimestamp();
+        var wentWell = false;
+        try
+        {
+            await PatchAsync(annotation, write.Value, stop);
+            wentWell = true;
+            // A value that was set in the meantime is still to be written.
+            return _refused.TryRemove(KeyValuePair.Create(annotation, write)) ? null : TimeSpan.Zero;
+        }
+        catch (KubeApiException e) when (e.IsRefusal)
+        {
+            // A hand-written Role may deliberately lack this permission, which must not raise an alert.
+            wentWell = e.IsForbidden;
+            _refused.TryUpdate(annotation, write with { Refusals = write.Refusals + 1 }, write);
+            Warn(pod, write);
+            return KubeRetries.Reconciling.Pause(write.Refusals + 1);
+        }
+        finally
+        {
+            metrics.Reconciled(annotation.Name == PicoNames.Ready ? WorkKind.Pod : WorkKind.Namespace, wentWell, time.GetElapsedTime(start));
+            await Task.Delay(BetweenRetries, time, stop);
+        }
+    }
+
+    private async Task<bool> PatchAsync(Annotation annotation, string value, CancellationToken cancellationToken)
+    {
+        // A null value removes the annotation (RFC 7396). The UID makes the patch fail on a StatefulSet's next pod of the same name.
+        var metadata = new JsonObject { ["uid"] = annotation.Uid, ["annotations"] = new JsonObject { [annotation.Name] = value.Length > 0 ? value : null } };
+        try
+        {
+            await client.MergeAsync(ResourceTypes.Pods, annotation.Pod, null, new JsonObject { ["metadata"] = metadata }, cancellationToken);
+            return true;
+        }
+        catch (KubeApiException e) when (e.IsNotFound || IsAboutUid(e))
+        {
+            return false;
+        }
+    }
+
+    // The API server reports another pod of the same name as an attempt to change an immutable field.
+    private static bool IsAboutUid(KubeApiException e) => e.IsRefusal && e.Message.Contains("metadata.uid: Invalid value", StringComparison.Ordinal);
+
+    /// <summary>Null if the pod has ended or been replaced, or if another release writes the annotation now.</summary>
+    private AgentPod? FindPod(Annotation annotation)
+    {
+        var @namespace = annotation.Pod.Namespace;
+        var isOurs = annotation.Name == PicoNames.Ready ? view.Releases.Serves(@namespace) : view.OwnerOfConfigMap(@namespace) == view.Releases.Own;
+        return isOurs && view.Pods.Get(annotation.Pod) is { IsLive: true } pod && pod.Uid == annotation.Uid ? pod : null;
+    }
+
+    private string? FirstReason(Annotation annotation)
+    {
+        var other = annotation with { Name = annotation.Name == PicoNames.Ready ? PicoNames.ConfigHash : PicoNames.Ready };
+        return _refused.GetValueOrDefault(other)?.Reason;
+    }
+
+    private void Warn(AgentPod pod, RefusedWrite write) => events.Warning(
+        EventTarget.Of(pod), "AnnotationRefused",
+        "The controller cannot annotate the pod, so its agent does not follow the pod's readiness, and can take up to two minutes to see changes. "
+        + $"Recreate the pod so that it meets the admission policies, or allow the controller to patch it. Error: {write.Reason}");
 
     [LoggerMessage(6513, LogLevel.Warning,
         "Cannot annotate pod {Pod}, so its agent does not follow the pod's readiness, and can take up to two minutes to see changes: {Reason}")]
     private partial void LogNotAnnotated(ObjectKey pod, string reason);
+
+    private sealed record Annotation(ObjectKey Pod, string Uid, string Name)
+    {
+        public override string ToString() => $"Annotation {Name} of pod {Pod}";
+    }
+
+    /// <summary>A write that waits for its retry.</summary>
+    /// <param name="Value">The value that the annotation should have now.</param>
+    /// <param name="PodVersion">The resource version of the pod for which that value was chosen.</param>
+    /// <param name="Reason">The pod's first refusal. Later ones may be worded differently, and each wording would become another Event.</param>
+    /// <param name="Refusals">How often in a row it was refused.</param>
+    private sealed record RefusedWrite(string Value, string PodVersion, string Reason, int Refusals);
 }

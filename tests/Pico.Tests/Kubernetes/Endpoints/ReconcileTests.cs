@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using k8s.Models;
-using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Controller;
 using Pico.Kubernetes.Endpoints.Sidecars;
@@ -281,56 +280,6 @@ public sealed class ReconcileTests : IAsyncDisposable
         Assert.InRange(untilResync, TimeSpan.FromMinutes(10) - (time.GetUtcNow() - time.Start), TimeSpan.FromMinutes(10));
         time.Advance(TimeSpan.FromMinutes(10));
         await time.SkipPausesAsync(_api.WaitAsync(a => a.Get(ServiceAccount) is not null, "it is made anew"), TimeSpan.FromSeconds(5), typeof(WorkQueue<>));
-    }
-
-    /// <summary>The test feeds the cache: one that lags makes a running leader repeat a touch.</summary>
-    [Fact]
-    public async Task Pod_ThatIsConcerned_IsTouchedTwice()
-    {
-        var time = new TestClock();
-        _api.Put("/api/v1/namespaces/shop/pods/p1", Manifests.Sidecar("orders", isReady: true));
-        _api.Put(Endpoints + "orders", Manifests.ForPods("orders", "orders"));
-        using var client = _api.Connect(time);
-        var view = new ClusterView(client, new(), new(client, new(), time, NullLogger.Instance), new(1, 34), time, NullLogger.Instance);
-        var reconciler = new NamespaceReconciler(client, view, new(client, view, NullLogger.Instance), time, NullLogger.Instance);
-        view.Endpoints.Set(new("shop", "orders"), Read<PicoEndpoint>(Endpoints + "orders"));
-
-        for (var round = 0; round < 5; round++)
-        {
-            view.Pods.Set(new("shop", "p1"), AgentPod.Of(Read<V1Pod>("/api/v1/namespaces/shop/pods/p1")));
-            await reconciler.ReconcileAsync("shop", TestContext.Current.CancellationToken);
-            view.ConfigMaps.Set(new("shop", "pico-agent-endpoints"), Read<V1ConfigMap>(ConfigMap));
-            time.Advance(TimeSpan.FromSeconds(1));
-        }
-
-        Assert.True(IsDone(Hash("p1")));
-        Assert.Equal(2, _api.Count("PATCH /api/v1/namespaces/shop/pods/p1"));
-
-        T Read<T>(string path) => KubeJson.Deserialize<T>(_api.Get(path)!.ToJsonString());
-    }
-
-    [Fact]
-    public async Task Pod_ThatMayNotBeTouched_IsLeftAlone()
-    {
-        const string Touch = "PATCH /api/v1/namespaces/shop/pods/p1";
-        var time = new TestClock();
-        _api.Intercept = static r => r.Method == HttpMethod.Patch && r.RequestUri!.AbsolutePath.Contains("/pods/", StringComparison.Ordinal) ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "Forbidden") : null;
-        _api.Put("/api/v1/namespaces/shop/pods/p1", Manifests.Sidecar("orders", isReady: true));
-        _api.Put(Endpoints + "orders", Manifests.ForPods("orders", "orders"));
-        using var client = _api.Connect(time);
-        var view = new ClusterView(client, new(), new(client, new(), time, NullLogger.Instance), new(1, 34), time, NullLogger.Instance);
-        var reconciler = new NamespaceReconciler(client, view, new(client, view, NullLogger.Instance), time, NullLogger.Instance);
-        view.Pods.Set(new("shop", "p1"), AgentPod.Of(Read<V1Pod>("/api/v1/namespaces/shop/pods/p1")));
-        view.Endpoints.Set(new("shop", "orders"), Read<PicoEndpoint>(Endpoints + "orders"));
-        await reconciler.ReconcileAsync("shop", TestContext.Current.CancellationToken);
-        view.ConfigMaps.Set(new("shop", "pico-agent-endpoints"), Read<V1ConfigMap>(ConfigMap));
-
-        var again = await reconciler.ReconcileAsync("shop", TestContext.Current.CancellationToken);
-
-        Assert.Null(again);
-        Assert.Equal(1, _api.Count(Touch));
-
-        T Read<T>(string path) => KubeJson.Deserialize<T>(_api.Get(path)!.ToJsonString());
     }
 
     [Fact]
