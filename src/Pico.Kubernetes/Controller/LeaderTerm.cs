@@ -31,7 +31,8 @@ internal sealed partial class LeaderTerm(
         using var over = CancellationTokenSource.CreateLinkedTokenSource(lost);
         var stop = over.Token;
         await version.Known.WaitAsync(stop);
-        using var queue = new WorkQueue<WorkItem>(time);
+        // Traffic follows a pod's readiness, so pods have a lane of their own.
+        using var queue = new WorkQueue<WorkItem>(time, lanes: 2, static item => item.Kind == WorkKind.Pod ? 1 : 0);
         var view = new ClusterView(client, options, releases, version.Current, time, logger);
         var events = new EventRecorder(client, identity, metrics, time, logger);
         var leftovers = new LeftoverAgents(client, view, version, logger);

@@ -6,16 +6,22 @@ namespace Pico.Kubernetes.Watching;
 /// Keys that are to be worked on. A key waits at most once however often it is added, is worked on by one worker at a time, and comes again if it was
 /// added meanwhile; so the queue is no longer than there are keys. From any thread.
 /// </summary>
-internal sealed class WorkQueue<TKey>(TimeProvider time) : IDisposable
+/// <param name="time">The clock.</param>
+/// <param name="lanes">How many lanes it has. Each lane has its own workers, so a key waits only for keys of its lane.</param>
+/// <param name="laneOf">The lane of a key that begins to wait, counted from 0. It is called under the queue's lock.</param>
+internal sealed class WorkQueue<TKey>(TimeProvider time, int lanes = 1, Func<TKey, int>? laneOf = null) : IDisposable
     where TKey : notnull
 {
     private readonly Lock _lock = new();
-    private readonly Channel<TKey> _ready = Channel.CreateUnbounded<TKey>();
+    private readonly Channel<TKey>[] _ready = [.. Enumerable.Range(0, lanes).Select(_ => Channel.CreateUnbounded<TKey>())];
     private readonly HashSet<TKey> _waiting = [];
     private readonly HashSet<TKey> _working = [];
     private readonly Dictionary<TKey, (ITimer Timer, long DueAt)> _later = [];
     private readonly Dictionary<TKey, int> _failing = []; // how often in a row
     private bool _disposed;
+
+    /// <summary>How many lanes it has.</summary>
+    public int Lanes => _ready.Length;
 
     /// <summary>Keys that wait for a worker.</summary>
     public int Depth
@@ -32,7 +38,7 @@ internal sealed class WorkQueue<TKey>(TimeProvider time) : IDisposable
         lock (_lock)
         {
             if (!_disposed && _waiting.Add(key) && !_working.Contains(key))
-                _ready.Writer.TryWrite(key);
+                Offer(key);
         }
     }
 
@@ -74,10 +80,10 @@ internal sealed class WorkQueue<TKey>(TimeProvider time) : IDisposable
             _failing.Remove(key);
     }
 
-    /// <summary>The next key; <see cref="Done"/> must follow.</summary>
-    public async ValueTask<TKey> TakeAsync(CancellationToken cancellationToken)
+    /// <summary>The next key of a lane; <see cref="Done"/> must follow.</summary>
+    public async ValueTask<TKey> TakeAsync(int lane, CancellationToken cancellationToken)
     {
-        var key = await _ready.Reader.ReadAsync(cancellationToken);
+        var key = await _ready[lane].Reader.ReadAsync(cancellationToken);
         lock (_lock)
         {
             _waiting.Remove(key);
@@ -93,7 +99,7 @@ internal sealed class WorkQueue<TKey>(TimeProvider time) : IDisposable
         {
             _working.Remove(key);
             if (_waiting.Contains(key))
-                _ready.Writer.TryWrite(key);
+                Offer(key);
         }
     }
 
@@ -108,6 +114,8 @@ internal sealed class WorkQueue<TKey>(TimeProvider time) : IDisposable
             _later.Clear();
         }
     }
+
+    private void Offer(TKey key) => _ready[laneOf?.Invoke(key) ?? 0].Writer.TryWrite(key);
 
     private void Fall(TKey key)
     {

@@ -13,15 +13,16 @@ internal sealed partial class Workers<TKey>(
     WorkQueue<TKey> queue, Func<TKey, CancellationToken, Task<TimeSpan?>> work, Action<TKey, bool, TimeSpan> observe, TimeProvider time, ILogger logger)
     where TKey : notnull
 {
-    /// <summary>Runs <paramref name="count"/> workers until <paramref name="stop"/>, which ends work under way too.</summary>
-    public Task RunAsync(int count, CancellationToken stop) => Task.WhenAll(Enumerable.Range(0, count).Select(_ => Task.Run(() => LoopAsync(stop), CancellationToken.None)));
+    /// <summary>Runs <paramref name="count"/> workers for each lane until <paramref name="stop"/>, which ends work under way too.</summary>
+    public Task RunAsync(int count, CancellationToken stop) =>
+        Task.WhenAll(Enumerable.Range(0, count * queue.Lanes).Select(n => Task.Run(() => LoopAsync(n % queue.Lanes, stop), CancellationToken.None)));
 
-    private async Task LoopAsync(CancellationToken stop)
+    private async Task LoopAsync(int lane, CancellationToken stop)
     {
         try
         {
             while (true)
-                await WorkAsync(await queue.TakeAsync(stop), stop);
+                await WorkAsync(await queue.TakeAsync(lane, stop), stop);
         }
         catch (OperationCanceledException)
         {

@@ -63,7 +63,27 @@ public sealed class WorkQueueTests : IDisposable
         Assert.Equal(0, _queue.Depth);
     }
 
+    [Fact]
+    public async Task Key_InALaneOfItsOwn_PassesTheOthers_ButIsNeverInTwoLanes()
+    {
+        var stop = TestContext.Current.CancellationToken;
+        var urgent = "b";
+        using var queue = new WorkQueue<string>(_time, lanes: 2, key => key == urgent ? 1 : 0);
+        queue.Add("a");
+        queue.Add("b");
+        Assert.Equal("b", await queue.TakeAsync(1, stop));
+        Assert.Equal("a", await queue.TakeAsync(0, stop));
+
+        urgent = "a";
+        queue.Add("a");
+        var next = queue.TakeAsync(1, stop).AsTask();
+        Assert.False(next.IsCompleted);
+        queue.Done("a");
+
+        Assert.Equal("a", await next);
+    }
+
     public void Dispose() => _queue.Dispose();
 
-    private Task<string> TakeAsync() => _queue.TakeAsync(TestContext.Current.CancellationToken).AsTask();
+    private Task<string> TakeAsync() => _queue.TakeAsync(0, TestContext.Current.CancellationToken).AsTask();
 }

@@ -44,6 +44,23 @@ public sealed class PodReadinessTests
         Assert.Equal(0, api.Count($"PATCH {Pods}older"));
     }
 
+    [Fact]
+    public async Task Verdict_WhileAllOtherWorkHangs_IsWritten()
+    {
+        const string Accounts = "/api/v1/namespaces/shop/serviceaccounts/";
+        var clock = new TestClock();
+        using var api = new FakeApiServer();
+        api.Intercept = static request => request.RequestUri!.AbsolutePath.StartsWith(Accounts, StringComparison.Ordinal) ? FakeApiServer.Hang() : null;
+        api.Put("/api/v1/namespaces/shop/services/web", Manifests.Parse("spec: {ports: [{port: 80}]}"));
+        api.Put(RunningLeader.Orders, Manifests.ForService("orders", "web", "80"));
+        await using var leader = new RunningLeader(api, new() { CheckAgents = false, Workers = 1 }, clock);
+        await api.WaitAsync(_ => api.Count($"GET {Accounts}") > 0, "the only worker hangs");
+
+        api.Put(Pods + "web", Pod("app shipper"));
+
+        await api.WaitAsync(_ => VerdictOf(api, "web") == "true", "the pod is ready");
+    }
+
     private static string? VerdictOf(FakeApiServer api, string pod) => (string?)api.Get(Pods + pod)!["metadata"]!["annotations"]?["pico.dev/ready"];
 
     private static JsonObject Pod(string ready, string annotations = "") => Manifests.Parse(
