@@ -1,3 +1,4 @@
+using k8s.Models;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
@@ -70,9 +71,8 @@ internal sealed partial class ApiVersion(KubeClient client, TimeProvider time, I
             var next = "";
             do
             {
-                var page = await client.ListAsync(ResourceTypes.Nodes, new ListQuery(), NodesPerPage, next, stop);
-                oldest = page.Items.Select(n => OfKubelet(n.Status?.NodeInfo?.KubeletVersion)).OfType<ServerVersion>().Append(oldest).Min();
-                next = page.Metadata.ContinueProperty;
+                var page = await client.ReadPageAsync(ResourceTypes.Nodes, new ListQuery(), NodesPerPage, next, NoteKubelet, stop);
+                next = page.ContinueProperty;
             }
             while (!string.IsNullOrEmpty(next));
         }
@@ -89,6 +89,12 @@ internal sealed partial class ApiVersion(KubeClient client, TimeProvider time, I
         }
 
         return oldest;
+
+        void NoteKubelet(V1Node node)
+        {
+            if (OfKubelet(node.Status?.NodeInfo?.KubeletVersion) is { } version && version.CompareTo(oldest) < 0)
+                oldest = version;
+        }
     }
 
     // Such as v1.28.15-eks-aeac579.

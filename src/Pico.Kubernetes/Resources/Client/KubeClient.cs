@@ -53,17 +53,24 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
     }
 
     /// <summary>
-    /// One page; <paramref name="continue"/> is that of the page before, or empty. An answer that is no list, such as a proxy's, is never taken for an empty one: it throws
-    /// <see cref="InvalidDataException"/>.
+    /// Passes the items of one page to <paramref name="onItem"/> as they arrive, and returns the page's metadata. If it throws, the caller must discard them.
+    /// <paramref name="continue"/> is that of the page before, or empty. An answer that is no list, such as a proxy's, is never taken for an empty one:
+    /// it throws <see cref="InvalidDataException"/>.
     /// </summary>
+    public Task<V1ListMeta> ReadPageAsync<T>(
+        ResourceType<T> type, ListQuery query, int limit, string @continue, Action<T> onItem, CancellationToken cancellationToken)
+        where T : IKubernetesObject<V1ObjectMeta>
+    {
+        var path = type.Path(query.Namespace) + query.Write(("limit", $"{limit}"), ("continue", @continue));
+        return SendAsync(HttpMethod.Get, path, null, null, new ListReader<T>(onItem).ReadAsync, cancellationToken);
+    }
+
+    /// <summary>One page, whole. For objects that can be many and large, use <see cref="ReadPageAsync"/>.</summary>
     public async Task<ListPage<T>> ListAsync<T>(ResourceType<T> type, ListQuery query, int limit, string @continue, CancellationToken cancellationToken)
         where T : IKubernetesObject<V1ObjectMeta>
     {
-        var page = await SendAsync<ListPage<JsonElement>>(
-            HttpMethod.Get, type.Path(query.Namespace) + query.Write(("limit", $"{limit}"), ("continue", @continue)), null, null, cancellationToken);
-        return string.IsNullOrEmpty(page.Metadata.ResourceVersion)
-            ? throw new InvalidDataException("The response is not a Kubernetes API list: it has no resource version.")
-            : new ListPage<T> { Metadata = page.Metadata, Items = [.. (page.Items ?? []).Select(KubeJson.Deserialize<T>)] };
+        var items = new List<T>();
+        return new(await ReadPageAsync(type, query, limit, @continue, items.Add, cancellationToken), items);
     }
 
     /// <summary>All pages.</summary>
@@ -73,9 +80,8 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         var (items, next) = (new List<T>(), "");
         do
         {
-            var page = await ListAsync(type, query, PageSize, next, cancellationToken);
-            items.AddRange(page.Items);
-            next = page.Metadata.ContinueProperty ?? "";
+            var page = await ReadPageAsync(type, query, PageSize, next, items.Add, cancellationToken);
+            next = page.ContinueProperty ?? "";
         }
         while (next.Length > 0);
         return items;
@@ -223,16 +229,26 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
         T Read() => KubeJson.Deserialize<T>(value);
     }
 
+    private static async Task<TResult> ReadObjectAsync<TResult>(Stream body, CancellationToken cancellationToken)
+    {
+        using var buffer = new MemoryStream();
+        await body.CopyToAsync(buffer, cancellationToken);
+        buffer.Position = 0;
+        return KubeJson.Deserialize<TResult>(buffer);
+    }
+
     private Task<TResult> SendAsync<TResult>(HttpMethod method, string path, string? body, string? contentType, CancellationToken cancellationToken) =>
+        SendAsync(method, path, body, contentType, ReadObjectAsync<TResult>, cancellationToken);
+
+    private Task<TResult> SendAsync<TResult>(
+        HttpMethod method, string path, string? body, string? contentType, Func<Stream, CancellationToken, Task<TResult>> read,
+        CancellationToken cancellationToken) =>
         _limit.RunAsync(
             async either =>
             {
                 using var response = await OpenAsync(method, path, body, contentType, either, cancellationToken);
                 await using var stream = await response.Content.ReadAsStreamAsync(either);
-                using var buffer = new MemoryStream();
-                await stream.CopyToAsync(buffer, either);
-                buffer.Position = 0;
-                return KubeJson.Deserialize<TResult>(buffer);
+                return await read(stream, either);
             },
             $"The API server did not respond within {CallTimeout.TotalSeconds} s.",
             cancellationToken);

@@ -26,6 +26,9 @@ internal static class KubeJson
     /// <summary>Reads an object from text.</summary>
     public static T Deserialize<T>(string json) => JsonSerializer.Deserialize(json, TypeOf<T>())!;
 
+    /// <summary>Reads an object from UTF-8.</summary>
+    public static T Deserialize<T>(ReadOnlySpan<byte> json) => JsonSerializer.Deserialize(json, TypeOf<T>())!;
+
     /// <summary>Reads an object from a stream.</summary>
     public static T Deserialize<T>(Stream json) => JsonSerializer.Deserialize(json, TypeOf<T>())!;
 
@@ -40,7 +43,7 @@ internal static class KubeJson
 [JsonSerializable(typeof(PicoCustomer))]
 [JsonSerializable(typeof(PicoEndpoint))]
 [JsonSerializable(typeof(PicoWorkloadCluster))]
-[JsonSerializable(typeof(ListPage<JsonElement>))]
+[JsonSerializable(typeof(JsonElement))]
 [JsonSerializable(typeof(Corev1Event))]
 [JsonSerializable(typeof(V1ClusterRole))]
 [JsonSerializable(typeof(V1ConfigMap))]
@@ -51,6 +54,7 @@ internal static class KubeJson
 [JsonSerializable(typeof(V1Eviction))]
 [JsonSerializable(typeof(V1Lease))]
 [JsonSerializable(typeof(V1LimitRange))]
+[JsonSerializable(typeof(V1ListMeta))]
 [JsonSerializable(typeof(V1MutatingWebhookConfiguration))]
 [JsonSerializable(typeof(V1Namespace))]
 [JsonSerializable(typeof(V1NetworkPolicy))]

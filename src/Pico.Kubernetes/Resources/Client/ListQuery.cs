@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json.Serialization;
 using k8s.Models;
 
 namespace Pico.Kubernetes.Resources.Client;
@@ -29,14 +28,7 @@ internal sealed record ListQuery(string? Namespace = null, string LabelSelector 
 }
 
 /// <summary>A part of a list; <c>metadata.continue</c> leads to the next.</summary>
-internal sealed class ListPage<T>
-{
-    [JsonPropertyName("metadata")]
-    public V1ListMeta Metadata { get; set; } = new();
-
-    [JsonPropertyName("items")]
-    public IList<T> Items { get; set; } = [];
-}
+internal sealed record ListPage<T>(V1ListMeta Metadata, IList<T> Items);
 
 /// <summary>What happened to an object while it was watched.</summary>
 internal enum WatchEventKind

@@ -1,0 +1,74 @@
+using System.Globalization;
+using System.Web;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Kubernetes;
+using Pico.Kubernetes.Cache;
+using Pico.Tests.Fixtures.Kubernetes;
+
+namespace Pico.Tests.Kubernetes.Cache;
+
+/// <summary>What pods that do not use Pico cost the leader. Runs alone: it counts what the process holds.</summary>
+[Collection(nameof(Alone))]
+public sealed class ForeignPodsMemoryTests(ITestOutputHelper output)
+{
+    [Fact(Timeout = 300_000)]
+    public async Task RetainedMemory_DuringAndAfterTheList_DoesNotFollowThePods()
+    {
+        await MeasureAsync(1_500); // fills the process's own caches
+        var few = await MeasureAsync(1_500);
+        var many = await MeasureAsync(150_000);
+
+        // One reference for each pod would be more.
+        const long Margin = 512 * 1024;
+        Assert.InRange(many.AtLastPage, long.MinValue, few.AtLastPage + Margin);
+        Assert.InRange(many.Afterwards, long.MinValue, few.Afterwards + Margin);
+    }
+
+    private static HttpResponseMessage Page(int first, int end, bool isLast)
+    {
+        var pods = string.Join(',', Enumerable.Range(first, end - first).Select(Pod));
+        var next = isLast ? "" : $"{end}";
+        return new() { Content = new StringContent($$"""{"metadata": {"resourceVersion": "100", "continue": "{{next}}"}, "items": [{{pods}}]}""") };
+    }
+
+    // Only the first pod has an agent.
+    private static string Pod(int number) => $$$"""
+        {"metadata": {"namespace": "team-{{{number / 15}}}", "name": "pod-{{{number}}}", "labels": {"{{{(number == 0 ? "pico.dev/agent" : "app")}}}": "sidecar"}},
+         "spec": {"containers": [{"name": "app", "image": "app:{{{number}}}"}]}, "status": {"phase": "Running"}}
+        """;
+
+    private async Task<(long AtLastPage, long Afterwards)> MeasureAsync(int pods)
+    {
+        using var api = new FakeApiServer();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        var (time, options) = (new TestClock(), new ControllerOptions { Namespace = "pico" });
+        using var client = api.Connect(time);
+        var view = new ClusterView(client, options, new(client, options, time, NullLogger.Instance), new(1, 34), time, NullLogger.Instance);
+        var atLastPage = 0L;
+        api.Intercept = ListPods;
+        var before = GC.GetTotalMemory(forceFullCollection: true);
+
+        var running = view.RunAsync(stop.Token);
+        await view.Synced.WaitAsync(stop.Token);
+        await api.WaitAsync(static api => api.Count("GET /api/v1/pods?watch=true") == 1, "it watches pods");
+
+        var afterwards = GC.GetTotalMemory(forceFullCollection: true);
+        Assert.Equal("pod-0", Assert.Single(view.Pods.All()).Key.Name);
+        await stop.CancelAsync();
+        await running;
+        output.WriteLine($"{pods:N0} pods: {(atLastPage - before) / 1024:N0} KiB at the last page, {(afterwards - before) / 1024:N0} KiB afterwards");
+        return (atLastPage - before, afterwards - before);
+
+        HttpResponseMessage? ListPods(HttpRequestMessage request)
+        {
+            var query = HttpUtility.ParseQueryString(request.RequestUri!.Query);
+            if (request.RequestUri.AbsolutePath != "/api/v1/pods" || query["limit"] is not { } limit)
+                return null;
+            var first = int.Parse(query["continue"] ?? "0", CultureInfo.InvariantCulture);
+            var end = Math.Min(pods, first + int.Parse(limit, CultureInfo.InvariantCulture));
+            if (end == pods)
+                atLastPage = GC.GetTotalMemory(forceFullCollection: true);
+            return Page(first, end, isLast: end == pods);
+        }
+    }
+}
