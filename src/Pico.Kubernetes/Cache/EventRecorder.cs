@@ -30,17 +30,21 @@ internal readonly record struct EventTarget(string ApiVersion, string Kind, Obje
 /// </summary>
 internal sealed partial class EventRecorder(KubeClient client, string identity, ControllerMetrics metrics, TimeProvider time, ILogger logger)
 {
+    /// <summary>How many Events are written in ten minutes at most: enough for a warning about every pod of a large cluster.</summary>
+    public const int MaxRemembered = 20_000;
+
     private const int MaxWaiting = 1000;
-    private const int MaxRemembered = 4096;
     private const int MaxMessage = 1000;
     private const int MaxTargetInName = 200;
     private static readonly TimeSpan Renewal = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(1);
 
     private readonly Channel<Entry> _waiting =
         Channel.CreateBounded<Entry>(new BoundedChannelOptions(MaxWaiting) { FullMode = BoundedChannelFullMode.DropWrite });
 
     // When each was written last, and how often. Only the loop writes.
-    private readonly ConcurrentDictionary<Entry, (long At, int Count)> _written = new();
+    private readonly ConcurrentDictionary<ObjectKey, (long At, int Count)> _written = new();
+    private long _sweptAt = time.GetTimestamp();
 
     public void Normal(EventTarget target, string reason, string message) => Add(new(target, "Normal", reason, message));
 
@@ -62,24 +66,26 @@ internal sealed partial class EventRecorder(KubeClient client, string identity, 
     // Audits repeat themselves. Repeats must not fill the queue.
     private void Add(Entry entry)
     {
-        if (IsDue(entry))
+        if (IsDue(entry.Key))
             _waiting.Writer.TryWrite(entry);
     }
 
-    private bool IsDue(Entry entry) => !_written.TryGetValue(entry, out var last) || time.GetElapsedTime(last.At) >= Renewal;
+    private bool IsDue(ObjectKey key) => !_written.TryGetValue(key, out var last) || time.GetElapsedTime(last.At) >= Renewal;
 
     private async Task WriteAsync(Entry entry, CancellationToken stop)
     {
-        var name = $"{entry.Target.Key.Name[..Math.Min(entry.Target.Key.Name.Length, MaxTargetInName)]}.{Hashing.Hash($"{entry.Target.Uid} {entry.Reason} {entry.Message}")}";
-        var count = _written.GetValueOrDefault(entry).Count;
-        if (!IsDue(entry))
+        if (!IsDue(entry.Key))
             return;
-        if (_written.Count >= MaxRemembered)
-            _written.Clear();
-        _written[entry] = (time.GetTimestamp(), count + 1);
+        if (!_written.TryGetValue(entry.Key, out var last) && !MakeRoom())
+        {
+            LogDropped(entry.Reason, $"{entry.Target.Key}", $"the limit of {MaxRemembered} events in {Renewal.TotalMinutes} minutes is reached");
+            return;
+        }
+
+        _written[entry.Key] = (time.GetTimestamp(), last.Count + 1);
         try
         {
-            await CreateOrRenewAsync(name, entry, count + 1, stop);
+            await CreateOrRenewAsync(entry, last.Count + 1, stop);
             metrics.EventWritten(entry.Reason);
         }
         catch (Exception e) when (e is not OperationCanceledException || !stop.IsCancellationRequested) // a time-out must not end the loop
@@ -88,25 +94,38 @@ internal sealed partial class EventRecorder(KubeClient client, string identity, 
         }
     }
 
-    private async Task CreateOrRenewAsync(string name, Entry entry, int count, CancellationToken stop)
+    // An Event that is forgotten before its renewal is due would be written again by the next audit.
+    private bool MakeRoom()
+    {
+        if (_written.Count >= MaxRemembered && time.GetElapsedTime(_sweptAt) >= SweepInterval)
+        {
+            _sweptAt = time.GetTimestamp();
+            foreach (var (key, _) in _written.Where(written => IsDue(written.Key)))
+                _written.TryRemove(key, out _);
+        }
+
+        return _written.Count < MaxRemembered;
+    }
+
+    private async Task CreateOrRenewAsync(Entry entry, int count, CancellationToken stop)
     {
         var now = time.GetUtcNow().UtcDateTime;
         try
         {
-            await client.CreateAsync(ResourceTypes.Events, Event(name, entry, now), stop);
+            await client.CreateAsync(ResourceTypes.Events, Event(entry, now), stop);
         }
         catch (KubeApiException e) when (e.IsConflict)
         {
             var patch = new JsonObject { ["count"] = count, ["lastTimestamp"] = now.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'") };
-            await client.MergeAsync(ResourceTypes.Events, new ObjectKey(entry.Target.Key.Namespace, name), null, patch, stop);
+            await client.MergeAsync(ResourceTypes.Events, entry.Key, null, patch, stop);
         }
     }
 
-    private Corev1Event Event(string name, Entry entry, DateTime now) => new()
+    private Corev1Event Event(Entry entry, DateTime now) => new()
     {
         ApiVersion = ResourceTypes.Events.ApiVersion,
         Kind = ResourceTypes.Events.Kind,
-        Metadata = new V1ObjectMeta { Name = name, NamespaceProperty = entry.Target.Key.Namespace },
+        Metadata = new V1ObjectMeta { Name = entry.Key.Name, NamespaceProperty = entry.Key.Namespace },
         InvolvedObject = new V1ObjectReference
         {
             ApiVersion = entry.Target.ApiVersion,
@@ -126,7 +145,13 @@ internal sealed partial class EventRecorder(KubeClient client, string identity, 
         ReportingInstance = identity,
     };
 
-    private sealed record Entry(EventTarget Target, string Type, string Reason, string Message);
+    private sealed record Entry(EventTarget Target, string Type, string Reason, string Message)
+    {
+        /// <summary>The namespace and name of its Event.</summary>
+        public ObjectKey Key { get; } = new(
+            Target.Key.Namespace,
+            $"{Target.Key.Name[..Math.Min(Target.Key.Name.Length, MaxTargetInName)]}.{Hashing.Hash($"{Target.Uid} {Reason} {Message}")}");
+    }
 
     [LoggerMessage(6501, LogLevel.Debug, "Dropped the event {Reason} about {Target}: {Why}")]
     private partial void LogDropped(string reason, string target, string why);
