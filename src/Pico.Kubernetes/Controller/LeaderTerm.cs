@@ -76,6 +76,7 @@ internal sealed partial class LeaderTerm(
             releases.Changed -= planner.AddAll;
             // Whoever leads next tells of these.
             metrics.Problems = [];
+            metrics.IsSynced = false;
             metrics.QueueDepth = static () => 0;
             metrics.MissedPods = static () => 0;
         }
@@ -83,6 +84,7 @@ internal sealed partial class LeaderTerm(
         async Task WorkWhenSyncedAsync()
         {
             await view.Synced.WaitAsync(stop);
+            metrics.IsSynced = true;
             LogSynced(view.Endpoints.Count, view.Pods.Count);
             var checking = options.CheckAgents ? checker.RunAsync(stop) : Task.CompletedTask;
             var retrying = pods?.RunAsync(stop) ?? Task.CompletedTask;

@@ -29,7 +29,7 @@ internal sealed class ControllerMetrics
         meter.CreateObservableGauge("pico.controller.queue.depth", () => QueueDepth(), "{object}", "Objects waiting for reconciliation.");
         meter.CreateObservableGauge("pico.controller.pods.missed", () => MissedPods(), "{pod}", "Pods that request an agent but were created without one.");
         meter.CreateObservableGauge(
-            "pico.controller.problems", () => Enum.GetValues<ProblemKind>().Select(kind => new Measurement<int>(Problems.Count(p => p.Kind == kind), Label("kind", kind))),
+            "pico.controller.problems", () => Enum.GetValues<ProblemKind>().Select(kind => new Measurement<int>(CountProblems(kind), Label("kind", kind))),
             "{problem}", "Cluster problems found by the leader. For details, see the Events of the controller's Deployment.");
         meter.CreateObservableGauge(
             "pico.controller.certificate.remaining", () => CertificateRemaining() is { } left ? [new Measurement<double>(left.TotalSeconds)] : Array.Empty<Measurement<double>>(),
@@ -51,6 +51,9 @@ internal sealed class ControllerMetrics
     /// <inheritdoc cref="IsLeader"/>
     public IReadOnlyList<Problem> Problems { get; set; } = [];
 
+    /// <summary>True from the moment when a leader has read the cluster to the end of its term.</summary>
+    public bool IsSynced { get; set; }
+
     /// <summary>A pod was reviewed, in that time.</summary>
     public void Reviewed(InjectionResult result, TimeSpan duration)
     {
@@ -66,6 +69,12 @@ internal sealed class ControllerMetrics
     /// <summary>An object was looked at.</summary>
     public void Reconciled(WorkKind kind, bool wentWell, TimeSpan duration) =>
         _reconciles.Record(duration.TotalSeconds, Label("kind", kind), new("result", wentWell ? "ok" : "error"));
+
+    private int CountProblems(ProblemKind kind) => kind switch
+    {
+        ProblemKind.CacheNotSynced => IsLeader() && !IsSynced ? 1 : 0,
+        _ => Problems.Count(p => p.Kind == kind),
+    };
 
     private static KeyValuePair<string, object?> Label<T>(string name, T value)
         where T : struct, Enum => new(name, Words(value));

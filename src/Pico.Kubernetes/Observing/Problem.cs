@@ -23,6 +23,9 @@ internal enum ProblemKind
 
     /// <summary>The servers refuse annotated pods, because a PicoEndpoint of another namespace has claimed their endpoint ID.</summary>
     EndpointTaken,
+
+    /// <summary>The leader has not read the cluster yet, so it reconciles nothing. Every start has this problem for a while, so only the metric shows it.</summary>
+    CacheNotSynced,
 }
 
 /// <summary>One case, in words for the people who run Pico.</summary>

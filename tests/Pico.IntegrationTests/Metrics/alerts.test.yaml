@@ -161,6 +161,15 @@ tests:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - {expr: *firing, eval_time: 1h, exp_samples: [{labels: '{alertname="PicoControllerNoLeader", namespace="gone", job="a"}', value: 1}]}
 
+  - name: A leader that cannot read the cluster for ten minutes raises an alert, but a slow start does not
+    interval: 30s
+    input_series:
+      - {series: 'pico_controller_problems{namespace="stuck", job="a", kind="cache_not_synced"}', values: 1x30}
+      - {series: 'pico_controller_problems{namespace="slow", job="a", kind="cache_not_synced"}', values: 1x10 0x20}
+    promql_expr_test:
+      - {expr: &problems 'count by (namespace, kind) (ALERTS{alertname="PicoControllerProblem", alertstate="firing"})', eval_time: 9m30s, exp_samples: []}
+      - {expr: *problems, eval_time: 10m, exp_samples: [{labels: '{namespace="stuck", kind="cache_not_synced"}', value: 1}]}
+
   - name: A crash is one alert, which names the server if the scrapes show it
     interval: 30s
     input_series:
