@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Pico.Tests.Fixtures.Agent;
 
 /// <summary>Keeps what was logged, and lets tests wait for it.</summary>
-internal sealed class RecordingLogger : ILogger, ILoggerFactory
+internal sealed class RecordingLogger : ILogger, ILoggerFactory, ILoggerProvider
 {
     private readonly Lock _lock = new();
     private readonly List<(LogLevel Level, string Message)> _messages = [];

@@ -9,9 +9,11 @@ namespace Pico.Tests.Fixtures.Proxy;
 internal sealed class H2cScript(TunnelStream stream)
 {
     public const int NoError = 0;
+    public const int ProtocolError = 1;
     public const int InternalError = 2;
     public const int RefusedStream = 7;
     public const int Cancel = 8;
+    public const int EnhanceYourCalm = 11;
 
     private const int FrameHead = 9;
     private const int MaxFrame = 16384;
@@ -22,6 +24,7 @@ internal sealed class H2cScript(TunnelStream stream)
     private const byte Reset = 3;
     private const byte Settings = 4;
     private const byte Ping = 6;
+    private const byte GoAway = 7;
     private const byte Continuation = 9;
 
     private const byte EndStream = 1;
@@ -62,6 +65,16 @@ internal sealed class H2cScript(TunnelStream stream)
         var payload = new byte[4];
         BinaryPrimitives.WriteInt32BigEndian(payload, code);
         return SendAsync(Reset, 0, id, payload);
+    }
+
+    /// <summary>Ends the connection with an error. The requests up to <paramref name="lastId"/> may have been processed.</summary>
+    public async Task GoAwayAsync(int lastId, int code)
+    {
+        var payload = new byte[8];
+        BinaryPrimitives.WriteInt32BigEndian(payload, lastId);
+        BinaryPrimitives.WriteInt32BigEndian(payload.AsSpan(4), code);
+        await SendAsync(GoAway, 0, 0, payload);
+        stream.CompleteOutput();
     }
 
     private static void WriteText(ArrayBufferWriter<byte> output, string text)

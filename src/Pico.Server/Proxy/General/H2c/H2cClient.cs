@@ -1,3 +1,5 @@
+using Pico.Tunnel.Protocol;
+
 namespace Pico.Server.Proxy.General.H2c;
 
 /// <summary>
@@ -5,8 +7,16 @@ namespace Pico.Server.Proxy.General.H2c;
 /// before the head is sent.
 /// </summary>
 /// <remarks>The client stays with its upstream. So a request tries one upstream at a time, and gives each the full connect time-out.</remarks>
-internal sealed class H2cClient(HttpMessageInvoker invoker, Lazy<HttpMessageInvoker> ofUpgrades, TimeProvider time)
+/// <param name="createLane">Creates the lane with an index. Only index 0 decides whether the service is there.</param>
+/// <param name="further">Opens the connections of the lanes between the first and <see cref="UpgradeLane"/>.</param>
+/// <param name="time">The clock.</param>
+internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, FurtherConnections further, TimeProvider time)
 {
+    /// <summary>WebSockets have connections of their own, which outlast a silence that fails requests.</summary>
+    public const int UpgradeLane = ClogRules.MaxConnections;
+
+    private readonly H2cLane?[] _lanes = new H2cLane?[UpgradeLane + 1];
+    private readonly Lock _creating = new();
     private int _users = 1; // the upstream, until it is withdrawn
     private bool _isRetired;
     private long _usedAt = time.GetTimestamp();
@@ -14,10 +24,33 @@ internal sealed class H2cClient(HttpMessageInvoker invoker, Lazy<HttpMessageInvo
     /// <summary>How long ago a request last began, or got its whole answer.</summary>
     public TimeSpan Idle => time.GetElapsedTime(Volatile.Read(ref _usedAt));
 
-    /// <summary>
-    /// Sends a request. Use it only after entering this client. WebSockets have connections of their own, which outlast a silence that fails requests.
-    /// </summary>
-    public HttpMessageInvoker InvokerFor(bool isUpgrade) => isUpgrade ? ofUpgrades.Value : invoker;
+    /// <summary>The <see cref="ClogRules.Patience"/> of the first connection, which knows the distance.</summary>
+    public TimeSpan Patience => _lanes[0]?.Load?.Patience ?? ClogRules.Patience(TimeSpan.Zero);
+
+    /// <summary>Returns the lane for a new request. Use it only after entering this client.</summary>
+    public H2cLane ChooseLane(bool isUpgrade)
+    {
+        if (isUpgrade)
+            return GetLane(UpgradeLane);
+        if (MeasureLoad(0) < ClogRules.Clogged || further.IsPaused)
+            return GetLane(0);
+
+        Span<int> loads = stackalloc int[ClogRules.MaxConnections];
+        for (var index = 0; index < loads.Length; index++)
+            loads[index] = MeasureLoad(index);
+        return GetLane(ClogRules.Choose(loads));
+    }
+
+    /// <summary>Returns another lane for a request whose <paramref name="lane"/> could not open a connection, if one may help.</summary>
+    public H2cLane? FindFallback(H2cLane lane, StreamError error)
+    {
+        if (lane == _lanes[UpgradeLane])
+            return null;
+        if (lane != _lanes[0])
+            return GetLane(0);
+        // A further connection may hold the agent's last free place.
+        return error == StreamError.TooManyStreams ? Array.Find(_lanes[1..UpgradeLane], static other => other?.Load?.IsOpen == true) : null;
+    }
 
     /// <summary>Counts a request in; false if the client is closed. Paired with <see cref="Exit"/>.</summary>
     public bool TryEnter()
@@ -39,9 +72,8 @@ internal sealed class H2cClient(HttpMessageInvoker invoker, Lazy<HttpMessageInvo
             Volatile.Write(ref _usedAt, time.GetTimestamp());
         if (Interlocked.Decrement(ref _users) != 0)
             return;
-        invoker.Dispose();
-        if (ofUpgrades.IsValueCreated)
-            ofUpgrades.Value.Dispose();
+        foreach (var lane in _lanes)
+            lane?.Invoker.Dispose();
     }
 
     /// <summary>Counts the upstream out. Only the first call does.</summary>
@@ -49,5 +81,15 @@ internal sealed class H2cClient(HttpMessageInvoker invoker, Lazy<HttpMessageInvo
     {
         if (!Interlocked.Exchange(ref _isRetired, true))
             Exit(wasAnswered: false);
+    }
+
+    private int MeasureLoad(int index) => _lanes[index]?.Load?.Measure() ?? 0;
+
+    private H2cLane GetLane(int index)
+    {
+        if (Volatile.Read(ref _lanes[index]) is { } lane)
+            return lane;
+        lock (_creating)
+            return _lanes[index] ??= createLane(this, index);
     }
 }

@@ -27,6 +27,9 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
 
     private static readonly TimeSpan IdleConnection = TimeSpan.FromSeconds(60);
 
+    /// <summary>A further connection takes a place at agent and service, so it closes sooner.</summary>
+    private static readonly TimeSpan IdleFurtherConnection = TimeSpan.FromSeconds(10);
+
     private readonly ConditionalWeakTable<Upstream, H2cClient> _clients = [];
     private readonly Lock _making = new(); // an upstream tells only one client that it is withdrawn
 
@@ -55,17 +58,27 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
 
     private H2cClient Create(Upstream upstream)
     {
-        return new(Invoker(forUpgrades: false), new(() => Invoker(forUpgrades: true)), time);
+        var further = new FurtherConnections(upstream, metrics, time);
+        return new(CreateLane, further, time);
 
-        HttpMessageInvoker Invoker(bool forUpgrades) => new(new RequestBodyHandler(Handler(upstream, forUpgrades)));
+        H2cLane CreateLane(H2cClient client, int index) => index is 0 or H2cClient.UpgradeLane
+            ? new(lane => Handler(IdleConnection, (trace, token) => OpenAsync(upstream, lane, forUpgrades: index != 0, trace, token)))
+            : new(lane => Handler(IdleFurtherConnection, (trace, _) => OpenFurtherAsync(client, lane, index, trace)));
+
+        async ValueTask<Stream> OpenFurtherAsync(H2cClient client, H2cLane lane, int index, ActivityContext trace)
+        {
+            var stream = await further.TakeAsync(index, client.Patience, trace);
+            lane.Load = new(stream, client.Patience, time);
+            return new GreetedStream(stream);
+        }
     }
 
-    private SocketsHttpHandler Handler(Upstream upstream, bool forUpgrades) => new()
+    private SocketsHttpHandler Handler(TimeSpan idleTimeout, Func<ActivityContext, CancellationToken, ValueTask<Stream>> open) => new()
     {
         ConnectCallback = (connecting, cancellationToken) =>
-            OpenAsync(upstream, forUpgrades, connecting.InitialRequestMessage.Options.TryGetValue(Trace, out var trace) ? trace : default, cancellationToken),
+            open(connecting.InitialRequestMessage.Options.TryGetValue(Trace, out var trace) ? trace : default, cancellationToken),
         ConnectTimeout = Timeout.InfiniteTimeSpan, // the callback has its own, which says of which upstream it was
-        PooledConnectionIdleTimeout = IdleConnection,
+        PooledConnectionIdleTimeout = idleTimeout,
         PooledConnectionLifetime = IdleStreams.MaxTimeInUse, // running calls go on
         EnableMultipleHttp2Connections = true,
         // No pings: services of gRPC end connections with more than one in five minutes (too_many_pings). That a service is gone its agent learns by TCP's keep-alive.
@@ -79,7 +92,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         ActivityHeadersPropagator = null,
     };
 
-    private async ValueTask<Stream> OpenAsync(Upstream upstream, bool forUpgrades, ActivityContext trace, CancellationToken cancellationToken)
+    private async ValueTask<Stream> OpenAsync(Upstream upstream, H2cLane lane, bool forUpgrades, ActivityContext trace, CancellationToken cancellationToken)
     {
         routes.TryGet(upstream.EndpointId, out var endpoint);
         // .NET fails only one waiting request for each failed connect. The others must not wait for a time-out each.
@@ -90,6 +103,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
+            var beganAt = time.GetTimestamp();
             var opening = upstream.OpenAsync(client: null, trace, cancel.Token).AsTask();
             if (endpoint is not null && await FallsSilentAsync(endpoint, upstream, opening))
             {
@@ -105,6 +119,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
             connector.Accepted(upstream);
             endpoint?.NotePresent();
             stream.Traffic = metrics.TrafficOf(upstream.EndpointId);
+            lane.Load = new(stream, ClogRules.Patience(roundTrip: time.GetElapsedTime(beganAt)), time);
             return stream.AsStream();
         }
         catch (StreamException e)

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Observing;
 
@@ -25,6 +26,11 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
     private int _turn; // under _taking; another number for each try
     private long _taken;
     private bool _isComplete;
+    private ConnectionLoad? _connection; // of the try that is sending
+    private LinkedListNode<TimeSpan>? _wait;
+
+    /// <summary>The lane of the latest try.</summary>
+    public H2cLane? Lane { get; set; }
 
     /// <summary>True if all that was read of it could be sent once more.</summary>
     public bool IsRepeatable { get; private set; } = true;
@@ -59,13 +65,14 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         if (!IsRepeatable)
             throw new IOException("The request was retried, but its body is no longer available.");
 
+        _connection = Lane?.Load;
         clock.BodyBegins();
         using var refused = _client.StopOn(cancellationToken);
         using var over = _client.StopOn(clock.Token);
         try
         {
             if (_kept is not null)
-                await service.WriteAsync(_kept.WrittenMemory, clock.Token);
+                await WriteAsync(service, _kept.WrittenMemory);
             await service.FlushAsync(clock.Token); // the head may go before anything has come
             while (!_isComplete)
                 _isComplete = await SendPieceAsync(turn, service, cancellationToken);
@@ -105,7 +112,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         try
         {
             foreach (var segment in read.Buffer)
-                await service.WriteAsync(segment, clock.Token);
+                await WriteAsync(service, segment);
         }
         finally
         {
@@ -115,6 +122,22 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         await service.FlushAsync(clock.Token);
         clock.Touch();
         return read.IsCompleted;
+    }
+
+    /// <summary>Writes to the service, and lets the connection measure the wait for its window.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask WriteAsync(Stream service, ReadOnlyMemory<byte> bytes)
+    {
+        _wait ??= new(default);
+        _connection?.BeginWait(_wait);
+        try
+        {
+            await service.WriteAsync(bytes, clock.Token);
+        }
+        finally
+        {
+            _connection?.EndWait(_wait);
+        }
     }
 
     /// <summary>Reads the next piece. A fault of the client's fails the clock.</summary>

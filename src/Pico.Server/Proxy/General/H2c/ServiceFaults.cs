@@ -13,9 +13,17 @@ internal static class ServiceFaults
     private const long ErrorFlowControl = 3;
     private const long ErrorFrameSize = 6;
     private const long ErrorCompression = 9;
+    private const long ErrorHttp11Required = 13;
 
     /// <summary>The service has done nothing with the request (RFC 9113 8.7).</summary>
     public const int RefusedStream = 7;
+
+    /// <summary>The names of the error codes of RFC 9113 7, by their numbers.</summary>
+    private static readonly string[] ErrorNames =
+    [
+        "NO_ERROR", "PROTOCOL_ERROR", "INTERNAL_ERROR", "FLOW_CONTROL_ERROR", "SETTINGS_TIMEOUT", "STREAM_CLOSED", "FRAME_SIZE_ERROR",
+        "REFUSED_STREAM", "CANCEL", "COMPRESSION_ERROR", "CONNECT_ERROR", "ENHANCE_YOUR_CALM", "INADEQUATE_SECURITY",
+    ];
 
     /// <summary>True if the service said that it has done nothing with the request.</summary>
     public static bool IsRefusal(Exception? exception)
@@ -32,7 +40,7 @@ internal static class ServiceFaults
     /// <summary>The error that <paramref name="exception"/> stands for.</summary>
     public static ProxyError Of(Exception? exception)
     {
-        if (IsBroken(exception))
+        if (IsBroken(exception) || FindServiceCode(exception) is not null)
             return ProxyError.UpstreamUnreachable;
         for (; exception is not null; exception = exception.InnerException)
         {
@@ -40,9 +48,6 @@ internal static class ServiceFaults
             {
                 case TimeoutException:
                     return ProxyError.UpstreamTimeout;
-                case HttpProtocolException { ErrorCode: not (ErrorProtocol or ErrorFlowControl or ErrorFrameSize or ErrorCompression) }:
-                    // The service gave the stream or the connection up.
-                    return ProxyError.UpstreamUnreachable;
                 case HttpIOException { HttpRequestError: var error } when IsInvalid(error):
                 case HttpRequestException { HttpRequestError: var request } when IsInvalid(request):
                 case not (IOException or HttpRequestException or ObjectDisposedException or OperationCanceledException): // a head that cannot be decoded
@@ -80,8 +85,25 @@ internal static class ServiceFaults
     };
 
     /// <summary>What happened, for the log. The outer exceptions only say that the request failed.</summary>
-    public static string Describe(Exception? exception) =>
-        exception is null ? "" : $"The HTTP/2 request to the service failed: {exception.GetBaseException().Message}";
+    public static string Describe(Exception? exception)
+    {
+        if (FindServiceCode(exception) is not { } code)
+            return exception is null ? "" : $"The HTTP/2 request to the service failed: {exception.GetBaseException().Message}";
+        var name = code < ErrorNames.Length ? ErrorNames[code] : $"error code {code}";
+        return IsStreamReset(exception)
+            ? $"The service reset the request (RST_STREAM with {name})."
+            : $"The service closed the connection (GOAWAY with {name}).";
+    }
+
+    /// <summary>
+    /// The code of the RST_STREAM or GOAWAY with which the service has given up; null if there is none, or if it indicates a wrong protocol.
+    /// .NET wraps both in the same exception as an invalid response.
+    /// </summary>
+    private static long? FindServiceCode(Exception? exception) => (exception?.GetBaseException() as HttpProtocolException)?.ErrorCode switch
+    {
+        ErrorProtocol or ErrorFlowControl or ErrorFrameSize or ErrorCompression or ErrorHttp11Required => null,
+        var code => code,
+    };
 
     private static bool IsInvalid(HttpRequestError? error) =>
         error is HttpRequestError.HttpProtocolError or HttpRequestError.InvalidResponse or HttpRequestError.ConfigurationLimitExceeded;

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Tests.Fixtures.Proxy;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
+using RecordingLogger = Pico.Tests.Fixtures.Agent.RecordingLogger;
 using TestService = Pico.Tests.Fixtures.Proxy.TestService;
 
 namespace Pico.Tests.Server.Proxy.General.H2c;
@@ -175,6 +176,29 @@ public sealed class H2cFaultTests
         }
 
         Assert.Equal(["upstream_unreachable"], ErrorsIn(observed));
+    }
+
+    [Theory]
+    [InlineData(false, H2cScript.Cancel, "upstream_unreachable", "The service reset the request (RST_STREAM with CANCEL).")]
+    [InlineData(false, 99, "upstream_unreachable", "The service reset the request (RST_STREAM with error code 99).")]
+    [InlineData(true, H2cScript.EnhanceYourCalm, "upstream_unreachable", "The service closed the connection (GOAWAY with ENHANCE_YOUR_CALM).")]
+    [InlineData(true, H2cScript.ProtocolError, "upstream_protocol_error", "PROTOCOL_ERROR")]
+    public async Task Service_ThatGivesUpBeforeItsAnswer_IsReportedWithItsCode(bool closes, int code, string error, string detail)
+    {
+        var (log, received) = (new RecordingLogger(), 0);
+        await using var server = await ProxyTestServer.StartAsync(log: log);
+        await server.AddAsync("rpc", EndpointProtocol.H2C, H2cScript.Serve((service, id) =>
+        {
+            Interlocked.Increment(ref received);
+            return closes ? service.GoAwayAsync(id, code) : service.ResetAsync(id, code);
+        }));
+        using var client = server.CreateClient("rpc", HttpVersion.Version20);
+
+        using var response = await client.GetAsync("/", Cancel);
+
+        Assert.Equal((HttpStatusCode.BadGateway, error), (response.StatusCode, Assert.Single(response.Headers.GetValues("x-pico-error"))));
+        await log.WaitForAsync(detail, Patience);
+        Assert.Equal(1, received);
     }
 
     [Theory]

@@ -1,0 +1,40 @@
+namespace Pico.Server.Proxy.General.H2c;
+
+/// <summary>
+/// Decides which of an upstream's HTTP/2 connections a new call takes. It has no clock and no lock.
+/// A service has one window, and one limit of abandoned calls, for all calls of a connection. A connection is clogged while some calls use these up.
+/// </summary>
+internal static class ClogRules
+{
+    /// <summary>How many connections an upstream offers to new calls.</summary>
+    public const int MaxConnections = 7;
+
+    /// <summary>The load of a clogged connection. Kestrel ends a connection that has 100 abandoned calls beside 100 running ones.</summary>
+    public const int Clogged = 50;
+
+    private static readonly TimeSpan MinPatience = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxRoundTrip = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxHold = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a healthy upload may wait for its window. TCP's slow start takes several round trips.</summary>
+    public static TimeSpan Patience(TimeSpan roundTrip) => MinPatience + (4 * (roundTrip < MaxRoundTrip ? roundTrip : MaxRoundTrip));
+
+    /// <summary>How long a connection stays clogged after a long <paramref name="wait"/>. A slow stream uses up each new window at once.</summary>
+    public static TimeSpan HoldAfter(TimeSpan wait) => 2 * wait < MaxHold ? 2 * wait : MaxHold;
+
+    /// <summary>Each stalled request body clogs a connection. Cancelled calls add up, because the service may still work on them.</summary>
+    public static int Load(int stalledBodies, int cancelledCalls) => (stalledBodies * Clogged) + cancelledCalls;
+
+    /// <summary>Returns the index of the first connection that is not clogged, or else of the least clogged.</summary>
+    public static int Choose(ReadOnlySpan<int> loads)
+    {
+        var best = 0;
+        for (var next = 1; next < loads.Length && loads[best] >= Clogged; next++)
+        {
+            if (loads[next] < loads[best])
+                best = next;
+        }
+
+        return best;
+    }
+}

@@ -1,0 +1,87 @@
+using Pico.Server.Proxy.General.H2c;
+using Pico.Server.Upstreams.Pooling;
+using Pico.Tests.Fixtures.Tunnel;
+
+namespace Pico.Tests.Server.Proxy.General.H2c;
+
+/// <summary>When an HTTP/2 connection counts as clogged, and which one a new call takes.</summary>
+public sealed class ClogRulesTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
+
+    private readonly TestClock _clock = new();
+
+    [Theory]
+    [InlineData(0, new[] { 0, 0, 0 })]
+    [InlineData(0, new[] { 49, 0, 0 })]
+    [InlineData(1, new[] { 50, 0, 0 })]
+    [InlineData(1, new[] { 150, 49, 0 })]
+    [InlineData(2, new[] { 50, 60, 0 })]
+    [InlineData(1, new[] { 70, 50, 60 })]
+    [InlineData(0, new[] { 50, 50, 50 })]
+    public void Call_TakesTheFirstThatIsNotClogged_OrElseTheLeastClogged(int expected, int[] loads) => Assert.Equal(expected, ClogRules.Choose(loads));
+
+    [Theory]
+    [InlineData(0, 250)]
+    [InlineData(80, 570)]
+    [InlineData(5000, 1250)]
+    public void Patience_GrowsWithTheDistance_UpToALimit(int roundTrip, int expected) =>
+        Assert.Equal(expected, ClogRules.Patience(TimeSpan.FromMilliseconds(roundTrip)).TotalMilliseconds);
+
+    [Fact]
+    public async Task Uploads_ThatAlwaysWaitBriefly_ClogNothing()
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var load = await OpenAsync(pair);
+        LinkedListNode<TimeSpan>[] waits = [.. Enumerable.Range(0, 100).Select(_ => new LinkedListNode<TimeSpan>(default))];
+
+        for (var write = 0; write < 20; write++)
+        {
+            Array.ForEach(waits, load.BeginWait);
+            _clock.Advance(Patience);
+            Assert.Equal(0, load.Measure());
+            Array.ForEach(waits, load.EndWait);
+        }
+    }
+
+    [Fact]
+    public async Task Upload_ThatWaitsLong_ClogsAlsoBetweenItsWrites()
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var (load, wait) = (await OpenAsync(pair), new LinkedListNode<TimeSpan>(default));
+
+        load.BeginWait(wait);
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(ClogRules.Clogged, load.Measure());
+
+        load.EndWait(wait);
+        _clock.Advance(TimeSpan.FromSeconds(1.9));
+        Assert.Equal(ClogRules.Clogged, load.Measure());
+
+        _clock.Advance(TimeSpan.FromSeconds(0.1));
+        Assert.Equal(0, load.Measure());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task CancelledCalls_CountUntilTheConnectionIsRenewed(bool closes)
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var load = await OpenAsync(pair);
+        for (var call = 0; call < 60; call++)
+            load.CountCancelled();
+        _clock.Advance(IdleStreams.MaxTimeInUse);
+        Assert.Equal(60, load.Measure());
+
+        if (closes)
+            await pair.Server.DisposeAsync();
+        else
+            _clock.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.Equal(0, load.Measure());
+    }
+
+    private async Task<ConnectionLoad> OpenAsync(TunnelPair pair) =>
+        new((await pair.OpenAsync(TestContext.Current.CancellationToken)).Server, Patience, _clock);
+}
