@@ -1,4 +1,6 @@
+using System.IO.Pipelines;
 using System.Net;
+using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Controller;
 using Pico.Kubernetes.Leading;
@@ -82,6 +84,22 @@ public sealed class LeaderElectorTests : IDisposable
     }
 
     [Fact]
+    public async Task Candidate_WhoseReadsTakeLongerThanALeadersMay_BeginsToLead()
+    {
+        using var stop = new CancellationTokenSource();
+        var first = Start("first", stop.Token);
+        await WaitAsync("first begins");
+        await stop.CancelAsync();
+        await first.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
+        _api.Intercept = request => request.Method == HttpMethod.Get ? AnswerAfter(TimeSpan.FromSeconds(1.5), $"{_api.Get(Lease)}") : null;
+
+        _ = Start("second", renewSeconds: 2);
+
+        await WaitAsync("second begins");
+        Assert.Equal("second", Holder());
+    }
+
+    [Fact]
     public async Task Write_ThatStalls_IsNotRepeatedWhileItsAuthorLeads()
     {
         _ = Start("first", renewSeconds: 6);
@@ -143,6 +161,20 @@ public sealed class LeaderElectorTests : IDisposable
                 Tell(identity + " ends");
             },
             stop ?? _stop.Token);
+    }
+
+    private static HttpResponseMessage AnswerAfter(TimeSpan delay, string json)
+    {
+        var body = new Pipe();
+        _ = WriteAsync();
+        return new() { Content = new StreamContent(body.Reader.AsStream()) };
+
+        async Task WriteAsync()
+        {
+            await Task.Delay(delay, PacedClock.Shared);
+            await body.Writer.WriteAsync(Encoding.UTF8.GetBytes(json));
+            await body.Writer.CompleteAsync();
+        }
     }
 
     private static string Body(HttpRequestMessage request)
