@@ -95,6 +95,8 @@ public static class HostileRequests
         "GET / HTTP/1.1\r\n Host: orders.test\r\n\r\n",
         "GET  / HTTP/1.1\r\nHost: orders.test\r\n\r\n",
         "GET /  HTTP/1.1\r\nHost: orders.test\r\n\r\n",
+        "DELETE /7HTTP/1.1\r\nHost: orders.test\r\n\r\n",
+        "DELETE /orders?id=17HTTP/1.1\r\nHost: orders.test\r\n\r\n",
         "GET / HTTP/1.1 \r\nHost: orders.test\r\n\r\n",
         " GET / HTTP/1.1\r\nHost: orders.test\r\n\r\n",
         "GET\t/ HTTP/1.1\r\nHost: orders.test\r\n\r\n",
