@@ -28,7 +28,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
     [Theory(Timeout = 300_000)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Site_WhoseUploadsFillTheMemory_GetsNoNewOnes_WhileItsNeighbourIsServed(bool isBehindHAProxy)
+    public async Task Site_WhoseUploadsFillTheMemory_GetsNoNewOnes_WhileItsOtherEndpointAndItsNeighbourAreServed(bool isBehindHAProxy)
     {
         await StartAsync(hasNeighbour: true);
         var proxy = isBehindHAProxy ? await StartGatewayAsync() : _server.Proxy;
@@ -43,10 +43,34 @@ public sealed class SiteMemoryTests : IAsyncDisposable
         }
 
         await AssertNeighbourIsServedAsync(proxy);
+        Assert.True(await IsServedAsync(proxy, "big-other"));
         var admitted = _arrivals.CurrentCount;
         _mayRead.SetResult();
         Assert.Equal(admitted, (await Task.WhenAll(uploads)).Count(answer => answer == "HTTP/1.1 204"));
         await Eventually.TrueAsync(async () => await UploadAsync(proxy, Task.CompletedTask) == "HTTP/1.1 204");
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Site_WithSomeStalledUploads_IsNeitherRefusedNorNamed_WhileAnothersIdleConnectionsFillTheMemory()
+    {
+        await StartAsync(hasNeighbour: true);
+        var never = new TaskCompletionSource().Task;
+        List<Task<string>> uploads = [.. Enumerable.Range(0, 100).Select(_ => UploadAsync(_server.Proxy, Task.CompletedTask, "small-hung"))];
+        await Eventually.TrueAsync(() => _arrivals.CurrentCount == uploads.Count);
+
+        // An upload whose body never begins is an idle connection. A refused one does not notice that, so the log ends the wait.
+        while (!HasReachedALimit())
+        {
+            Assert.InRange(uploads.Count, 0, 9000);
+            uploads.AddRange(Enumerable.Range(0, 99).Select(_ => UploadAsync(_server.Proxy, never)));
+            uploads.Add(UploadAsync(_server.Proxy, Task.CompletedTask, "small-hung"));
+            await Eventually.TrueAsync(() => _arrivals.CurrentCount == uploads.Count || HasReachedALimit());
+        }
+
+        // The first refusal of a site is always logged.
+        Assert.DoesNotContain("customer small, whose streams hold", _server.Process.Log, StringComparison.Ordinal);
+
+        bool HasReachedALimit() => _server.Process.Log.Contains("was reached by", StringComparison.Ordinal);
     }
 
     [Slow]
@@ -118,7 +142,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
         _ = AcceptAsync(hung);
         _parts.Add(await AgentProcess.StartAsync(_server.Upstream, $"big-web/{hung.LocalEndPoint},big-other/{web.Port}", "--token", big));
         if (hasNeighbour)
-            _parts.Add(await AgentProcess.StartAsync(_server.Upstream, $"small-web/{web.Port}", "--token", small));
+            _parts.Add(await AgentProcess.StartAsync(_server.Upstream, $"small-web/{web.Port},small-hung/{hung.LocalEndPoint}", "--token", small));
 
         static string RecordOf(string name, string secret) => $$"""
             ---
@@ -127,7 +151,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
             metadata: {name: {{name}} }
             spec:
               credentials: [{sha256: '{{CustomerSecret.Hash(secret)}}'}]
-              endpoints: [{name: web, public: true}, {name: other, public: true}]
+              endpoints: [{name: web, public: true}, {name: other, public: true}, {name: hung, public: true}]
 
             """;
     }
@@ -171,14 +195,14 @@ public sealed class SiteMemoryTests : IAsyncDisposable
     }
 
     /// <summary>Gives the start of the answer, or the empty text after a reset.</summary>
-    private async Task<string> UploadAsync(Uri proxy, Task mayBegin)
+    private async Task<string> UploadAsync(Uri proxy, Task mayBegin, string endpoint = "big-web")
     {
         using var socket = NewSmallSocket();
         try
         {
             await socket.ConnectAsync(IPAddress.Loopback, proxy.Port, Cancel);
             await using var client = new NetworkStream(socket);
-            var head = $"PUT / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: big-web\r\nContent-Length: {Size}\r\n\r\n";
+            var head = $"PUT / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: {endpoint}\r\nContent-Length: {Size}\r\n\r\n";
             await client.WriteAsync(Encoding.ASCII.GetBytes(head), Cancel);
             await mayBegin;
             await client.WriteAsync(Body, Cancel);

@@ -12,7 +12,7 @@ internal sealed class ConnectionUse
     private volatile string? _endpointId;
     private volatile TunnelStream? _destination;
     private volatile bool _isBusy;
-    private volatile bool _isUpload;
+    private volatile int _readAhead; // zero unless the request is an upload
 
     /// <summary>The endpoint of its current or last request; null before the first.</summary>
     public string? LastEndpointId => _endpointId;
@@ -23,11 +23,12 @@ internal sealed class ConnectionUse
     /// <summary>True once a request was refused because its site dominates. The connection then closes, so that another site can have it.</summary>
     public bool IsRefused { get; set; }
 
-    /// <summary>True while an upload has no stream of its own yet. Its connection may hold <see cref="ProxyLimits.ReadAhead"/> meanwhile.</summary>
-    public bool AwaitsStream => _isUpload && _destination is null;
+    /// <summary>The bytes that it may hold of an upload that has no stream of its own yet; otherwise zero.</summary>
+    public int WaitingBytes => _destination is null ? _readAhead : 0;
 
     /// <summary>For how long its upload has had bytes that the tunnel does not take; zero if it has none.</summary>
-    public TimeSpan StalledFor => _isUpload && _destination is { } stream && stream.CountPending() > 0 ? stream.MeasureSendPause() : TimeSpan.Zero;
+    public TimeSpan StalledFor =>
+        _readAhead > 0 && _destination is { } stream && stream.CountPending() > 0 ? stream.MeasureSendPause() : TimeSpan.Zero;
 
     /// <summary>Records that a request or TCP stream was admitted.</summary>
     public void Begin(string endpointId)
@@ -37,7 +38,8 @@ internal sealed class ConnectionUse
     }
 
     /// <summary>Records that the request has a body still to come, and asks for no upgrade.</summary>
-    public void BeginUpload() => _isUpload = true;
+    /// <param name="length">The body's length; null if it is not known.</param>
+    public void BeginUpload(long? length) => _readAhead = (int)Math.Min(length ?? long.MaxValue, ProxyLimits.ReadAhead);
 
     /// <summary>Records the stream that takes the request's body.</summary>
     public void SendTo(TunnelStream? stream) => _destination = stream;
@@ -46,7 +48,7 @@ internal sealed class ConnectionUse
     public void End()
     {
         _isBusy = false;
-        _isUpload = false;
+        _readAhead = 0;
         _destination = null;
     }
 }

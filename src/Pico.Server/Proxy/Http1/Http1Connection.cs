@@ -239,7 +239,7 @@ internal sealed partial class Http1Connection
         var client = _path.Access.Limits.ProxiesToAsk(_client) is { } proxies ? _intake.FindClient(proxies) : null;
         var error = _path.Access.TryEnter(_intake.Endpoint!, _client, client, _pass, _use, out _permit);
         if (error == ProxyError.None && !_intake.Body.IsComplete && !_intake.Request.IsUpgrade)
-            _use?.BeginUpload();
+            _use?.BeginUpload(_intake.Request.Framing is { Kind: BodyKind.Length } framing ? framing.Length : null);
         return error;
     }
 

@@ -1,5 +1,4 @@
 using Pico.Server.Cluster.Members;
-using Pico.Server.Limits;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
@@ -26,8 +25,8 @@ internal sealed class UnreadBytes(AgentTunnels tunnels, OpenClients clients, Pee
 
         foreach (var (_, client) in clients.Served)
         {
-            if (client.Use is { AwaitsStream: true, EndpointId: { } endpointId })
-                yield return (endpointId, ProxyLimits.ReadAhead);
+            if (client.Use is { WaitingBytes: > 0 and var bytes, EndpointId: { } endpointId })
+                yield return (endpointId, bytes);
         }
     }
 }

@@ -18,6 +18,9 @@ internal sealed class SiteSurvey(RouteTable routes, Func<IEnumerable<(string End
     private volatile SiteShare? _largest;
     private long _dueAt = long.MinValue; // a timestamp; written under _measuring
 
+    /// <summary>From what amount an endpoint is listed in <see cref="SiteShare.HeavyEndpoints"/>.</summary>
+    public long HeavyFrom { get; init; } = long.MaxValue;
+
     /// <summary>The largest site's share; null if nobody holds anything. While another thread measures, this is the previous result.</summary>
     public SiteShare? FindLargest()
     {
@@ -39,14 +42,17 @@ internal sealed class SiteSurvey(RouteTable routes, Func<IEnumerable<(string End
 
     private SiteShare? Measure()
     {
-        var sites = measure().Where(static each => each.Amount > 0)
+        var endpoints = measure().Where(static each => each.Amount > 0)
             .AggregateBy(static each => each.EndpointId, 0L, static (sum, each) => sum + each.Amount)
-            .AggregateBy(endpoint => routes.SiteOf(endpoint.Key), 0L, static (sum, endpoint) => sum + endpoint.Value)
             .ToList();
+        var sites = endpoints.AggregateBy(endpoint => routes.SiteOf(endpoint.Key), 0L, static (sum, endpoint) => sum + endpoint.Value).ToList();
         if (sites.Count == 0)
             return null;
         var (largest, held) = sites.MaxBy(static site => site.Value);
         var hasNeighbour = routes.Endpoints.Any(endpoint => !endpoint.IsOfCheck && routes.SiteOf(endpoint.EndpointId) != largest);
-        return new(largest, held, sites.Sum(static site => site.Value), hasNeighbour);
+        return new(largest, held, sites.Sum(static site => site.Value), hasNeighbour)
+        {
+            HeavyEndpoints = endpoints.Where(endpoint => endpoint.Value >= HeavyFrom).Select(static endpoint => endpoint.Key).ToHashSet(),
+        };
     }
 }

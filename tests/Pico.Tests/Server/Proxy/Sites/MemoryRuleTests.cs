@@ -1,0 +1,34 @@
+using Pico.Model;
+using Pico.Server.Limits.Sites;
+using Pico.Server.Proxy.Sites;
+
+namespace Pico.Tests.Server.Proxy.Sites;
+
+public sealed class MemoryRuleTests
+{
+    private const long Heap = 600;
+    private static readonly SiteId Store = new(SiteId.Cluster, "store");
+
+    [Theory]
+    [InlineData(101, 101, true, true, true)]
+    [InlineData(100, 100, true, false, false)] // something else has filled the heap
+    [InlineData(101, 202, true, true, false)] // others hold as much
+    [InlineData(400, 400, false, true, false)] // nobody else needs the memory
+    public void Site_IsSingledOut_OnlyWithOverASixthOfTheHeap(long held, long total, bool hasNeighbour, bool isCause, bool dominates)
+    {
+        var share = new SiteShare(Store, held, total, hasNeighbour);
+
+        Assert.Equal((isCause, dominates), (MemoryRule.IsCause(share, Heap), MemoryRule.Dominates(share, Heap)));
+    }
+
+    [Theory]
+    [InlineData("video", false, true)]
+    [InlineData("api", false, false)]
+    [InlineData("api", true, true)]
+    public void Endpoint_ThatHoldsLittle_IsRefusedOnlyWhenMemoryIsCritical(string endpoint, bool isCritical, bool isRefused)
+    {
+        var share = new SiteShare(Store, 400, 400, HasNeighbour: true) { HeavyEndpoints = new HashSet<string> { "video" } };
+
+        Assert.Equal(isRefused, MemoryRule.Refuses(share, endpoint, isCritical));
+    }
+}
