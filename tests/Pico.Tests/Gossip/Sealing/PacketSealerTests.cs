@@ -118,6 +118,30 @@ public sealed class PacketSealerTests : IDisposable
     }
 
     [Fact]
+    public void Senders_BeyondTheLimit_DisplaceThoseThatWereSilentLongest()
+    {
+        const int MaxSenders = 8192;
+        var (receiver, talker) = (Sealer(ReceiverTag, OldKey), Sealer(SenderTag, OldKey));
+        var now = 0L;
+        var talked = Seal(talker, ReceiverTag);
+        Assert.True(Takes(talked));
+        var packets = Enumerable.Range(100, MaxSenders).Select(tag => Seal(Sealer((ulong)tag, OldKey), ReceiverTag)).ToArray();
+        Assert.All(packets[..^1], packet => Assert.True(Takes(packet)));
+        Assert.True(Takes(Seal(talker, ReceiverTag)));
+        Assert.False(Takes(packets[1]));
+
+        Assert.True(Takes(packets[^1]));
+
+        // Only a sender that is remembered has its replays recognised.
+        Assert.False(Takes(talked));
+        Assert.False(Takes(packets[^2]));
+        Assert.True(Takes(packets[0]));
+
+        // The pauses keep new senders below their rate limit.
+        bool Takes(byte[] packet) => receiver.TryOpen(now += 10, packet, new byte[PacketSealer.MaxPacket], out _, out _);
+    }
+
+    [Fact]
     public void ReplayWindow_TakesEachNumberOnceInAnyOrder()
     {
         var random = new Random(5);

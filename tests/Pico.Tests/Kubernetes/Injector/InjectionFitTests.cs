@@ -90,6 +90,8 @@ public sealed class InjectionFitTests : IDisposable
     [InlineData(", traffic.sidecar.istio.io/excludeInboundPorts: '25, 8004'", Meshed, "httpGet", "httpGet")]
     [InlineData(", config.linkerd.io/skip-inbound-ports: 8000-8010", "containers: [{name: a}, {name: linkerd-proxy}]", "httpGet", "httpGet")]
     [InlineData(", config.linkerd.io/skip-inbound-ports: '8004'", Meshed, "exec", "sleep")]
+    [InlineData(", traffic.sidecar.istio.io/excludeInboundPorts: '25, 8003, 8005'", Meshed, "exec", "sleep")]
+    [InlineData(", config.linkerd.io/skip-inbound-ports: '7000-8003,8005-9000'", "containers: [{name: a}, {name: linkerd-proxy}]", "exec", "sleep")]
     public async Task ProbesAndHooks_CrossThePodsNetwork_OnlyWhereNoMeshTakesThem(string annotations, string spec, string? probe, string hook)
     {
         var (pod, _) = await InjectAsync(Asks + annotations, spec);

@@ -1,4 +1,5 @@
 using Pico.Server.Proxy;
+using Pico.Server.Proxy.Connections;
 using Pico.Tests.Fixtures.Proxy;
 
 namespace Pico.Tests.Server.Proxy.Http1;
@@ -43,6 +44,49 @@ public sealed class Http1LimitTests
         await three.SendAsync(Get);
 
         Assert.StartsWith("HTTP/1.1 200 ", await three.ReadHeadAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task UpgradedConnection_ThatHasEnded_FreesItsPlaceInTheLimit()
+    {
+        const string Upgrade = "Connection: Upgrade\r\nUpgrade: chat\r\n\r\n";
+        await using var harness = await Http1Harness.StartAsync(
+            head => head.Contains("Upgrade", StringComparison.Ordinal) ? "HTTP/1.1 101 Switching Protocols\r\n" + Upgrade : Ok,
+            new ProxyOptions { Limits = { RequestsPerEndpoint = 1 } });
+        var (upgraded, next) = (harness.Connect(), harness.Connect());
+        await upgraded.SendAsync("GET / HTTP/1.1\r\nHost: orders.test\r\n" + Upgrade);
+        Assert.StartsWith("HTTP/1.1 101 ", await upgraded.ReadHeadAsync(), StringComparison.Ordinal);
+
+        upgraded.Abort(new("The client has left."));
+        await upgraded.Served.WaitAsync(Patience, PacedClock.Shared);
+
+        await next.SendAsync(Get);
+        Assert.StartsWith("HTTP/1.1 200 ", await next.ReadHeadAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task EventStream_ThatHasEnded_NoLongerKeepsItsConnectionFromEndingByItself()
+    {
+        var mayEnd = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var harness = await Http1Harness.StartAsync(async stream =>
+        {
+            await stream.ReadHeadAsync();
+            await stream.WriteAsync("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n");
+            await mayEnd.Task;
+            await stream.WriteAsync("0\r\n\r\n");
+            await stream.ReadHeadAsync();
+        });
+        var client = harness.Connect();
+        var work = new ConnectionWork(client);
+        work.NoteHttp();
+        client.Features.Set(work);
+        await client.SendAsync("GET / HTTP/1.1\r\nHost: orders.test\r\nAccept: text/event-stream\r\n\r\n");
+        await client.ReadHeadAsync();
+        Assert.False(work.EndsByItself);
+
+        mayEnd.SetResult();
+
+        await Eventually.TrueAsync(() => work.EndsByItself);
     }
 
     [Fact]
