@@ -10,9 +10,13 @@ namespace Pico.Model;
 /// <param name="Deadline">When the tunnel closes; null if its present token never expires.</param>
 public sealed record RefusedRenewal(DateTimeOffset At, string Agent, string Reason, string Remedy, DateTimeOffset? Deadline)
 {
+    /// <summary>True if the token is not valid yet, but will be before the deadline. Servers before 0.14.0 omit this.</summary>
+    public bool IsTemporary { get; init; }
+
     /// <summary>Returns the refusal whose tunnel closes first; null if there is none.</summary>
     public static RefusedRenewal? MostUrgent(IEnumerable<RefusedRenewal?> refusals) => refusals.OfType<RefusedRenewal>()
-        .OrderBy(static refusal => refusal.Deadline ?? DateTimeOffset.MaxValue)
+        .OrderBy(static refusal => refusal.IsTemporary)
+        .ThenBy(static refusal => refusal.Deadline ?? DateTimeOffset.MaxValue)
         .ThenBy(static refusal => refusal.At)
         .FirstOrDefault();
 
@@ -22,7 +26,7 @@ public sealed record RefusedRenewal(DateTimeOffset At, string Agent, string Reas
     /// <summary>The warning while the tunnel works.</summary>
     public string Explain()
     {
-        var consequence = Deadline is { } deadline ? $" Its tunnel closes at {Timestamp.Format(deadline)}." : "";
+        var consequence = Deadline is { } deadline && !IsTemporary ? $" Its tunnel closes at {Timestamp.Format(deadline)}." : "";
         return $"The renewed token of agent {Agent} was refused: {Reason}.{consequence} {Remedy}";
     }
 

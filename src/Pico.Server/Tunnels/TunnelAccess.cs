@@ -130,7 +130,8 @@ internal sealed partial class TunnelAccess(
         {
             var deadline = _removedKeyTimer is null || _expires < _removedKeyDeadline ? _expires : _removedKeyDeadline;
             var name = PrintableText.Of(TokenVerifier.Cut(agent.Name));
-            tunnels.SetRefusedRenewal(tunnel, new(time.GetUtcNow(), name, reason, RenewalAdvice.RemedyFor(refusal), deadline));
+            var isTemporary = RenewalAdvice.IsTemporary(refusal, renewal.Token, deadline);
+            tunnels.SetRefusedRenewal(tunnel, new(time.GetUtcNow(), name, reason, RenewalAdvice.RemedyFor(refusal), deadline) { IsTemporary = isTemporary });
         }
 
         return refusal.Reason;

@@ -46,6 +46,21 @@ public sealed class RefusedRenewalTests
         await AssertQuietAsync(scene);
     }
 
+    [Theory(Timeout = Patience)]
+    [InlineData(45, false)]
+    [InlineData(1800, true)] // its token becomes valid only after the present one has expired
+    public async Task Cluster_WhoseClockIsAhead_IsToldSo_AndOfAnEndOnlyIfOneComes(int secondsAhead, bool closes)
+    {
+        await using var scene = await RotationScene.StartAsync();
+        await using var client = await scene.ConnectAsync();
+        scene.Date.Advance(TimeSpan.FromMinutes(48));
+
+        await scene.FailToRenewAsync(scene.Signer.Sign(scene.Date.GetUtcNow().AddSeconds(secondsAhead)));
+
+        await scene.Server.ShowsAsync("clusters", "clock is ahead of the servers'");
+        Assert.Equal(closes, Assert.Single(scene.Tunnels).RefusedRenewal!.Explain().Contains("closes at", StringComparison.Ordinal));
+    }
+
     [Fact(Timeout = Patience)]
     public async Task SeveralWrongTokens_DoNotDelayTheRightOne()
     {
