@@ -57,7 +57,7 @@ internal sealed class StatusSettings
         .Add(
             "search", OptionTypes.AnyText, s => s.Search, (s, v) => s.Search = v,
             "Only rows whose name contains this text. For agents and tunnels, it also searches CLUSTER/NAMESPACE; cluster=NAME selects one cluster, "
-            + "and host=NAME the agents that have dialled that name. "
+            + "and host=NAME the agents that have dialled that name, or sent it as their TLS server name. "
             + "For connections, it searches the subject, the destination and the client's address.")
         .Add("zone", OptionTypes.AnyText, s => s.Zone, (s, v) => s.Zone = v, "Only servers, agents or tunnels in this availability zone.")
         .Add("protocol", Words("http", "h2c", "tcp"), s => s.Protocol, (s, v) => s.Protocol = v, "Only endpoints of this protocol.")

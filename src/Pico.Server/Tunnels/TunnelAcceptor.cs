@@ -38,7 +38,11 @@ internal sealed partial class TunnelAcceptor(
         context.Features.Set(token); // middleware adds warnings to the response if this is an operator's token
         if (token is null || await TunnelUpgrade.TryAcceptAsync(context) is null) // 2
             return;
-        var offer = new TunnelOffer(token, TunnelUpgrade.AddressOf(context)) { Host = TunnelUpgrade.HostOf(context) };
+        var offer = new TunnelOffer(token, TunnelUpgrade.AddressOf(context))
+        {
+            Host = TunnelUpgrade.HostOf(context),
+            ServerName = TunnelUpgrade.ServerNameOf(context),
+        };
         context.Features.GetRequiredFeature<HttpPhase>().Become(offer); // 3
     }
 
@@ -68,7 +72,7 @@ internal sealed partial class TunnelAcceptor(
             var handler = newHandler();
             var hello = admission.Node.Hello() with { IsAlone = isAlone, NotResumed = notResumed, TakesRenewals = admission.TakesRenewals(agent) };
             var tunnel = await TunnelConnection.AdmitAsync(handshake, agent, hello, handler, _logger, CancellationToken.None);
-            _ = RunAsync(tunnel, token, offer.Host, handler, hasBuffer); // 5
+            _ = RunAsync(tunnel, offer, handler, hasBuffer); // 5
             if (isAlone)
                 _ = AnnounceJoinedAsync(tunnel);
         }
@@ -86,12 +90,14 @@ internal sealed partial class TunnelAcceptor(
     }
 
     // An idle tunnel holds this method's state, so it calls no other asynchronous one while it waits.
-    private async Task RunAsync(TunnelConnection connection, VerifiedToken token, string host, AgentTunnelHandler handler, bool hasBuffer)
+    private async Task RunAsync(TunnelConnection connection, TunnelOffer offer, AgentTunnelHandler handler, bool hasBuffer)
     {
+        var token = offer.Token;
         var tunnel = new TunnelRecord(connection, token, time.GetTimestamp(), handler.End, TokenShare.Of(token, time))
         {
             ConnectedAt = time.GetUtcNow(),
-            Host = host,
+            Host = offer.Host,
+            ServerName = offer.ServerName,
         };
         var site = token switch
         {
@@ -101,7 +107,7 @@ internal sealed partial class TunnelAcceptor(
         };
         try
         {
-            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, site, connection.RemoteAddress, host);
+            LogConnected(connection.Remote.Name, connection.Remote.Id, connection.Remote.Software, site, connection.RemoteAddress, offer.Host);
             connection.Credential = token.Identity;
             using var access = new TunnelAccess(tunnel, authenticator, admission, tunnels, lifecycle.GracePeriod, time, _logger);
             handler.Attach(tunnel, access);

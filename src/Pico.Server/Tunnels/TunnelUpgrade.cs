@@ -39,10 +39,12 @@ internal static class TunnelUpgrade
         // The raw field, since HttpRequest.Host decodes punycode, and throws if that is malformed.
         var host = new HostString(context.Request.Headers.Host.ToString()).Host;
         var isName = host.Length > 0 && !IPAddress.TryParse(host, out _);
-        if (!isName && context.Features.Get<ITlsHandshakeFeature>()?.HostName is { Length: > 0 } serverName)
-            host = serverName;
-        return PrintableText.Of(host[..Math.Min(host.Length, MaxHostLength)]).TrimEnd('.').ToLowerInvariant();
+        return !isName && ServerNameOf(context) is { } serverName ? serverName : Normalize(host);
     }
+
+    /// <summary>The name for which the client has asked for a certificate; null without TLS, or if it has sent none.</summary>
+    public static string? ServerNameOf(HttpContext context) =>
+        context.Features.Get<ITlsHandshakeFeature>()?.HostName is { Length: > 0 } name ? Normalize(name) : null;
 
     /// <summary>Upgrades the request, and gives what it is upgraded to; null, and answered, if it is no such upgrade.</summary>
     public static async Task<Stream?> TryAcceptAsync(HttpContext context)
@@ -63,6 +65,8 @@ internal static class TunnelUpgrade
 
         return await UpgradeAsync(context);
     }
+
+    private static string Normalize(string name) => PrintableText.Of(name[..Math.Min(name.Length, MaxHostLength)]).TrimEnd('.').ToLowerInvariant();
 
     /// <summary>Says what to upgrade to: the version (RFC 6455 4.4) and, where HTTP has an upgrade, the protocol (RFC 9110 7.8).</summary>
     private static void NameWebSocket(HttpContext context)

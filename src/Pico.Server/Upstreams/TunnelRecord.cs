@@ -39,6 +39,9 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     /// <summary>The host name or address that its agent has dialled; empty if unknown. The agent can claim any.</summary>
     public string Host { get; init; } = "";
 
+    /// <summary>The TLS server name that its agent has sent; null if there is none.</summary>
+    public string? ServerName { get; init; }
+
     /// <summary>Why the next token of a workload cluster's agent is refused; null if none is.</summary>
     public RefusedRenewal? RefusedRenewal { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 

@@ -58,7 +58,8 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
     private static bool IsFrom(AgentStatus agent, string search) =>
         agent is { Cluster: { } cluster, Namespace: { } @namespace } && new AgentOrigin(cluster, @namespace).Matches(search);
 
-    private static bool HasDialled(AgentStatus agent, string search) => agent.Tunnels.Any(tunnel => TunnelList.SelectsHost(search, tunnel.Host));
+    private static bool HasDialled(AgentStatus agent, string search) =>
+        agent.Tunnels.Any(tunnel => TunnelList.SelectsHost(search, tunnel.Host, tunnel.ServerName));
 
     private static bool Has(AgentStatus agent, string search) => IsFrom(agent, search) || HasDialled(agent, search) || agent.Endpoints
         .Concat([agent.Name, agent.Id, agent.Address, agent.Software, agent.TokenSubject])

@@ -18,8 +18,13 @@ internal sealed class TunnelList(AgentTunnels tunnels, TunnelReporter reporter)
     public static bool Serves(TunnelRecord tunnel, string? endpointId) =>
         endpointId is null || tunnel.Upstreams.Values.Any(u => u.EndpointId.Equals(endpointId, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>True if <paramref name="search"/> is <c>host=HOST</c>, in either case.</summary>
-    public static bool SelectsHost(string search, string? host) => search.TrimEnd('.').Equals($"host={host}", StringComparison.OrdinalIgnoreCase);
+    /// <summary>True if <paramref name="search"/> is <c>host=NAME</c>, in either case, for a tunnel's host or its TLS server name.</summary>
+    public static bool SelectsHost(string search, string? host, string? serverName)
+    {
+        return Selects(host) || (serverName is not null && Selects(serverName));
+
+        bool Selects(string? name) => search.TrimEnd('.').Equals($"host={name}", StringComparison.OrdinalIgnoreCase);
+    }
 
     /// <summary>Gives a page.</summary>
     public StatusPage<TunnelStatus> List(AdminQuery query)
@@ -54,7 +59,7 @@ internal sealed class TunnelList(AgentTunnels tunnels, TunnelReporter reporter)
         return agent.Name.Contains(search, StringComparison.OrdinalIgnoreCase)
             || agent.Id.Contains(search, StringComparison.OrdinalIgnoreCase)
             || AgentOrigin.Of(tunnel.Token)?.Matches(search) == true
-            || SelectsHost(search, tunnel.Host)
+            || SelectsHost(search, tunnel.Host, tunnel.ServerName)
             || tunnel.Connection.RemoteAddress.Contains(search, StringComparison.OrdinalIgnoreCase);
     }
 }

@@ -32,6 +32,9 @@ public sealed record TunnelStatus
     /// </summary>
     public string? Host { get; init; }
 
+    /// <summary>The TLS server name that the agent has sent, and verifies. Null if there is none, and at a server before 0.14.0.</summary>
+    public string? ServerName { get; init; }
+
     /// <summary><c>open</c>, <c>resuming</c> while it waits for a new connection, or <c>leaving</c> while it lives for the streams that it has.</summary>
     public required string State { get; init; }
 

@@ -9,4 +9,7 @@ internal sealed record TunnelOffer(VerifiedToken Token, string RemoteAddress)
 {
     /// <inheritdoc cref="TunnelUpgrade.HostOf"/>
     public string Host { get; init; } = "";
+
+    /// <inheritdoc cref="TunnelUpgrade.ServerNameOf"/>
+    public string? ServerName { get; init; }
 }

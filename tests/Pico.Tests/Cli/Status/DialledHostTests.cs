@@ -36,8 +36,10 @@ public sealed class DialledHostTests
         Assert.Equal(shown, Assert.Single((await server.StatusAsync()).Tunnels).Host);
     }
 
-    [Fact]
-    public async Task Agent_ThatDialsAnAddress_IsListedByItsTlsServerName()
+    [Theory]
+    [InlineData("127.0.0.1", "agents.example.com")]
+    [InlineData("localhost", "localhost")] // as a sidecar that dials the servers' Service
+    public async Task Agent_IsListedByItsTlsServerName_AndByTheNameThatItDials(string dialled, string host)
     {
         using var folder = new TlsFolder();
         folder.Write(TestCertificate.Create("agents.example.com"));
@@ -46,13 +48,16 @@ public sealed class DialledHostTests
         await using var agent = await RunningAgent.StartAsync(new AgentOptions
         {
             Name = "pod",
-            Servers = [new($"wss://{server.Server.UpstreamAddress}")],
+            Servers = [new($"wss://{dialled}:{server.Server.UpstreamAddress.Port}")],
             ServerTls = new() { Insecure = true, ServerName = "agents.example.com" },
             Endpoints = [service.Spec()],
             GracePeriod = TimeSpan.Zero,
         });
 
         await server.ShowsAsync("agents --search host=agents.example.com", @"\AAGENT.*\npod ");
+        await server.ShowsAsync("tunnels --search host=agents.example.com", @"\AAGENT.*\npod ");
+        await server.ShowsAsync($"agents --search host={host}", @"\AAGENT.*\npod ");
+        Assert.All((await server.StatusAsync()).Tunnels, tunnel => Assert.Equal(host, tunnel.Host));
     }
 
     private static Task<TestAgent> ConnectAsync(TestServer server, string name, string host) =>
