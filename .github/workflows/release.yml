@@ -1,6 +1,7 @@
 # Tests a commit, builds its release, publishes that and signs it with the workflow's own identity.
 # After a failure, run it again with the same version: each step that publishes accepts what is there already.
 # Secrets: REGISTRY_USER, REGISTRY_PASSWORD, and NUGET_KEY if a feed is given.
+# A key of nuget.org lasts 30 days, and it is used after the images are published. So renew it before each release.
 name: release
 
 on:
