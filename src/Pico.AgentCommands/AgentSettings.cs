@@ -62,7 +62,7 @@ public sealed class AgentSettings
 
     /// <summary>What is probably a mistake in an allowed <paramref name="value"/> of the option <paramref name="name"/>. The injector warns of it.</summary>
     public static IEnumerable<string> FindDoubts(string name, string value) => name == "endpoints"
-        ? EndpointSpecParser.Parse([value], []).Select(DatabaseNotice.For).OfType<string>()
+        ? EndpointSpecParser.Parse([value], []).Select(AddressNotice.For).OfType<string>()
         : Definitions.FindWarnings(name, value);
 
     // On one line, for --print-config.

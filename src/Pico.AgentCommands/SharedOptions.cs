@@ -31,7 +31,7 @@ public static class SharedOptions
             "server-tls.key-file", OptionTypes.ExistingFile, o => get(o).KeyFile, (o, v) => set(o, get(o) with { KeyFile = v }),
             "The client certificate's private key (PEM). Reread on every reconnect.", effect: ChangeRule.OfFile(FileUse.Login))
         .Add(
-            "server-tls.server-name", OptionTypes.Matching("name", "a host name", t => Uri.CheckHostName(t) != UriHostNameType.Unknown),
+            "server-tls.server-name", OptionTypes.Host,
             o => get(o).ServerName, (o, v) => set(o, get(o) with { ServerName = v }),
             "Overrides the server name for SNI and certificate verification.", effect: ChangeRule.Widens)
         .Add(

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using System.Text;
+using Pico.Options.Net;
 
 namespace Pico.Options;
 
@@ -39,15 +39,12 @@ public readonly record struct DialAddress(string Host, int? Port)
                 return false;
             host = inner;
         }
-        else if (Uri.CheckHostName(host) is not (UriHostNameType.Dns or UriHostNameType.IPv4))
+        else if (Uri.CheckHostName(host) is not (UriHostNameType.Dns or UriHostNameType.IPv4) || !HostName.IsValid(host))
         {
             return false;
         }
 
-        // DNS knows names in ASCII only (RFC 5890).
-        if (!Ascii.IsValid(host) && Uri.TryCreate("http://" + host, UriKind.Absolute, out var url))
-            host = url.IdnHost;
-        address = new DialAddress(host, port);
+        address = new DialAddress(HostName.ToAscii(host), port);
         return true;
     }
 }

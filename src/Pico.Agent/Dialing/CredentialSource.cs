@@ -139,8 +139,9 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
             _warned = current;
             LogExpires(file, expires);
         }
-        catch (TunnelException e)
+        catch (Exception e)
         {
+            // Also a fault of a parser, which must not end a running agent.
             if (_unreadable.ShouldSay(e.Message))
                 LogUnreadable(e.Message);
         }

@@ -14,7 +14,7 @@ internal static class ServerUrl
     {
         ArgumentNullException.ThrowIfNull(text);
         error = null;
-        if (!Uri.TryCreate(text, UriKind.Absolute, out url) || Scheme(url) is not { } scheme || url.Host.Length == 0)
+        if (!HostName.TryParseUrl(text, out url) || Scheme(url) is not { } scheme || url.Host.Length == 0)
             error = $"\"{UrlText.HideSecrets(text)}\" is not a valid server URL: use ws://host:port or wss://host:port.";
         else if (HasUser(text, url) || url.Query.Length > 0 || url.Fragment.Length > 0)
             error = $"\"{UrlText.HideSecrets(text)}\" must not contain a username, query or fragment. "

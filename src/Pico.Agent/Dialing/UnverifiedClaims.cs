@@ -37,7 +37,7 @@ internal static class UnverifiedClaims
                     return json.Read() && json.TokenType == type;
             }
         }
-        catch (Exception e) when (e is FormatException or JsonException)
+        catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
         {
             // The token is not a JWT.
         }

@@ -3,6 +3,7 @@ using Pico.Agent.Dialing;
 using Pico.Agent.Proxying;
 using Pico.Options;
 using Pico.Options.Endpoints;
+using Pico.Options.Net;
 using Pico.Options.Types;
 using Pico.Tunnel.Protocol;
 
@@ -82,7 +83,7 @@ internal sealed class EndpointBuilder
             case "server-name":
                 _tls = _tls with { ServerName = value };
                 _firstTlsKey ??= key;
-                error = Uri.CheckHostName(value) == UriHostNameType.Unknown ? $"\"{value}\" is not a valid server name: specify a host name" : null;
+                error = HostName.IsValid(value) ? null : $"\"{value}\" is not a valid server name: specify a host name";
                 break;
             case "insecure":
                 error = OptionTypes.Switch.TryParse(value, out var isInsecure) ? null : $"\"{value}\" is not a valid value for 'insecure': use true or false";

@@ -50,7 +50,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
             _specs = _isClosed ? [] : [.. specs];
             foreach (var spec in _specs)
             {
-                if (DatabaseNotice.For(spec) is { } notice && !before.Contains(spec))
+                if (AddressNotice.For(spec) is { } notice && !before.Contains(spec))
                     LogMayLackTcp(logger ?? NullLogger.Instance, notice);
             }
 

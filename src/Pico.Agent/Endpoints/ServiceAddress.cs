@@ -72,7 +72,7 @@ internal sealed record ServiceAddress(string? Scheme, string Host, int Port)
             return $"\"{rest}\" has a path: specify host and port only; the path comes from each request";
         if (!SplitPort(rest, scheme is null, out var host, out var port))
             return $"\"{rest}\" has no valid port: specify a port from 1 to 65535, as in localhost:4000";
-        if (Uri.CheckHostName(host) == UriHostNameType.Unknown)
+        if (!HostName.IsValid(host))
             return $"\"{host}\" is not a valid host: specify a name or an IP address (IPv6 in brackets)";
         if (IpNetworks.FindOctal(rest.Split(':')[0].Trim('[', ']')) is { } octal)
             return octal;

@@ -72,10 +72,11 @@ internal static class HealthCheck
             }
 
             if (isLate)
-                return new(silence);
+                return new(PortMappingNotice.AddTo(silence, endpoint.Spec.Service));
+            var cause = PortMappingNotice.AddTo(Cause.Of(e), endpoint.Spec.Service);
             return endpoint.Spec.Tls is { } tls && TlsAdvice.Service.FindClientRefusal(e, tls) is { } refusal
                 ? new(refusal, TlsFault.ClientCertificate)
-                : new(Cause.Of(e), (e as TlsException)?.Fault) { Refusal = (e as TlsException)?.Refusal };
+                : new(cause, (e as TlsException)?.Fault) { Refusal = (e as TlsException)?.Refusal };
         }
     }
 

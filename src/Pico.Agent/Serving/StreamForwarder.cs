@@ -213,7 +213,11 @@ internal sealed partial class StreamForwarder(
         }
 
         if (failure.Result is ConnectionResult.Unreachable or ConnectionResult.Timeout)
+        {
             endpoint.Outage.RecordClientFailure();
+            failure = failure with { Reason = PortMappingNotice.AddTo(failure.Reason, endpoint.Spec.Service) };
+        }
+
         statistics.CountRefused();
         if (endpoint.Unreachable.ShouldSay(""))
             LogRefused(endpoint.Spec, failure.Reason);

@@ -68,7 +68,7 @@ internal static class AgentCheck
             for (var i = 0; i < some.Length; i++)
             {
                 Report(some[i].Spec, failures[i], report, time.GetUtcNow());
-                if (DatabaseNotice.For(some[i].Spec) is { } doubt)
+                if (AddressNotice.For(some[i].Spec) is { } doubt)
                     report.Warn(CheckStep.Service, doubt);
                 if (LoopbackNotice.For(some[i].Spec, addresses[i]) is { } notice)
                     report.Note(CheckStep.Service, notice);

@@ -113,7 +113,16 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         if (IsBeingSaved(content.File) || content == _content)
             return;
         _content = content;
-        Apply(content.File, content.Labels, errors);
+        try
+        {
+            Apply(content.File, content.Labels, errors);
+        }
+        catch (Exception e)
+        {
+            // A fault of a parser must not end a running agent.
+            errors.Add($"{path} cannot be parsed, so none of its changes is applied: internal error: {e.GetType().Name}: {e.Message}");
+        }
+
         _mistakes = [.. errors.Take(MaxProblems).Select(error => $"the endpoints file is not fully applied: {error}")];
     }
 

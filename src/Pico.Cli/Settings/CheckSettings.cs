@@ -21,7 +21,7 @@ internal sealed class CheckSettings
             "The servers' proxy port, for the test requests.")
         .AddServerTls(s => s.ServerTls, (s, v) => s.ServerTls = v, s => [s.Server, new Uri(s.Proxy)], "wss:// or https://")
         .Add(
-            "proxy-server-name", OptionTypes.Matching("name", "a host name", t => Uri.CheckHostName(t) != UriHostNameType.Unknown),
+            "proxy-server-name", OptionTypes.Host,
             s => s.ProxyServerName, (s, v) => s.ProxyServerName = v,
             "Expected name in the proxy port's certificate, if different from the upstream port's.", defaultText: "server-tls.server-name")
         .Add(

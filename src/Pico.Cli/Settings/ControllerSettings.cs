@@ -30,8 +30,6 @@ internal sealed class ControllerSettings
 
     private static readonly OptionType<string> Authorities = OptionTypes.Matching("source", ServerAuthorities.Rule, ServerAuthorities.IsValid);
 
-    private static readonly OptionType<string> HostName = OptionTypes.Matching("name", "a host name", t => Uri.CheckHostName(t) != UriHostNameType.Unknown);
-
     public static OptionSet<ControllerSettings> Definitions { get; } = new OptionSet<ControllerSettings>()
         .Include(OfCluster(), s => s.Controller)
         .Include(OfController(), s => s.Controller)
@@ -139,7 +137,7 @@ internal sealed class ControllerSettings
             "agent.server-ca", Authorities, o => o.ServerCa, (o, v) => o.ServerCa = v,
             "CA certificates for wss:// servers, in each agent's namespace. The object can be created or changed later.", defaultText: "the system CAs")
         .Add(
-            "agent.server-name", HostName, o => o.ServerName, (o, v) => o.ServerName = v,
+            "agent.server-name", OptionTypes.Host, o => o.ServerName, (o, v) => o.ServerName = v,
             "Name that agents expect in the servers' certificate.", defaultText: "the host of that URL")
         .Add(
             "agent.config", new TextMapType("""{"log": {"level": "debug"}}"""), o => o.Config, (o, v) => o.Config = v,
@@ -168,7 +166,7 @@ internal sealed class ControllerSettings
             "CA certificates for a wss:// agent.proxy-url, in each sidecar's namespace. The object can be created or changed later.",
             defaultText: "the system CAs")
         .Add(
-            "agent.proxy-name", HostName, o => o.ProxyName, (o, v) => o.ProxyName = v,
+            "agent.proxy-name", OptionTypes.Host, o => o.ProxyName, (o, v) => o.ProxyName = v,
             "Name that sidecars expect in the proxy port's certificate.", defaultText: "the host of that URL")
         .Add(
             "agent.token-lifetime", OptionTypes.Duration(TimeSpan.FromMinutes(10), TimeSpan.FromDays(1)), o => o.TokenLifetime, (o, v) => o.TokenLifetime = v,

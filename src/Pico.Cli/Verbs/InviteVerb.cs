@@ -146,7 +146,7 @@ internal static class InviteVerb
 
         foreach (var notice in settings.AgentEndpoints.Select(endpoint => LoopbackNotice.For(endpoint)).OfType<string>())
             context.Error.WriteLine(notice);
-        foreach (var doubt in settings.AgentEndpoints.Select(DatabaseNotice.For).OfType<string>())
+        foreach (var doubt in settings.AgentEndpoints.Select(AddressNotice.For).OfType<string>())
             context.Warn(doubt);
 
         var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();

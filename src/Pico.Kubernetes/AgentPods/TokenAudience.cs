@@ -1,4 +1,5 @@
 using Pico.Kubernetes.Injecting;
+using Pico.Options.Net;
 
 namespace Pico.Kubernetes.AgentPods;
 
@@ -15,7 +16,7 @@ internal static class TokenAudience
         if (other is null)
             return template.TokenAudience;
         // What is no URL the agent refuses, with words; nobody else gets to see its token.
-        return Uri.TryCreate(other, UriKind.Absolute, out var url) && url.Host.Length > 0 ? url.IdnHost.ToLowerInvariant() : other;
+        return HostName.TryParseUrl(other, out var url) && url.Host.Length > 0 ? url.IdnHost.ToLowerInvariant() : other;
     }
 
     /// <summary>The first of <paramref name="servers"/> that is not one of the template's; null if there is none.</summary>
@@ -29,5 +30,5 @@ internal static class TokenAudience
 
     // Host and port: with and without TLS it is the same server.
     private static string Place(string server) =>
-        Uri.TryCreate(server, UriKind.Absolute, out var url) ? $"{url.IdnHost}:{(url.IsDefaultPort ? "" : url.Port.ToString(System.Globalization.CultureInfo.InvariantCulture))}" : server;
+        HostName.TryParseUrl(server, out var url) ? $"{url.IdnHost}:{(url.IsDefaultPort ? "" : url.Port.ToString(System.Globalization.CultureInfo.InvariantCulture))}" : server;
 }

@@ -57,7 +57,7 @@ internal sealed record SidecarLink(SidecarLayout Layout, string Servers, string 
     }
 
     private static IEnumerable<Uri> Urls(string servers) => servers.Split(',', StringSplitOptions.TrimEntries)
-        .Select(server => Uri.TryCreate(server, UriKind.Absolute, out var url) && url.Host.Length > 0 ? url : null).OfType<Uri>();
+        .Select(server => HostName.TryParseUrl(server, out var url) && url.Host.Length > 0 ? url : null).OfType<Uri>();
 
     private static bool IsSamePort(Uri one, Uri other) => one.IdnHost == other.IdnHost && one.Port == other.Port;
 

@@ -58,7 +58,7 @@ internal static partial class PicoEndpointRules
                 problems.Add($"spec.serviceRef.port is \"{service.Port?.Value}\": specify a port of the Service by number or name");
             if (spec.Replicas is not (null or (>= 1 and <= MaxReplicas)))
                 problems.Add($"spec.replicas is {spec.Replicas}: expected 1 to {MaxReplicas}");
-            if (spec.Server is not null && !(Uri.TryCreate(spec.Server, UriKind.Absolute, out var server)
+            if (spec.Server is not null && !(HostName.TryParseUrl(spec.Server, out var server)
                 && server.Scheme is "ws" or "wss" or "http" or "https" && server.Host.Length > 0 && server.UserInfo.Length + server.Query.Length + server.Fragment.Length == 0))
             {
                 problems.Add(

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Pico.Options.Files;
+using Pico.Options.Net;
 
 namespace Pico.Model.WorkloadClusters;
 
@@ -92,7 +93,7 @@ public sealed record WorkloadClusterSpec
         return ("", "");
     }
 
-    private static bool IsKeyUrl(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "https", UserInfo: "" };
+    private static bool IsKeyUrl(string text) => HostName.TryParseUrl(text, out var url) && url is { Scheme: "https", UserInfo: "" };
 
     // A namespace with an invalid rule keeps an empty one, or else the rule for "*" would apply to it.
     private static Dictionary<string, IReadOnlyList<string>> ReadNamespaces(FieldReader fields, List<string> problems)

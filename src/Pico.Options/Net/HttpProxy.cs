@@ -36,7 +36,7 @@ public sealed class HttpProxy
         ArgumentNullException.ThrowIfNull(text);
         (proxy, error) = (null, null);
         var (scheme, credentials, location) = UrlText.Split(text.Trim());
-        if (!Uri.TryCreate(Known(scheme) + location, UriKind.Absolute, out var url) || !IsProxyScheme(url.Scheme) || url.Host.Length == 0)
+        if (!HostName.TryParseUrl(Known(scheme) + location, out var url) || !IsProxyScheme(url.Scheme) || url.Host.Length == 0)
             error = "not a valid HTTP proxy URL: use http://host:port or https://host:port, with user:password@ before the host if required";
         else if (url.AbsolutePath != "/" || url.Query.Length > 0 || url.Fragment.Length > 0)
             error = "the proxy URL has a path, query or fragment: specify scheme, host and port only. A PAC file is not supported: use the proxy that it names";

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Pico.Options.Net;
 
 namespace Pico.Options.Types;
 
@@ -93,12 +94,15 @@ public static class OptionTypes
     public static OptionType<TValue> Parsed<TValue>(string name, string allowed, Func<string, TValue?> parse, Func<TValue, string> format)
         where TValue : class => new ParsedType<TValue>(name, allowed, parse, format);
 
+    /// <summary>A DNS name or an IP address.</summary>
+    public static OptionType<string> Host { get; } = Matching("name", "a host name", HostName.IsValid);
+
     /// <summary>An absolute URL with one of <paramref name="schemes"/> and a host.</summary>
     public static OptionType<string> Url(params IReadOnlyList<string> schemes) =>
         new TextType(
             "url",
             $"a URL such as {schemes[0]}://host:port, beginning with {string.Join(" or ", schemes.Select(s => s + "://"))}",
-            t => Uri.TryCreate(t, UriKind.Absolute, out var url) && schemes.Contains(url.Scheme) && url.Host.Length > 0 && !HasUserInfo(url));
+            t => HostName.TryParseUrl(t, out var url) && schemes.Contains(url.Scheme) && url.Host.Length > 0 && !HasUserInfo(url));
 
     // In https://ann:123#x@host, the user looks like a host and the password's first digits like a port.
     private static bool HasUserInfo(Uri url) => url.UserInfo.Length > 0 || url.Fragment.Contains('@', StringComparison.Ordinal);

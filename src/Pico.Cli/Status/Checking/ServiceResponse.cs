@@ -1,4 +1,5 @@
 using System.Net;
+using Pico.Options.Net;
 using Pico.Server.Admin.Status;
 
 namespace Pico.Cli.Status.Checking;
@@ -42,7 +43,9 @@ internal sealed class ServiceResponse(EndpointStatus endpoint)
 
     // The port is ignored, because the service knows only its own. A redirect to another page or host, such as a login, is ordinary.
     private static bool IsSamePageOverHttps(Uri address, Uri? location) =>
-        location is { IsAbsoluteUri: true, Scheme: "https" } && location.IdnHost == address.IdnHost && location.PathAndQuery == address.PathAndQuery;
+        location is { IsAbsoluteUri: true, Scheme: "https" } && IsSameHost(address, location) && location.PathAndQuery == address.PathAndQuery;
+
+    private static bool IsSameHost(Uri address, Uri location) => HostName.HasAsciiForm(location) && location.IdnHost == address.IdnHost;
 
     // A service that trusts X-Forwarded-Proto is right to redirect a client that has used HTTP.
     private static string AdviseHttps(Uri address) =>

@@ -2,6 +2,7 @@ using System.Net;
 using k8s;
 using k8s.Authentication;
 using Pico.Options.Files;
+using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Resources.Client;
 
@@ -18,7 +19,7 @@ internal static class KubeConfig
             ?? throw Wrong("no current-context; choose one with kubectl config use-context");
         var context = Find("context", current);
         var cluster = Find("cluster", context["cluster"].Text);
-        if (!Uri.TryCreate(cluster["server"].Text, UriKind.Absolute, out var server) || server.Scheme is not ("http" or "https"))
+        if (!HostName.TryParseUrl(cluster["server"].Text, out var server) || server.Scheme is not ("http" or "https"))
             throw Wrong($"no valid server URL (such as https://example.com:6443) for the context '{current}'");
 
         var configuration = new KubernetesClientConfiguration

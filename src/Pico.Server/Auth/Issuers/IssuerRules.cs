@@ -1,4 +1,5 @@
 using Pico.Options.Definitions;
+using Pico.Options.Net;
 using Pico.Server.Auth.Claims;
 using Pico.Tunnel.Protocol;
 
@@ -27,7 +28,7 @@ internal static class IssuerRules
             var prefix = $"{key}[{issuer.Name}]";
             // The URL of an issuer's keys may have a user name and a password, which are nobody's to see.
             errors.AddRange(TokenAuthDefinitions.Of(prefix, "agents").Check(issuer.Tokens).Where(e => e.Key != $"{prefix}.jwks-url"));
-            if (issuer.Tokens.JwksUrl.Length > 0 && !(Uri.TryCreate(issuer.Tokens.JwksUrl, UriKind.Absolute, out var url) && url.Scheme is "https" or "http"))
+            if (issuer.Tokens.JwksUrl.Length > 0 && !(HostName.TryParseUrl(issuer.Tokens.JwksUrl, out var url) && url.Scheme is "https" or "http"))
                 errors.Add(new($"{prefix}.jwks-url", "(not shown)", "a URL that begins with https:// or http://"));
             TokenAuthRules.Check(issuer.Tokens, prefix, errors, hasOtherKeys: true);
             if (!issuer.Tokens.IsEnabled && !issuer.HasPlatformKeys)

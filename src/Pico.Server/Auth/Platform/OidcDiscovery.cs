@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Pico.Options.Net;
 
 namespace Pico.Server.Auth.Platform;
 
@@ -10,7 +11,7 @@ internal static class OidcDiscovery
 
     /// <summary>Parses an HTTPS URL without credentials. <paramref name="subject"/> names it in the error.</summary>
     public static Uri ParseHttps(string? text, string subject) =>
-        Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "https", UserInfo: "" }
+        HostName.TryParseUrl(text, out var url) && url is { Scheme: "https", UserInfo: "" }
             ? url
             : throw new FormatException($"{subject} must be an https:// URL without a user name or password");
 

@@ -72,6 +72,19 @@ internal sealed partial class PortsFile(EndpointPorts ports, ProxyOptions option
 
     private string? TryParse(byte[] content)
     {
+        try
+        {
+            return Parse(content);
+        }
+        catch (Exception exception)
+        {
+            // A fault of a parser must not end a running server.
+            return $"internal error: {exception.GetType().Name}: {exception.Message}";
+        }
+    }
+
+    private string? Parse(byte[] content)
+    {
         var errors = new List<string>();
         var wanted = PortSpecs.Parse([Unwrap(options.ReadPortsFile(InputFile.Decode(content), errors))], errors);
         errors.AddRange(PortRules.Check(wanted, Key, options).Select(e => $"'{e.Value}' is not valid; expected {e.Allowed}"));

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pico.Options.Net;
 
 namespace Pico.Server.Observing.Tracing;
 
@@ -73,7 +74,7 @@ internal sealed record VariableRule(string Allowed, Func<string, (string Meaning
     };
 
     private static bool IsUrl(string value) =>
-        Uri.TryCreate(value, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" && url.Host.Length > 0 && !HasStrayAt(value, url);
+        HostName.TryParseUrl(value, out var url) && url.Scheme is "http" or "https" && url.Host.Length > 0 && !HasStrayAt(value, url);
 
     // A password with #, ? or / ends the host early. Its rest would be logged as a part of the address.
     private static bool HasStrayAt(string value, Uri url) =>

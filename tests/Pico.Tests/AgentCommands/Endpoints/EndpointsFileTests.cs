@@ -120,6 +120,39 @@ public sealed class EndpointsFileTests : IDisposable
         Assert.Contains("\"flag\" is defined twice", Assert.Single(errors), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task HostName_WithoutAnAsciiForm_IsLogged_AndTheFileIsStillWatched()
+    {
+        Replace(Yaml(("a", 1)));
+        var watching = Start(out _);
+
+        Replace(Yaml(("a", 1)) + "- {id: net, protocol: proxy, allow: ['1\u05D5.corp:5432']}\n");
+        await _log.WaitForAsync("1\u05D5.corp", Patience);
+
+        Assert.Equal(["a"], _table.Endpoints.Keys);
+        Assert.DoesNotContain("internal error", $"{_log}", StringComparison.Ordinal);
+        var changed = _table.Changed;
+        Replace(Yaml(("b", 2)));
+        await changed.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
+        await StopAsync(watching);
+    }
+
+    [Fact]
+    public void Exception_WhileAChangeIsParsed_IsReported_AndTheLastContentStays()
+    {
+        List<EndpointSpec> fromFlags = [];
+        var file = new EndpointsFile(FilePath, "", fromFlags, PacedClock.Shared, _log);
+        Replace(Yaml(("a", 1)));
+        file.Load();
+
+        fromFlags.Add(null!); // no known content makes the parser throw
+        Replace(Yaml(("b", 2)));
+
+        Assert.Contains(nameof(NullReferenceException), Assert.Single(file.Load()), StringComparison.Ordinal);
+        Assert.Equal("a", Assert.Single(file.Endpoints).Id);
+        Assert.Single(file.Problems);
+    }
+
     public void Dispose()
     {
         _stop.Cancel();

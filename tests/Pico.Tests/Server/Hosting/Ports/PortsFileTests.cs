@@ -124,6 +124,23 @@ public sealed class PortsFileTests : IDisposable
         Assert.Contains(reason, failure.Message, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Parser_ThatThrowsAtAReload_IsReported_AndThePortsStay()
+    {
+        await using var server = await TestServer.StartAsync(options =>
+        {
+            options.Proxy.PortsFile = Write("db: 127.0.0.1:0");
+            options.Proxy.ReadPortsFile = (text, errors) => text == "odd" ? throw new UriFormatException("unforeseen") : YamlMapping.ToJson(text, errors);
+        });
+        await server.PortAsync("db");
+
+        Write("odd");
+
+        var page = await server.PortsAsync(p => p.FileError is not null);
+        Assert.Contains("UriFormatException: unforeseen", page.FileError, StringComparison.Ordinal);
+        Assert.Equal("listening", Assert.Single(page.Items).State);
+    }
+
     private string Write(string text)
     {
         File.Move(_folder.Write("next", text), _folder.File("ports.yaml"), overwrite: true);
