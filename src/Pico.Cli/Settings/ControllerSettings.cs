@@ -101,7 +101,7 @@ internal sealed class ControllerSettings
             o => o.GossipKeyEntry, (o, v) => o.GossipKeyEntry = v, "Name of the gossip key's entry in the generated Secret.")
         .Add(
             "workers", OptionTypes.Number(1, MaxWorkers), o => o.Workers, (o, v) => o.Workers = v,
-            "Maximum concurrent reconciliations.")
+            "Maximum concurrent reconciliations. The same number of workers is added for the readiness of pods.")
         .Add(
             "touch-pods", OptionTypes.Switch, o => o.TouchPods, (o, v) => o.TouchPods = v,
             "Annotate pods so agents track pod readiness and see endpoint changes immediately instead of within two minutes. "

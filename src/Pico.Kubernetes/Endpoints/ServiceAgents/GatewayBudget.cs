@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Cache;
@@ -11,8 +12,14 @@ namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 /// The Deployment owns the budget, so both are deleted together.
 /// </summary>
 /// <remarks>Budgets are not watched, so after a user adds a budget, removing Pico's own can take ten minutes.</remarks>
-internal sealed partial class GatewayBudget(KubeClient client, ILogger logger)
+internal sealed partial class GatewayBudget(KubeClient client, TimeProvider time, ILogger logger)
 {
+    private const string NotManaged = PicoNames.ManagedBy + "!=" + PicoNames.Controller;
+    private static readonly TimeSpan BetweenFullLists = TimeSpan.FromMinutes(1);
+
+    // By namespace: when all its budgets were listed, and those among them that have Pico's label without being a Deployment's own.
+    private readonly ConcurrentDictionary<string, (long At, List<V1PodDisruptionBudget> Copies)> _listed = new(StringComparer.Ordinal);
+
     /// <summary>Applies the budget, unless a user's budget has the same name or selects the agents. Kubernetes evicts no pod that two budgets select.</summary>
     /// <param name="deployment">The Deployment as the API server has it.</param>
     /// <param name="version">The API server's version.</param>
@@ -25,7 +32,7 @@ internal sealed partial class GatewayBudget(KubeClient client, ILogger logger)
         var labels = deployment.Spec.Template.Metadata.Labels.AsReadOnly();
         try
         {
-            var budgets = await client.ListAllAsync(ResourceTypes.DisruptionBudgets, new(key.Namespace), cancellationToken);
+            var budgets = await ListAsync(key, cancellationToken);
             if (budgets.Find(b => LeftoverRules.IsLeftover(b, key.Name, deployment.GetLabel(PicoNames.Release), deployment.Metadata.Uid)) is { } leftover)
             {
                 await client.DeleteAsync(ResourceTypes.DisruptionBudgets, key, leftover.Metadata.Uid, cancellationToken);
@@ -45,6 +52,28 @@ internal sealed partial class GatewayBudget(KubeClient client, ILogger logger)
 
         bool Selects(V1PodDisruptionBudget budget) => budget.Spec?.Selector is { } selector && LabelSelectors.Matches(selector, labels);
     }
+
+    /// <summary>
+    /// The budget with the Deployment's name, and those of users. Listing the other Deployments' budgets for each Deployment would grow quadratically.
+    /// But a user's copy keeps Pico's label, so no selector finds it. Copies come from a full list, which all Deployments of a namespace share.
+    /// </summary>
+    private async Task<List<V1PodDisruptionBudget>> ListAsync(ObjectKey key, CancellationToken cancellationToken)
+    {
+        var type = ResourceTypes.DisruptionBudgets;
+        if (!_listed.TryGetValue(key.Namespace, out var last) || time.GetElapsedTime(last.At) >= BetweenFullLists)
+        {
+            var all = await client.ListAllAsync(type, new(key.Namespace), cancellationToken);
+            _listed[key.Namespace] = (time.GetTimestamp(), all.FindAll(IsCopy));
+            return all;
+        }
+
+        var named = await client.ListAllAsync(type, ListQuery.ForName(key.Namespace, key.Name), cancellationToken);
+        var ofUsers = await client.ListAllAsync(type, new(key.Namespace, NotManaged), cancellationToken);
+        return [.. named, .. ofUsers.Concat(last.Copies).Where(b => b.Metadata.Name != key.Name)];
+    }
+
+    private static bool IsCopy(V1PodDisruptionBudget budget) =>
+        budget.GetLabel(PicoNames.ManagedBy) == PicoNames.Controller && budget.Metadata.OwnerReferences?.Any(o => o.Name == budget.Metadata.Name) != true;
 
     private static V1PodDisruptionBudget Of(V1Deployment deployment, ServerVersion version) => new()
     {

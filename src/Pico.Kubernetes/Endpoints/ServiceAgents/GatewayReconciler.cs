@@ -19,8 +19,8 @@ internal sealed partial class GatewayReconciler(
     /// <summary>ServiceAccounts are not watched, for one in a hundred would be an agent's: after this time one may be gone.</summary>
     private static readonly TimeSpan Trusted = TimeSpan.FromMinutes(5);
 
-    private readonly NamespaceReader _namespaces = new(client, time, logger);
-    private readonly GatewayBudget _budget = new(client, logger);
+    private readonly NamespaceReader _namespaces = new(client, time, logger) { ReadsEndpoints = false };
+    private readonly GatewayBudget _budget = new(client, time, logger);
 
     // By UID of the PicoEndpoint: what was applied, the generation that came of it, and when.
     private readonly ConcurrentDictionary<string, (string Hash, long Generation, long At)> _applied = new(StringComparer.Ordinal);

@@ -262,7 +262,10 @@ internal sealed class FakeApiServer : HttpMessageHandler
     {
         if (query.TryGetValue("fieldSelector", out var field) && (string?)field.Split('=')[0].Split('.').Aggregate((JsonNode?)item, (node, name) => node?[name]) != field.Split('=')[1])
             return false;
-        return !query.TryGetValue("labelSelector", out var label) || (string?)item["metadata"]!["labels"]?[label.Split('=')[0]] == label.Split('=')[1];
+        if (!query.TryGetValue("labelSelector", out var label))
+            return true;
+        var hasValue = (string?)item["metadata"]!["labels"]?[label.Split('!', '=')[0]] == label.Split('=')[1];
+        return hasValue != label.Contains("!=", StringComparison.Ordinal);
     }
 
     // RFC 7396.

@@ -49,6 +49,40 @@ public sealed class GatewayTests : IDisposable
     }
 
     [Fact]
+    public async Task Agents_OfManyServices_ListNoPicoEndpoints_AndEachOthersBudgetsOnlyOnce()
+    {
+        for (var n = 0; n < 10; n++)
+            _api.Put($"{RunningLeader.Orders}-{n}", Manifests.ForService($"orders-{n}", "web", "80"));
+        await using var leader = new RunningLeader(_api, new() { Workers = 1 }, new TestClock());
+
+        await _api.WaitAsync(api => api.Objects(Budgets).Length == 11, "each Deployment has its budget");
+
+        Assert.Equal(1, _api.Count($"GET {Budgets.TrimEnd('/')}?limit="));
+        Assert.Equal(0, _api.Count("GET /apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints"));
+    }
+
+    [Theory]
+    [InlineData("mine", "{}", "{pico.dev/agent: gateway}", false)]
+    [InlineData("pico-agent-later", "{}", "{app: web}", false)]
+    [InlineData("copy", "{app.kubernetes.io/managed-by: pico-controller}", "{pico.dev/agent: gateway}", true)]
+    public async Task Budget_OfTheUser_IsSeenByADeploymentThatSharesAList(string name, string labels, string selector, bool isOlder)
+    {
+        var budget = Manifests.Parse($"metadata: {{labels: {labels} }}\nspec: {{minAvailable: 1, selector: {{matchLabels: {selector} }} }}");
+        if (isOlder)
+            _api.Put(Budgets + name, budget);
+        await using var leader = new RunningLeader(_api, new(), new TestClock());
+        await leader.ReadyAsync("False", "NoAgents");
+
+        var later = RunningLeader.Orders.Replace("orders", "later", StringComparison.Ordinal);
+        _api.Put(Budgets + name, budget);
+        _api.Put(later, Manifests.ForService("later", "web", "80"));
+        await _api.WaitAsync(api => api.Get(later)!["status"]?["conditions"] is not null, "the second resource has agents");
+
+        Assert.NotNull(_api.Get(Deployment.Replace("orders", "later", StringComparison.Ordinal)));
+        Assert.Equal(0, _api.Count($"PATCH {Budgets}pico-agent-later"));
+    }
+
+    [Fact]
     public async Task Agents_WhereTheControllerMayNotMakeBudgets_RunAllTheSame()
     {
         _api.Intercept = static r => r.RequestUri!.AbsolutePath.StartsWith("/apis/policy/", StringComparison.Ordinal)
