@@ -75,7 +75,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
     }
 
     private AgentPod[] AgentsOf(PicoEndpoint endpoint, string server) => !view.IsOurs(endpoint) ? [] : Array.FindAll(
-        view.Pods.In(endpoint.Key.Namespace),
+        view.EndpointPods.PodsOf(endpoint),
         p => p.Serves(endpoint) && (endpoint.Spec.Server ?? p.Server) == server && IsServing(p, endpoint.Spec.EndpointId!));
 
     private bool IsServing(AgentPod pod, string id) =>

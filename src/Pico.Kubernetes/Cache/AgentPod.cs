@@ -133,6 +133,9 @@ internal sealed record AgentPod(
     /// <summary>True if the selector of a PicoEndpoint of its namespace matches it, whether or not it has an agent.</summary>
     public bool IsSelectedBy(PicoEndpoint endpoint) => endpoint.Spec.Selector is { } selector && LabelSelectors.Matches(selector, Labels);
 
+    /// <summary>True if every selector treats both pods alike.</summary>
+    public bool HasLabelsOf(AgentPod other) => LabelSelectors.AreSame(Labels, other.Labels);
+
     private static string? Unpulled(V1ContainerStatus? status, V1Container? container) =>
         status?.State?.Waiting?.Reason is "ErrImagePull" or "ImagePullBackOff" or "ErrImageNeverPull" or "InvalidImageName" ? container?.Image : null;
 

@@ -21,6 +21,7 @@ internal sealed class ClusterView
     public ClusterView(KubeClient client, ControllerOptions options, ReleaseDirectory releases, ServerVersion version, TimeProvider time, ILogger logger)
     {
         Releases = releases;
+        EndpointPods = new(LocalEndpoints, Pods);
         _connectsTo = Release.Behind(options.Agent.Server);
         var clusterName = new ClusterName(options.ClusterName);
         ObjectStore<Workload> deployments = new(), statefulSets = new(), daemonSets = new();
@@ -131,6 +132,9 @@ internal sealed class ClusterView
     public ObjectStore<PicoWorkloadCluster> WorkloadClusters { get; } = new();
 
     public ObjectStore<AgentPod> Pods { get; } = new();
+
+    /// <summary>Which of <see cref="Pods"/> belong to which of <see cref="LocalEndpoints"/>.</summary>
+    public EndpointPods EndpointPods { get; }
 
     public ObjectStore<ServicePorts> Services { get; } = new();
 

@@ -54,7 +54,8 @@ internal sealed class WorkPlanner
         view.Pods.Changed += OnPod;
         view.Services.Changed += (key, _, _) => AddWhere(key.Namespace, e => e.Spec.ServiceRef?.Name == key.Name);
         view.Backends.Changed += (key, before, after) => AddWhere(key.Namespace, e => e.Spec.ServiceRef?.Name == (after ?? before)!.Service);
-        view.Reports.Changed += (key, _, _) => OnAgent(key, null, view.Pods.Get(key));
+        view.EndpointPods.PodsChanged += AddAfterSettling;
+        view.Reports.Changed += (key, _, _) => OnReport(key);
         view.FailedCreates.Changed += (_, _, _) => AddAudit();
         foreach (var workloads in view.Workloads)
             workloads.Changed += OnWorkload;
@@ -132,39 +133,40 @@ internal sealed class WorkPlanner
             _queue.Add(new WorkItem(WorkKind.PullSecrets, new("", key.Namespace)));
         if (after is { Agent: PicoNames.Gateway, IsLive: true })
             AddLeftovers(key.Namespace);
-        OnAgent(key, before, after);
-        if (before?.IsLive == after?.IsLive && before?.ConfigHash == after?.ConfigHash
-            && before is not null && after is not null && before.Labels.Count == after.Labels.Count && !before.Labels.Except(after.Labels).Any())
-        {
-            return;
-        }
-
-        _queue.Add(WorkItem.OfNamespace(key.Namespace));
-    }
-
-    private void OnAgent(ObjectKey key, AgentPod? before, AgentPod? after)
-    {
         AddAudit();
         if (after is not null)
             _queue.Add(new WorkItem(WorkKind.Pod, key));
-        foreach (var endpoint in _view.LocalEndpoints.In(key.Namespace))
-        {
-            if (Concerns(before, endpoint) || Concerns(after, endpoint))
-                _queue.AddAfter(new WorkItem(WorkKind.Endpoint, endpoint.Key), PodSettling);
-        }
+        if (before is null || after is null || !NeedSameConfig(before, after))
+            _queue.Add(WorkItem.OfNamespace(key.Namespace));
     }
 
-    private static bool Concerns(AgentPod? pod, PicoEndpoint endpoint) => pod is not null && (pod.Serves(endpoint) || pod.IsSelectedBy(endpoint));
+    private static bool NeedSameConfig(AgentPod before, AgentPod after) =>
+        before.IsLive == after.IsLive && before.ConfigHash == after.ConfigHash && before.HasLabelsOf(after);
+
+    private void OnReport(ObjectKey key)
+    {
+        AddAudit();
+        if (_view.Pods.Get(key) is not { } pod)
+            return;
+        _queue.Add(new WorkItem(WorkKind.Pod, key));
+        foreach (var endpoint in _view.EndpointPods.EndpointsOf(pod))
+            AddAfterSettling(endpoint.Key);
+    }
 
     private void OnWorkload(ObjectKey key, Workload? before, Workload? after)
     {
         AddAudit();
+        // Most changes are of its status, which an endpoint's conditions do not mention.
+        if (before?.HasNoReplicas == after?.HasNoReplicas && LabelSelectors.AreSame(before?.AgentLabels, after?.AgentLabels))
+            return;
         foreach (var endpoint in _view.LocalEndpoints.In(key.Namespace))
         {
             if (before?.IsSelectedBy(endpoint) == true || after?.IsSelectedBy(endpoint) == true)
-                _queue.AddAfter(new WorkItem(WorkKind.Endpoint, endpoint.Key), PodSettling);
+                AddAfterSettling(endpoint.Key);
         }
     }
+
+    private void AddAfterSettling(ObjectKey endpoint) => _queue.AddAfter(new WorkItem(WorkKind.Endpoint, endpoint), PodSettling);
 
     private void Add(ObjectKey key, PicoEndpoint? endpoint)
     {

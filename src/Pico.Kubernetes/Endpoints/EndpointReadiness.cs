@@ -28,7 +28,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     /// <summary>Judges by what the view knows now.</summary>
     public static EndpointReadiness Of(PicoEndpoint endpoint, Programming programming, ClusterView view, bool asksAgents)
     {
-        var agents = view.Pods.In(endpoint.Key.Namespace).Where(p => programming.Reason != Programming.NotAccepted && p.IsLive && p.Serves(endpoint))
+        var agents = view.EndpointPods.PodsOf(endpoint).Where(p => programming.Reason != Programming.NotAccepted && p.IsLive && p.Serves(endpoint))
             .OrderBy(p => p.Key.Name, StringComparer.Ordinal).Select(p => Judge(p, view.ReportOf(p), endpoint, asksAgents)).ToList();
         // Agents that run go on serving when their Deployment cannot be changed.
         if (!programming.IsDone && !(agents.Count > 0 && programming.Reason == Programming.Refused))
@@ -114,7 +114,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     // The view has only the pods and workloads that ask for a sidecar.
     private static string ExplainNoSidecars(PicoEndpoint endpoint, ClusterView view)
     {
-        var pods = Array.FindAll(view.Pods.In(endpoint.Key.Namespace), pod => pod.IsSelectedBy(endpoint));
+        var pods = view.EndpointPods.PodsOf(endpoint);
         if (pods.Where(pod => pod.IsLive && pod.Wish.Asks).Select(pod => pod.Key.Name).Min(StringComparer.Ordinal) is { } missed)
             return $"The pod {missed} requests an agent, but was created without one. For the cause and the remedy, run: {Describe("Pod", missed)}";
 

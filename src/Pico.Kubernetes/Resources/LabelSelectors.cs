@@ -20,6 +20,14 @@ internal static class LabelSelectors
         return (selector.MatchExpressions ?? []).All(e => Matches(e, labels));
     }
 
+    /// <summary>True if both have the same labels, or both are null.</summary>
+    public static bool AreSame(IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second)
+    {
+        if (first is null || second is null || ReferenceEquals(first, second))
+            return ReferenceEquals(first, second);
+        return first.Count == second.Count && first.All(label => second.GetValueOrDefault(label.Key) == label.Value);
+    }
+
     /// <summary>What is wrong with it, in words for people; empty if nothing is.</summary>
     public static IEnumerable<string> Problems(V1LabelSelector selector)
     {

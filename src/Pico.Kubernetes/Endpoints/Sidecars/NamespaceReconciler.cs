@@ -54,9 +54,11 @@ internal sealed partial class NamespaceReconciler(KubeClient client, ClusterView
         }
 
         TimeSpan? next = null;
+        var listed = endpoints.ToDictionary(e => e.Key);
         foreach (var pod in pods is null ? [] : sidecars)
         {
-            var hash = AgentConfigWriter.HashFor(pod.Labels, endpoints);
+            var selecting = view.EndpointPods.EndpointsOf(pod).Select(e => listed.GetValueOrDefault(e.Key)).OfType<PicoEndpoint>();
+            var hash = AgentConfigWriter.HashFor(pod.Labels, selecting);
             if (hash == pod.ConfigHash)
             {
                 pods!.Withdraw(pod, PicoNames.ConfigHash);
