@@ -43,14 +43,14 @@ internal sealed record AgentReport(string PodUid, IReadOnlyDictionary<string, Fa
     /// <summary>True if the answer before this one had a <see cref="Failure"/> too, so it is more than a moment of a roll.</summary>
     public bool HasFailedBefore { get; init; }
 
-    /// <summary>The timestamp since which every answer has had a <see cref="Failure"/>; null if this one has none.</summary>
-    public long? FailsSince { get; init; }
+    /// <summary>The monotonic time since which every answer has had a <see cref="Failure"/>; null if this one has none.</summary>
+    public TimeSpan? FailsSince { get; init; }
 
     /// <summary>True if the failure has lasted too long to keep counting the tunnels that wait to be resumed.</summary>
     public bool IsCutOff { get; init; }
 
-    /// <summary>The timestamp from which checks found an annotated service failing, though its pod had time to start; null if none fails.</summary>
-    public long? ServiceFailsSince { get; init; }
+    /// <summary>The monotonic time from which checks found an annotated service failing, though its pod had time to start; null if none fails.</summary>
+    public TimeSpan? ServiceFailsSince { get; init; }
 
     /// <summary>True if a later check has confirmed that. One proves little: a crashed container's pod stays Ready for a moment.</summary>
     public bool IsServiceFailureConfirmed { get; init; }

@@ -27,6 +27,16 @@ internal sealed class ScriptedAgentPort : IDisposable
         endpoints = new[] { new { id = "orders", target = "http://localhost:8080", healthy = answer != "unhealthy" } },
     });
 
+    /// <summary>Reads a request's head, and gives its target.</summary>
+    public static async Task<string> ReadTargetAsync(Stream stream)
+    {
+        using var reader = new StreamReader(stream, leaveOpen: true);
+        var lines = new List<string>();
+        while (await reader.ReadLineAsync() is { Length: > 0 } line)
+            lines.Add(line);
+        return lines.Count > 0 ? lines[0].Split(' ')[1] : "";
+    }
+
     /// <summary>Waits for the next request, and gives its target.</summary>
     public async Task<string> NextRequestAsync()
     {
@@ -39,19 +49,13 @@ internal sealed class ScriptedAgentPort : IDisposable
     private async Task ServeAsync(Socket socket)
     {
         await using var stream = new NetworkStream(socket, ownsSocket: true);
-        using var reader = new StreamReader(stream);
-        var requestLine = await reader.ReadLineAsync();
-        while (await reader.ReadLineAsync() is { Length: > 0 })
-        {
-        }
-
+        var target = await ReadTargetAsync(stream);
         var answer = Answer;
-        if (requestLine is null || !_targets.Writer.TryWrite(requestLine.Split(' ')[1]) || answer == "silent")
-            return;
         var body = Page(answer).GetRawText();
+        _targets.Writer.TryWrite(target);
         if (answer == "dark")
-            await reader.ReadToEndAsync();
-        else
+            await stream.CopyToAsync(Stream.Null);
+        else if (answer != "silent")
             await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
     }
 }

@@ -1,7 +1,7 @@
-using Microsoft.Extensions.Logging.Abstractions;
+using k8s.Models;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Endpoints;
-using Pico.Kubernetes.Watching;
+using Pico.Kubernetes.Resources.Client;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Endpoints;
@@ -32,49 +32,58 @@ public sealed class CheckDecisionTests
     [InlineData("annotated starting", "ok", "ok 30")]
     [InlineData("annotated unready", "silent ok unhealthy unhealthy", "unknown 2, ok 2, ServiceUnhealthy 2, ServiceUnhealthy 2")]
     [InlineData("annotated selected", "ok unhealthy unhealthy", "ok 2, ServiceUnhealthy 2, ServiceUnhealthy confirmed 2")]
-    public async Task Answers_LeadToABeliefAndAPause(string traits, string answers, string expected)
+    public void Answers_LeadToABeliefAndAPause(string traits, string answers, string expected) => Assert.Equal(expected, Decide(traits, answers, groupSize: 1));
+
+    [Theory]
+    [InlineData("selected", 200, "ok", "ok 2")]
+    [InlineData("selected", 500, "ok", "ok 5")]
+    [InlineData("selected", 500, "ok cut", "ok 5, ok failed 2")]
+    [InlineData("selected unready", 500, "silent", "unknown 5")]
+    [InlineData("annotated", 3000, "ok", "ok 30")]
+    [InlineData("annotated", 5000, "ok cut", "ok 50, ok failed 50")]
+    public void Pause_GrowsWithTheGroup_UnlessAnEndpointsTunnelMayResume(string traits, int groupSize, string answers, string expected) =>
+        Assert.Equal(expected, Decide(traits, answers, groupSize));
+
+    [Theory]
+    [InlineData("sidecar", null, false)]
+    [InlineData("sidecar", 59, false)]
+    [InlineData("sidecar", 60, true)]
+    [InlineData("gateway", 3600, false)]
+    public void Application_HasStarted_OnceItsOwnPodHasBeenReadyForAMinute(string agent, int? seconds, bool hasStarted)
     {
-        using var cluster = new FedView();
-        using var agent = new ScriptedAgentPort();
-        using var stop = new CancellationTokenSource();
-        using var checker = new AgentChecker(cluster.View, cluster.Clock, NullLogger.Instance);
-        var pod = AddPod(cluster, traits.Split(' '), agent.Port);
-        Task? running = null;
-        var pause = TimeSpan.Zero;
-        var steps = new List<string>();
+        var readyFor = TimeSpan.FromSeconds(1) * seconds;
 
-        foreach (var answer in answers.Split(' '))
-        {
-            agent.Answer = answer;
-            running ??= checker.RunAsync(stop.Token);
-            cluster.Clock.Advance(pause);
-            pause = await cluster.Clock.WhenTimerAsync(typeof(WorkQueue<>));
-            steps.Add($"{Describe(cluster.View.ReportOf(pod))} {pause.TotalSeconds}");
-        }
-
-        await stop.CancelAsync();
-        await running!;
-        Assert.Equal(expected, string.Join(", ", steps));
+        Assert.Equal(hasStarted, new CheckedPod(Pod(isAnnotated: false) with { Agent = agent }, HasPicoEndpoint: true, readyFor).HasStarted);
     }
 
-    private static AgentPod AddPod(FedView cluster, string[] traits, int port)
+    private static string Decide(string traits, string answers, int groupSize)
     {
-        var pod = InjectedPods.Create("orders", traits.Contains("annotated") ? "pico.dev/endpoints: orders/8080" : "pico.dev/inject: 'true'", port)
-            .Ready(cluster.Clock.GetUtcNow().AddSeconds(traits.Contains("starting") ? -50 : -3600));
-        if (traits.Contains("unready"))
+        var pod = Pod(Has("annotated")) with { IsReady = !Has("unready") };
+        var readyAtFirst = TimeSpan.FromSeconds(Has("starting") ? 50 : 3600);
+        var now = TimeSpan.Zero;
+        var silences = 0;
+        AgentReport? believed = null;
+        var steps = new List<string>();
+        foreach (var word in answers.Split(' '))
         {
-            pod["status"]!["conditions"] = null;
-            pod["status"]!["initContainerStatuses"]![0]!["ready"] = false;
+            var subject = new CheckedPod(pod, Has("selected"), pod.IsReady ? readyAtFirst + now : null);
+            var answer = word == "silent" ? new(pod.Uid, null, "") : AgentReport.Read(pod.Uid, ScriptedAgentPort.Page(word), "");
+            var decision = CheckDecision.Of(subject, answer, believed, silences, groupSize, now);
+            believed = decision.Report ?? believed;
+            silences = decision.Silences;
+            now += decision.Pause;
+            steps.Add($"{Describe(believed)} {decision.Pause.TotalSeconds}");
         }
 
-        if (traits.Contains("selected"))
-        {
-            cluster.Api.Put(RunningLeader.Orders, Manifests.ForPods("orders", "orders"));
-            cluster.FeedEndpoint(RunningLeader.Orders);
-        }
+        return string.Join(", ", steps);
 
-        cluster.Api.Put(InjectedPods.Path + "web", pod);
-        return cluster.FeedPod(InjectedPods.Path + "web");
+        bool Has(string trait) => traits.Split(' ').Contains(trait);
+    }
+
+    private static AgentPod Pod(bool isAnnotated)
+    {
+        var pod = InjectedPods.Create("orders", isAnnotated ? "pico.dev/endpoints: orders/8080" : "pico.dev/inject: 'true'");
+        return AgentPod.Of(KubeJson.Deserialize<V1Pod>(pod.ToJsonString()))!;
     }
 
     private static string Describe(AgentReport? report) => report switch
