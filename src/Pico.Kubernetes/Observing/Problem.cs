@@ -24,7 +24,7 @@ internal enum ProblemKind
     /// <summary>The servers refuse annotated pods, because a PicoEndpoint of another namespace has claimed their endpoint ID.</summary>
     EndpointTaken,
 
-    /// <summary>The leader has not read the cluster yet, so it reconciles nothing. Every start has this problem for a while, so only the metric shows it.</summary>
+    /// <summary>The leader has not read the cluster yet, and reconciles nothing. Every start is like this for a while, so only the metric shows it.</summary>
     CacheNotSynced,
 }
 

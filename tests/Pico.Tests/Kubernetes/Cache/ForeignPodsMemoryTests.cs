@@ -33,7 +33,8 @@ public sealed class ForeignPodsMemoryTests(ITestOutputHelper output)
 
     // Only the first pod has an agent.
     private static string Pod(int number) => $$$"""
-        {"metadata": {"namespace": "team-{{{number / 15}}}", "name": "pod-{{{number}}}", "labels": {"{{{(number == 0 ? "pico.dev/agent" : "app")}}}": "sidecar"}},
+        {"metadata": {"namespace": "team-{{{number / 15}}}", "name": "pod-{{{number}}}",
+                      "labels": {"{{{(number == 0 ? "pico.dev/agent" : "app")}}}": "sidecar"}},
          "spec": {"containers": [{"name": "app", "image": "app:{{{number}}}"}]}, "status": {"phase": "Running"}}
         """;
 
