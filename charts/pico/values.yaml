@@ -379,6 +379,9 @@ injector:
     priorityClassName: ""
     # -- Additional labels for the pods of those agents. Labels that Pico or Kubernetes sets are refused.
     podLabels: {}
+    # -- Additional annotations for the pods of those agents, such as {config.linkerd.io/skip-inbound-ports: "8004"}. Keys under pico.dev/ are refused.
+    podAnnotations: {}
+    # -- Requests and limits of CPU and memory. Other keys have no effect.
     resources:
       requests: {cpu: 10m, memory: 24Mi}
       limits: {memory: 128Mi}

@@ -29,7 +29,7 @@ public static class AgentVerbs
             "release", "service-refs", "remote.", "session-grace-period", "agent.server-name",
             "agent.client-audience", "agent.proxy-url", "agent.proxy-ca", "agent.proxy-name",
             "local-servers", "cluster-name", "agent.config", "agent.tolerations", "agent.node-selector",
-            "agent.priority-class-name", "agent.pod-labels",
+            "agent.priority-class-name", "agent.pod-labels", "agent.pod-annotations",
         ],
     };
 

@@ -40,5 +40,7 @@ public static class ControllerOptionsRules
             yield return ("agent.node-selector", problem);
         foreach (var problem in agent.PodLabels.Select(label => AgentPlacement.CheckPodLabel(label.Key, label.Value)).OfType<string>())
             yield return ("agent.pod-labels", problem);
+        foreach (var problem in agent.PodAnnotations.Keys.Select(AgentPlacement.CheckPodAnnotation).OfType<string>())
+            yield return ("agent.pod-annotations", problem);
     }
 }

@@ -112,6 +112,8 @@ spec:
                   message: server, tokenSecretRef and replicas require serviceRef; for pods with a sidecar, use annotations instead
                 - rule: "!has(self.tls) || self.protocol in ['HTTPS', 'H2']"
                   message: tls requires protocol HTTPS or H2
+                - rule: has(self.serviceRef) || !has(self.tls) || !has(self.tls.caCertificateRefs)
+                  message: tls.caCertificateRefs requires serviceRef; a sidecar reaches its application inside the pod, where verification protects nothing
                 - rule: "!(self.protocol in ['TCP', 'H2C', 'H2']) || !has(self.healthCheck) || !has(self.healthCheck.path)"
                   message: healthCheck.path requires HTTP or HTTPS; omit it to use a TCP check
                 - rule: >-
@@ -296,7 +298,35 @@ spec:
                 tls:
                   description: TLS verification settings for an HTTPS or H2 service.
                   type: object
+                  x-kubernetes-validations:
+                    - rule: "!has(self.caCertificateRefs) || !has(self.insecureSkipVerify) || !self.insecureSkipVerify"
+                      message: caCertificateRefs cannot be used with insecureSkipVerify; remove one of them
                   properties:
+                    caCertificateRefs:
+                      description: >-
+                        With serviceRef: one ConfigMap or Secret in this namespace, whose key ca.crt has the CA certificates (PEM) that the agents trust
+                        instead of the public CAs. The agents get no other key, and need no restart when it changes.
+                      type: array
+                      minItems: 1
+                      maxItems: 1
+                      items:
+                        type: object
+                        required: [kind, name]
+                        properties:
+                          group:
+                            description: The object's API group, which is empty for both kinds.
+                            type: string
+                            maxLength: 0
+                          kind:
+                            description: The object's kind.
+                            type: string
+                            enum: [ConfigMap, Secret]
+                          name:
+                            description: The object's name.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
                     serverName:
                       description: The name for SNI and certificate verification. Defaults to the host that the agent connects to.
                       type: string

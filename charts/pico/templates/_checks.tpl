@@ -41,6 +41,11 @@
 {{- fail (printf "injector.agent.podLabels has the label %s, which is reserved for Pico or Kubernetes: remove it" $label) -}}
 {{- end -}}
 {{- end -}}
+{{- range $annotation, $_ := .Values.injector.agent.podAnnotations -}}
+{{- if hasPrefix "pico.dev/" $annotation -}}
+{{- fail (printf "injector.agent.podAnnotations has the annotation %s, which is reserved for Pico: remove it" $annotation) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "pico.checkServerValues" -}}

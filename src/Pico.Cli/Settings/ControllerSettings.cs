@@ -152,6 +152,9 @@ internal sealed class ControllerSettings
             "agent.pod-labels", new TextMapType("""{"team": "edge"}"""), o => o.PodLabels, (o, v) => o.PodLabels = v,
             "Additional labels for the pods of serviceRef agents.")
         .Add(
+            "agent.pod-annotations", new TextMapType("""{"example.com/owner": "edge"}"""), o => o.PodAnnotations, (o, v) => o.PodAnnotations = v,
+            "Additional annotations for the pods of serviceRef agents.")
+        .Add(
             "agent.token-audience", OptionTypes.Matching("text", "the audience that servers expect", t => t.Length > 0), o => o.TokenAudience, (o, v) => o.TokenAudience = v,
             "Audience of the agents' ServiceAccount tokens.")
         .Add(

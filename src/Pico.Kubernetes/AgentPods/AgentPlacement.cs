@@ -10,8 +10,8 @@ using Pico.Options.Types;
 namespace Pico.Kubernetes.Injecting;
 
 /// <summary>
-/// Validates the tolerations, node selector and pod labels for the agents of a <c>serviceRef</c>. Otherwise a mistake would only show when the
-/// API server rejects their Deployments.
+/// Validates the tolerations, node selector, pod labels and pod annotations for the agents of a <c>serviceRef</c>. Otherwise a mistake would only
+/// show when the API server rejects their Deployments.
 /// </summary>
 public static partial class AgentPlacement
 {
@@ -29,13 +29,7 @@ public static partial class AgentPlacement
     /// <summary>Returns why a key and value are not a valid label, or null if they are.</summary>
     internal static string? CheckLabel(string key, string value)
     {
-        var isValidKey = key.Split('/') switch
-        {
-            [var name] => LabelText().IsMatch(name),
-            [var prefix, var name] => AnnotationReader.IsName(prefix) && LabelText().IsMatch(name),
-            _ => false,
-        };
-        if (!isValidKey)
+        if (!IsKey(key))
             return $"invalid key \"{key}\": must be a label key such as example.com/pool";
         var isValidValue = value.Length == 0 || LabelText().IsMatch(value);
         return isValidValue ? null : $"invalid value \"{value}\" for {key}: must be a label value of up to 63 letters, digits, '-', '_' and '.'";
@@ -46,6 +40,22 @@ public static partial class AgentPlacement
         key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal) || ReservedLabels.Contains(key)
             ? $"the label {key} is reserved for Pico or Kubernetes: remove it"
             : CheckLabel(key, value);
+
+    /// <summary>Returns why the agents' pods cannot have an annotation with this key, or null if they can.</summary>
+    internal static string? CheckPodAnnotation(string key)
+    {
+        // These annotations carry the agents' endpoints and their access rules.
+        if (key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal))
+            return $"the annotation {key} is reserved for Pico: remove it";
+        return IsKey(key) ? null : $"invalid key \"{key}\": must be an annotation key such as example.com/owner";
+    }
+
+    private static bool IsKey(string key) => key.Split('/') switch
+    {
+        [var name] => LabelText().IsMatch(name),
+        [var prefix, var name] => AnnotationReader.IsName(prefix) && LabelText().IsMatch(name),
+        _ => false,
+    };
 
     // Fields are read as text, because a YAML options file passes numbers as strings, and helm --set passes "true" as a boolean.
     private static V1Toleration Read(JsonElement written, ICollection<string> problems)

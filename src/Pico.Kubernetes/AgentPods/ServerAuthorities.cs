@@ -32,15 +32,12 @@ public static class ServerAuthorities
         return servers.Split(',', StringSplitOptions.TrimEntries).Any(s => s.StartsWith("wss:", StringComparison.OrdinalIgnoreCase) || s.StartsWith("https:", StringComparison.OrdinalIgnoreCase));
     }
 
-    internal static V1Volume Volume(string name, string source)
+    internal static V1Volume Volume(string name, string source, bool isOptional)
     {
         V1KeyToPath[] items = [new V1KeyToPath { Key = Key, Path = Key }];
-        return new V1Volume
-        {
-            Name = name,
-            ConfigMap = source.StartsWith(ConfigMap, StringComparison.Ordinal) ? new V1ConfigMapVolumeSource { Name = NameIn(source), Items = items, Optional = true } : null,
-            Secret = source.StartsWith(Secret, StringComparison.Ordinal) ? new V1SecretVolumeSource { SecretName = NameIn(source), Items = items, Optional = true } : null,
-        };
+        return source.StartsWith(ConfigMap, StringComparison.Ordinal)
+            ? new() { Name = name, ConfigMap = new() { Name = NameIn(source), Items = items, Optional = isOptional } }
+            : new() { Name = name, Secret = new() { SecretName = NameIn(source), Items = items, Optional = isOptional } };
     }
 
     /// <summary>The source of such a volume; empty for null.</summary>

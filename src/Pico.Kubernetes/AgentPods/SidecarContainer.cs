@@ -61,7 +61,7 @@ internal static class SidecarContainer
     {
         yield return Token(layout.TokenVolume, settings);
         if (settings.ServerCa.Length > 0)
-            yield return ServerAuthorities.Volume(layout.CaVolume, settings.ServerCa);
+            yield return ServerAuthorities.Volume(layout.CaVolume, settings.ServerCa, isOptional: true);
     }
 
     /// <summary>True if each of the comma-separated URLs is a Service of a Pico release in this cluster.</summary>

@@ -19,7 +19,7 @@ internal static class AgentAdvice
         if (fault.Reason == Fault.Refused && endpoint is { Spec.IdTemplate: not null })
             return $"{fault.Text.TrimEnd('.')}. If that ID is wrong, correct the chart value clusterName";
         var remedy = fault.IsOfService
-            ? ForService(fault.Code, isResource: endpoint is not null)
+            ? ForService(fault.Code, endpoint)
             : ForServer(fault.Code, isSidecar: endpoint is not { IsForService: true }, hasOwnServer);
         return remedy is null ? fault.Text : $"{fault.Text}. {remedy}";
     }
@@ -56,19 +56,38 @@ internal static class AgentAdvice
             (isSidecar ? $"{Annotation(annotation)} or " : "") + $"the chart value injector.agent.config.{option}";
     }
 
-    // A sidecar mounts none of the application's files, so neither kind of endpoint can name a CA.
-    private static string? ForService(string? code, bool isResource) => code switch
+    /// <summary>Why a pod with the CA of a Service may not start, without a final period. Kubernetes gives the cause only in an Event.</summary>
+    public static string ForUnmountedCa(CaCertificateReference reference) =>
+        $"its container has not started yet. If this persists, check that the {reference.Kind} {reference.Name} exists in this namespace "
+        + "and has the key ca.crt, or correct spec.tls.caCertificateRefs";
+
+    private static string? ForService(string? code, PicoEndpoint? endpoint)
     {
-        ConnectFailure.UntrustedCertificate when isResource =>
-            "A PicoEndpoint cannot specify a CA, so use a publicly trusted certificate or set spec.tls.insecureSkipVerify",
-        ConnectFailure.UntrustedCertificate => "Use a publicly trusted certificate, or add ?insecure=true to skip verification",
-        ConnectFailure.CertificateName => $"Set the certificate's name with {(isResource ? "spec.tls.serverName" : "?server-name=NAME")}",
-        ConnectFailure.ClientCertificate => NoClientCertificate,
-        ConnectFailure.HandshakeRejected when isResource => "It may require a client certificate or older cipher suites, and a PicoEndpoint supports neither",
-        ConnectFailure.HandshakeRejected => "It may require a client certificate. If it supports only older cipher suites, add ?ciphers=legacy",
-        ConnectFailure.NoHttp2 => isResource ? "Set spec.protocol to HTTPS" : "Use https:// for HTTP/1.1",
-        ConnectFailure.NoTls => isResource ? "Set spec.protocol to HTTP or H2C" : "Use http:// or h2c://",
-        _ => null,
+        var isResource = endpoint is not null;
+        var passThrough = $"To let clients do the TLS handshake themselves, {(isResource ? "remove spec.tls and set spec.protocol to TCP" : "use tcp://")}";
+        return code switch
+        {
+            ConnectFailure.UntrustedCertificate or ConnectFailure.TlsFile when endpoint?.Spec.ServiceCa is { } reference =>
+                $"Put the CA that signed the service's certificate into ca.crt of the {reference.Kind} {reference.Name}, or change spec.tls.caCertificateRefs",
+            ConnectFailure.UntrustedCertificate => ForUnknownCa(endpoint),
+            ConnectFailure.CertificateName => $"Set the certificate's name with {(isResource ? "spec.tls.serverName" : "?server-name=NAME")}",
+            ConnectFailure.ClientCertificate => $"{NoClientCertificate}. {passThrough}",
+            ConnectFailure.HandshakeRejected when isResource =>
+                $"It may require a client certificate or older cipher suites, and a PicoEndpoint supports neither. {passThrough}",
+            ConnectFailure.HandshakeRejected => "If it requires a client certificate, use tcp://. If it supports only older cipher suites, add ?ciphers=legacy",
+            ConnectFailure.NoHttp2 => isResource ? "Set spec.protocol to HTTPS" : "Use https:// for HTTP/1.1",
+            ConnectFailure.NoTls => isResource ? "Set spec.protocol to HTTP or H2C" : "Use http:// or h2c://",
+            _ => null,
+        };
+    }
+
+    // A sidecar mounts none of the application's files, so it cannot have a CA. Only an annotation can name a service outside the pod.
+    private static string ForUnknownCa(PicoEndpoint? endpoint) => endpoint switch
+    {
+        { IsForService: true } => "Name a ConfigMap or Secret with its CA in spec.tls.caCertificateRefs",
+        not null => "The connection stays inside the pod, where verification protects nothing, so set spec.tls.insecureSkipVerify",
+        null => "Inside the pod, verification protects nothing, so add ?insecure=true. "
+            + "For a service outside the pod, use a PicoEndpoint with serviceRef and tls.caCertificateRefs",
     };
 
     private static string Annotation(string name) => $"the annotation {PicoNames.Prefix}{name}";

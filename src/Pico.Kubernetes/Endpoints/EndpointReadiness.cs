@@ -19,6 +19,9 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     private const string AgentsNotReady = "AgentsNotReady";
     private const string ImageNotPulled = "ImageNotPulled";
 
+    // The kubelet's reason while it mounts a pod's volumes.
+    private const string ContainerCreating = "ContainerCreating";
+
     /// <summary>A warning if old agents work, and a new one is refused, lacks its image or keeps failing to connect; otherwise null.</summary>
     public string? BlockedRollout { get; private init; }
 
@@ -40,7 +43,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
 
         var serving = agents.FindAll(a => a.Fault is null);
         var awaited = FindAwaited(agents);
-        var failing = awaited ?? agents.Find(a => a.Fault?.Reason == Checking) ?? agents.Find(a => a.Fault is not null);
+        var failing = awaited ?? FindFailing(agents);
         var why = failing is null ? "" : $" Pod {failing.Pod.Key.Name}: {failing.Fault!.Text}.";
         if (awaited is not null)
             why = $" The rollout is waiting for pod {awaited.Pod.Key.Name}: {awaited.Fault!.Text}. Old agents keep their previous settings.";
@@ -77,6 +80,10 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         return awaited.Find(a => a.Fault!.Reason != AgentsNotReady) ?? awaited.FirstOrDefault();
     }
 
+    // An old agent that fails for lack of the CA would hide why the new ones, which have it, do not start.
+    private static Judged? FindFailing(List<Judged> agents) =>
+        agents.Find(a => a.Fault?.Reason == Checking) ?? agents.Find(a => a.MayLackCa) ?? agents.Find(a => a.Fault is not null);
+
     private static bool IsBlocked(Judged? awaited, ClusterView view) =>
         awaited is not null && (awaited.Fault!.Reason is Fault.Refused or ImageNotPulled || view.ReportOf(awaited.Pod) is { HasFailedBefore: true });
 
@@ -91,14 +98,15 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         var fault = pod.UnpulledImage.Length > 0 ? new(ImageNotPulled, $"the agent image {pod.UnpulledImage} cannot be pulled") : report?.FaultOf(endpointId);
         if (pod is { ReadyMark: "false", UnreadyContainer: { } container, Address: not null } && fault?.Reason is not (Fault.NotConnected or Fault.Refused))
             fault = new(PodNotReady, $"its container {container} is not ready");
+        var unmountedCa = pod.Trouble == ContainerCreating ? endpoint.Spec.ServiceCa : null;
         if (!pod.IsReady)
-            fault ??= new(AgentsNotReady, pod.Trouble);
+            fault ??= new(AgentsNotReady, unmountedCa is null ? pod.Trouble : AgentAdvice.ForUnmountedCa(unmountedCa));
         else if (report is null && asksAgents && pod.Address is not null)
             fault ??= new(Checking, "its agent has not been checked yet");
         var hasOwnServer = endpoint.IsForService ? endpoint.Spec.Server is not null : pod.Server.Length > 0;
         if (fault is not null)
             fault = fault with { Text = AgentAdvice.Explain(fault, endpoint, hasOwnServer) };
-        return new(pod, fault, report?.Doubt ?? "", IsSilent: report is { Endpoints: null });
+        return new(pod, fault, report?.Doubt ?? "", IsSilent: report is { Endpoints: null }, MayLackCa: unmountedCa is not null);
     }
 
     private static EndpointReadiness WithoutAgents(PicoEndpoint endpoint, ClusterView view)
@@ -135,5 +143,5 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         string Describe(string type, string objectName) => $"kubectl describe {type.ToLowerInvariant()} {objectName} --namespace {endpoint.Key.Namespace}";
     }
 
-    private sealed record Judged(AgentPod Pod, Fault? Fault, string Doubt, bool IsSilent);
+    private sealed record Judged(AgentPod Pod, Fault? Fault, string Doubt, bool IsSilent, bool MayLackCa);
 }

@@ -27,6 +27,7 @@ internal static partial class PicoEndpointRules
         if (spec.Tls is not null && !spec.UsesTls)
             problems.Add("spec.tls requires protocol HTTPS or H2: set spec.protocol or remove spec.tls");
         Target(spec, problems);
+        ServiceCa(spec, problems);
         Health(spec, problems);
         PicoEndpointPolicy.Check(spec, problems);
         return problems;
@@ -86,6 +87,29 @@ internal static partial class PicoEndpointRules
             problems.Add($"spec.service.port is {service.Port?.ToString() ?? "missing"}: specify the port that clients connect to (1 to 65535)");
         if (spec.Service?.From is { Count: 0 })
             problems.Add("spec.service.from is empty: specify peers as in a NetworkPolicy, or omit it to allow all clients");
+    }
+
+    private static void ServiceCa(PicoEndpointSpec spec, List<string> problems)
+    {
+        const string Field = "spec.tls.caCertificateRefs";
+        if (spec.Tls?.CaCertificateRefs is not { } references)
+            return;
+        if (spec.ServiceRef is null)
+            problems.Add($"{Field} requires spec.serviceRef: remove it, or expose the pods' Service");
+        if (spec.Tls.InsecureSkipVerify == true)
+            problems.Add($"{Field} cannot be used with spec.tls.insecureSkipVerify: remove one of them");
+        if (spec.ServiceCa is not { } reference)
+        {
+            problems.Add($"{Field} has {references.Count} items: specify one ConfigMap or Secret, whose ca.crt can hold several certificates");
+            return;
+        }
+
+        if (reference.Group is not (null or ""))
+            problems.Add($"{Field}[0].group is \"{reference.Group}\": omit it, or specify \"\"");
+        if (reference.Kind is not ("ConfigMap" or "Secret"))
+            problems.Add($"{Field}[0].kind is \"{reference.Kind}\": expected ConfigMap or Secret");
+        if (reference.Name is null || !DnsName().IsMatch(reference.Name))
+            problems.Add($"{Field}[0].name is \"{reference.Name}\": specify the name of a ConfigMap or Secret in this namespace");
     }
 
     private static void Health(PicoEndpointSpec spec, List<string> problems)

@@ -59,6 +59,10 @@ internal sealed class PicoEndpointSpec
     [JsonIgnore]
     public bool UsesTls => Protocol is "HTTPS" or "H2";
 
+    /// <summary>The object with the CA of the Service's certificate; null if the agents trust the public CAs.</summary>
+    [JsonIgnore]
+    public CaCertificateReference? ServiceCa => Tls?.CaCertificateRefs is [var reference] ? reference : null;
+
     /// <summary>With <see cref="ServiceRef"/>: how many agents run, 1 to 16. Default 2.</summary>
     [JsonPropertyName("replicas")]
     public int? Replicas { get; set; }
@@ -116,6 +120,25 @@ internal sealed class EndpointTls
 
     [JsonPropertyName("insecureSkipVerify")]
     public bool? InsecureSkipVerify { get; set; }
+
+    /// <summary>With a <c>serviceRef</c>: the one object whose <c>ca.crt</c> the agents trust instead of the public CAs.</summary>
+    [JsonPropertyName("caCertificateRefs")]
+    public IList<CaCertificateReference>? CaCertificateRefs { get; set; }
+}
+
+/// <summary>A ConfigMap or Secret of the same namespace, in the shape of Gateway API's BackendTLSPolicy.</summary>
+internal sealed class CaCertificateReference
+{
+    /// <summary>The API group, which is empty for both kinds.</summary>
+    [JsonPropertyName("group")]
+    public string? Group { get; set; }
+
+    /// <summary>ConfigMap or Secret.</summary>
+    [JsonPropertyName("kind")]
+    public string? Kind { get; set; }
+
+    [JsonPropertyName("name")]
+    public string? Name { get; set; }
 }
 
 /// <summary>How a service is found to be well. Without a path, a connect is enough. Intervals are durations such as <c>10s</c>.</summary>

@@ -51,6 +51,9 @@ public sealed class AgentTemplate
     /// <summary>Additional labels for the pods of those agents. Default: none.</summary>
     public IReadOnlyDictionary<string, string> PodLabels { get; set; } = ReadOnlyDictionary<string, string>.Empty;
 
+    /// <summary>Additional annotations for the pods of those agents. Default: none.</summary>
+    public IReadOnlyDictionary<string, string> PodAnnotations { get; set; } = ReadOnlyDictionary<string, string>.Empty;
+
     /// <summary>The audience of the projected ServiceAccount token. Default <c>pico</c>.</summary>
     public string TokenAudience { get; set; } = "pico";
 

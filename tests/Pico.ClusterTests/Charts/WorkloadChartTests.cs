@@ -37,7 +37,7 @@ public sealed class WorkloadChartTests
 
         var rendering = await Helm.RenderWithAsync("""
             server: {enabled: null}
-            injector: {agent: {config: null, tolerations: null, nodeSelector: null, priorityClassName: null, podLabels: null}}
+            injector: {agent: {config: null, tolerations: null, nodeSelector: null, priorityClassName: null, podLabels: null, podAnnotations: null}}
             networkPolicy: {egress: null}
             """);
 
@@ -52,6 +52,7 @@ public sealed class WorkloadChartTests
     [InlineData("server: {enabled: 'no'}", "boolean")]
     [InlineData("injector: {agent: {podLabels: {pico.dev/agent: sidecar}}}", "pico.dev/agent, which is reserved")]
     [InlineData("injector: {agent: {podLabels: {pod-template-hash: a}}}", "pod-template-hash, which is reserved")]
+    [InlineData("injector: {agent: {podAnnotations: {pico.dev/endpoints.yaml: a}}}", "pico.dev/endpoints.yaml, which is reserved")]
     [InlineData("clusterName: edge", "clusterName is only for a workload cluster")]
     [InlineData("{clusterName: $(NODE), server: {enabled: false}, injector: {agent: {server: 'wss://a'}}}", "clusterName")]
     [InlineData("{clusterName: a2345678901234567890123456789012345678901234567890123456789012, server: {enabled: false}}", "61")]
@@ -80,6 +81,14 @@ public sealed class WorkloadChartTests
 
         Assert.Equal("way-back", rendering.Option(Controller, "agent.priority-class-name"));
         Assert.Equal("""{"cost-center":"1042"}""", rendering.Option(Controller, "agent.pod-labels"));
+    }
+
+    [Fact]
+    public async Task AgentAnnotations_ReachTheController_AsText_EscapedForTheKubelet()
+    {
+        var rendering = await Helm.RenderWithAsync("injector: {agent: {podAnnotations: {a.example.com/port: 8004, b: $(B)}}}", WithoutServers);
+
+        Assert.Equal("""{"a.example.com/port":"8004","b":"$$(B)"}""", rendering.Option(Controller, "agent.pod-annotations"));
     }
 
     [Fact]

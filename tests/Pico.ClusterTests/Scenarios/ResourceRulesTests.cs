@@ -7,6 +7,7 @@ public sealed class ResourceRulesTests(PicoRelease pico)
 {
     private const string Pods = "selector: {matchLabels: {app: web}}, port: 80, ";
     private const string Service = "serviceRef: {name: web, port: 80}, ";
+    private const string Authority = "caCertificateRefs: [{kind: Secret, name: a}]";
 
     [Fact]
     public async Task Resource_ThatBreaksARule_IsRefusedWithThatRulesMessage()
@@ -20,6 +21,8 @@ public sealed class ResourceRulesTests(PicoRelease pico)
             ("remote: {}, port: 80", "selector and port must be set together"),
             (Pods + "replicas: 2", "require serviceRef"),
             (Pods + "tls: {serverName: a}", "tls requires protocol HTTPS"),
+            (Pods + $"protocol: HTTPS, tls: {{{Authority}}}", "caCertificateRefs requires serviceRef"),
+            (Service + $"protocol: HTTPS, tls: {{{Authority}, insecureSkipVerify: true}}", "cannot be used with insecureSkipVerify"),
             (Pods + "protocol: TCP, healthCheck: {path: /}", "healthCheck.path requires HTTP"),
             (Pods + "protocol: TCP, hostHeader: local", "apply only to HTTP"),
             (Pods + "protocol: TCP, sessionPersistence: {type: Cookie}", "apply only to HTTP"),
@@ -56,6 +59,7 @@ public sealed class ResourceRulesTests(PicoRelease pico)
             Pods + "access: {networks: [10.0.0.1/32, 10.0.0.1, '::1/128', '2001:db8::/48']}",
             Pods + "protocol: TCP, sessionPersistence: {type: Address}",
             Pods + "protocol: H2, tls: {serverName: a}",
+            Service + "protocol: H2, tls: {insecureSkipVerify: false, caCertificateRefs: [{group: '', kind: ConfigMap, name: kube-root-ca.crt}]}",
             "serviceRef: {name: web, port: 65535}",
             "serviceRef: {name: web, port: http}",
         ])).Succeeded();

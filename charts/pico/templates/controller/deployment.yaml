@@ -139,6 +139,10 @@ spec:
             {{- with $agent.podLabels }}
             - {{ printf "--agent.pod-labels=%s" (include "pico.strings" . | fromYaml | toJson) | quote }}
             {{- end }}
+            {{- with $agent.podAnnotations }}
+            {{- /* The kubelet would expand $(NAME), and reads $$ as $. */}}
+            - {{ printf "--agent.pod-annotations=%s" (include "pico.strings" . | fromYaml | toJson | replace "$" "$$") | quote }}
+            {{- end }}
             {{- with .Values.images.agentPullSecrets }}
             - --agent.image-pull-secrets={{ join "," . }}
             {{- end }}

@@ -29,6 +29,10 @@ internal static class Gateway
     {
         var selector = new Dictionary<string, string> { [PicoNames.EndpointUid] = endpoint.Metadata.Uid };
         var pods = PodTemplate(endpoint, endpoint.ServiceAddress(port), template, selector, facts ?? NamespaceFacts.None);
+        if (endpoint.Spec.ServiceCa is { } authority)
+            ServiceAuthorities.Mount(pods.Spec, authority);
+        foreach (var (key, value) in template.PodAnnotations)
+            pods.Metadata.EnsureAnnotations().TryAdd(key, value);
         // Else the pods of a roll are spread around those that it replaces, and can end on one node.
         if (version.HasLabelKeysAndEvictionPolicies)
             pods.Spec.TopologySpreadConstraints[0].MatchLabelKeys = ["pod-template-hash"];

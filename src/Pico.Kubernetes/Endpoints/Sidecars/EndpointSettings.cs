@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Resources;
 using Pico.Options;
 
@@ -15,6 +16,8 @@ internal static class EndpointSettings
     {
         if (spec.Tls?.ServerName is { } name)
             yield return ("server-name", name);
+        if (spec.ServiceCa is not null)
+            yield return ("ca", ServiceAuthorities.File);
         if (spec.Tls?.InsecureSkipVerify == true)
             yield return ("insecure", "true");
         if (spec.HealthCheck is not { } health)

@@ -130,6 +130,24 @@ public sealed class AgentDefaultsTests
         Assert.All(plain.Spec.Template.Metadata.Labels, label => Assert.NotNull(AgentPlacement.CheckPodLabel(label.Key, label.Value)));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("access: {token: true}")]
+    public void PodAnnotations_ReachOnlyThePods_BesidePicosOwn(string fields)
+    {
+        var annotation = KeyValuePair.Create("traffic.sidecar.istio.io/excludeInboundPorts", "8004, 8005");
+        var endpoint = Manifests.Resource($"serviceRef: {{name: web, port: 80}}, {fields}");
+        var template = new AgentTemplate { PodAnnotations = new Dictionary<string, string>([annotation]) };
+        var plain = Gateway.Deployment(endpoint, 80, new());
+        plain.Spec.Template.Metadata.EnsureAnnotations();
+
+        var annotated = Gateway.Deployment(endpoint, 80, template);
+
+        Assert.Empty(ControllerOptionsRules.Check(new() { Agent = { PodAnnotations = template.PodAnnotations } }));
+        Assert.True(annotated.Spec.Template.Metadata.Annotations.Remove(annotation));
+        Assert.Equal(KubeJson.Serialize(plain), KubeJson.Serialize(annotated));
+    }
+
     [Fact]
     public async Task Config_AsHelmWritesIt_IsAccepted_AndItsPasswordIsNotPrinted()
     {
@@ -159,6 +177,8 @@ public sealed class AgentDefaultsTests
     [InlineData("pod-labels", """{"pico.dev/agent":"sidecar"}""", "pico.dev/agent is reserved")]
     [InlineData("pod-labels", """{"app.kubernetes.io/name":"shop"}""", "app.kubernetes.io/name is reserved")]
     [InlineData("pod-labels", """{"pod-template-hash":"a"}""", "pod-template-hash is reserved")]
+    [InlineData("pod-annotations", """{"pico.dev/endpoints.yaml":"a"}""", "pico.dev/endpoints.yaml is reserved")]
+    [InlineData("pod-annotations", """{"a b":"c"}""", "invalid key \"a b\"")]
     [InlineData("priority-class-name", "Way Back", "a Kubernetes name")]
     [InlineData("tolerations", """[{"keys":"edge","operator":"Exists"}]""", "unknown field \"keys\"")]
     [InlineData("tolerations", """[{"key":"edge=true"}]""", "invalid key")]

@@ -112,20 +112,20 @@ public sealed class AgentCheckTests
         var message = "";
         await Eventually.TrueAsync(async () => (message = await leader.ReadyAsync("False", "ServiceUnreachable")).Contains("certif", StringComparison.Ordinal));
 
-        Assert.Contains("spec.tls.insecureSkipVerify", message, StringComparison.Ordinal);
+        Assert.Contains("inside the pod, where verification protects nothing, so set spec.tls.insecureSkipVerify", message, StringComparison.Ordinal);
         Assert.DoesNotMatch(@"\?|listens", message);
     }
 
     [Theory]
-    [InlineData(Fault.Unreachable, "its certificate is not trusted: add ?ca=FILE, or ?insecure=true to try", "spec.tls.insecureSkipVerify")]
+    [InlineData(Fault.Unreachable, "its certificate is not trusted: add ?ca=FILE, or ?insecure=true to try", "spec.tls.caCertificateRefs")]
     [InlineData(Fault.Unreachable, "it does not offer HTTP/2 over TLS (ALPN h2): give https:// for HTTP/1.1", "spec.protocol to HTTPS")]
     [InlineData(Fault.Unreachable, "it does not speak TLS there: give http://", "spec.protocol to HTTP or H2C")]
     [InlineData(Fault.NotConnected, "not trusted: add --server-tls.ca-file FILE, or --server-tls.insecure to try", "injector.agent.config.server-tls.ca")]
     [InlineData(Fault.NotConnected, "its certificate is not trusted. A captive portal, such as a hotel login page", "injector.agent.config.server-tls.ca")]
     [InlineData(Fault.NotConnected, "it is for a different name. A captive portal may respond, add --server-tls.server-name NAME", "server-tls.server-name")]
     [InlineData(Fault.Unreachable, "its certificate is for a different name: add ?server-name=NAME", "spec.tls.serverName")]
-    [InlineData(Fault.Unreachable, "it requires a client certificate: add ?client-certificate=FILE&client-key=FILE", "cannot present one")]
-    [InlineData(Fault.Unreachable, "it rejected the handshake. It may support only older cipher suites: add ?ciphers=legacy", "supports neither")]
+    [InlineData(Fault.Unreachable, "it requires a client certificate: add ?client-certificate=FILE&client-key=FILE", "spec.protocol to TCP")]
+    [InlineData(Fault.Unreachable, "it rejected the handshake. It may support only older cipher suites: add ?ciphers=legacy", "spec.protocol to TCP")]
     public void Advice_OfAReleasedAgent_IsReplacedToo(string reason, string error, string remedy)
     {
         var resource = Manifests.Resource("serviceRef: {name: web, port: 443}");

@@ -86,6 +86,24 @@ public sealed class StalledRolloutTests : IAsyncDisposable
         await Eventually.TrueAsync(async () => (await leader.ReadyAsync("True", "AgentsReady")).Contains("no PriorityClass", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("edge-kube", "True", "AgentsReady")]
+    [InlineData("refused", "False", "AgentsNotReady")]
+    public async Task PodThatWaitsForTheCaOfItsService_NamesTheObjectAndTheKey_WhetherOrNotTheOldAgentServes(string oldId, string status, string reason)
+    {
+        var resource = _api.Get(RunningLeader.Orders)!;
+        resource["spec"]!["endpointId"] = oldId;
+        resource["spec"]!["protocol"] = "HTTPS";
+        resource["spec"]!["tls"] = Manifests.Parse("caCertificateRefs: [{kind: Secret, name: misspelt}]");
+        _api.Put(RunningLeader.Orders, resource);
+        await using var old = Start(_server.Url, oldId);
+        PutPod("a", "old", old);
+        PutPod("b", "new", agent: null, waiting: "ContainerCreating");
+        await using var leader = Lead("edge");
+
+        Assert.Matches("od b: .*the Secret misspelt exists in this namespace and has the key ca.crt", await leader.ReadyAsync(status, reason));
+    }
+
     private static async Task AssertStalledAsync(RunningLeader leader, string status, string reason, string cause)
     {
         var pattern = $"The rollout is waiting for pod b: .*{cause}";
