@@ -14,11 +14,15 @@
 {{- end -}}
 {{- end -}}
 
-{{/* The options of the controller that runs now, as JSON, such as {"--release": "pico"}. */}}
+{{/* The options of the controller that runs now. */}}
 {{- define "pico.controller.liveOptions" -}}
-{{- $live := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-controller" (include "pico.fullname" .)) -}}
+{{- include "pico.optionsOf" (lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-controller" (include "pico.fullname" .))) -}}
+{{- end -}}
+
+{{/* The options in a Deployment's arguments, as JSON, such as {"--release": "pico"}. */}}
+{{- define "pico.optionsOf" -}}
 {{- $options := dict -}}
-{{- range dig "spec" "template" "spec" "containers" list $live -}}
+{{- range dig "spec" "template" "spec" "containers" list . -}}
 {{- range .args }}{{ $parts := splitn "=" 2 . }}{{ $_ := set $options $parts._0 $parts._1 }}{{ end -}}
 {{- end -}}
 {{- toJson $options -}}

@@ -23,21 +23,31 @@
 {{- toJson $variables -}}
 {{- end -}}
 
-{{/* Whether the proxy port has keys for clients' tokens, which opens the door to them. */}}
-{{- define "pico.hasClientAuth" -}}
-{{- $has := .Values.auth.clients.keysSecret -}}
-{{- $given := include "pico.server.variables" . | fromJson -}}
-{{- range list "SECRET" "SECRET_FILES" "PUBLIC_KEY" "PUBLIC_KEY_FILES" "JWKS_FILE" "JWKS_URL" -}}
-{{- $has = or $has (get $given (print "PICO_PROXY_AUTH_" .)) -}}
+{{/* Whether a port has keys for tokens, which makes them mandatory: dict port, variables. */}}
+{{- define "pico.requiresTokens" -}}
+{{- $has := false -}}
+{{- range list "SECRET" "SECRET_FILES" "PUBLIC_KEY" "PUBLIC_KEY_FILES" "JWKS_FILE" "JWKS_URL" "ISSUERS" "CUSTOMERS_FILE" -}}
+{{- $has = or $has (get $.variables (printf "PICO_%s_AUTH_%s" (upper $.port) .)) -}}
 {{- end -}}
 {{- if $has }}true{{ end -}}
 {{- end -}}
 
+{{/* Whether a port requires client certificates: dict port, variables. */}}
+{{- define "pico.requiresClientCertificates" -}}
+{{- $prefix := printf "PICO_%s_TLS_CLIENT_" (upper .port) -}}
+{{- $mode := get .variables (print $prefix "AUTH") | default "auto" | toString | lower -}}
+{{- if and (get .variables (print $prefix "CA_FILE")) (has $mode (list "auto" "require")) }}true{{ end -}}
+{{- end -}}
+
+{{/* Whether the proxy port has keys for clients' tokens, which opens the door to them. */}}
+{{- define "pico.hasClientAuth" -}}
+{{- $port := dict "port" "proxy" "variables" (include "pico.server.variables" . | fromJson) -}}
+{{- if or .Values.auth.clients.keysSecret (include "pico.requiresTokens" $port) }}true{{ end -}}
+{{- end -}}
+
 {{/* Whether the proxy port requires client certificates. */}}
 {{- define "pico.hasClientCertificates" -}}
-{{- $given := include "pico.server.variables" . | fromJson -}}
-{{- $mode := default "auto" $given.PICO_PROXY_TLS_CLIENT_AUTH | toString | lower -}}
-{{- if and $given.PICO_PROXY_TLS_CLIENT_CA_FILE (has $mode (list "auto" "require")) }}true{{ end -}}
+{{- include "pico.requiresClientCertificates" (dict "port" "proxy" "variables" (include "pico.server.variables" . | fromJson)) -}}
 {{- end -}}
 
 {{/* The value of the controller's --agent.config; empty if there is none. The kubelet would expand $(NAME), and reads $$ as $. */}}

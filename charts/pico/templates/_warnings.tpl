@@ -1,6 +1,7 @@
 {{/* The warnings of NOTES.txt, one a line, the gravest first. */}}
 {{- define "pico.warnings" -}}
 {{- include "pico.warnings.clusterName" . }}
+{{- include "pico.warnings.lostProtections" . }}
 {{- include "pico.warnings.strandedSidecars" . }}
 {{- if include "pico.hasServers" . }}
 {{- include "pico.warnings.servers" . }}
@@ -12,6 +13,24 @@ networkPolicy.egress.extra has no effect. Set networkPolicy.egress.enabled to tr
 {{- end }}
 {{- if contains "@" (get (include "pico.variables" .Values.injector.agent.config | fromJson) "PICO_HTTP_PROXY") }}
 injector.agent.config.http-proxy contains credentials. Anyone who can read a pod with an agent can see the password.
+{{- end }}
+{{- include "pico.warnings.agentResources" . }}
+{{- end -}}
+
+{{/* The controller gives agents only CPU and memory. Earlier releases took other keys too, so nothing fails. */}}
+{{- define "pico.warnings.agentResources" -}}
+{{- $ignored := list }}
+{{- range $section, $amounts := .Values.injector.agent.resources }}
+{{- if and (has $section (list "requests" "limits")) (kindIs "map" $amounts) }}
+{{- range $resource, $amount := omit $amounts "cpu" "memory" }}
+{{- if $amount }}{{ $ignored = append $ignored (printf "%s.%s" $section $resource) }}{{ end }}
+{{- end }}
+{{- else if $amounts }}
+{{- $ignored = append $ignored $section }}
+{{- end }}
+{{- end }}
+{{- with $ignored }}
+These keys of injector.agent.resources have no effect: {{ join ", " . }}. Agents get only requests and limits of cpu and memory.
 {{- end }}
 {{- end -}}
 
@@ -107,7 +126,7 @@ This upgrade deletes the generated Secret {{ $name }}, so new servers cannot sta
 {{- end }}
 {{- $hadInjector := hasKey $old "--webhook.service-name" }}
 {{- if and $hadInjector $isOwn $change }}
-The {{ $name }} port {{ $change }}. Wait until the old controller pods are gone, and then restart every workload that has {{ $port.pods }}.
+The {{ $name }} port {{ $change }}. Wait until the old controller pods are gone, and then restart every workload that has {{ $port.pods }} (docs/sidecars.md#restart-workloads).
 {{- if and $hasTls $ca }} Its namespace needs {{ $ca }}.{{ end }}
 {{- else if and $hadInjector (eq $name "upstream") }}
 {{- $changed := list }}
@@ -115,7 +134,7 @@ The {{ $name }} port {{ $change }}. Wait until the old controller pods are gone,
 {{- if ne (include "pico.agentServerCa" $) $port.oldCa }}{{ $changed = append $changed "injector.agent.serverCa" }}{{ end }}
 {{- if ne (include "pico.agentConfig" $) (get $old "--agent.config") }}{{ $changed = append $changed "injector.agent.config" }}{{ end }}
 {{- with $changed }}
-This upgrade changes {{ join " and " . }}. Running sidecars keep the old settings until you restart their workloads. First wait until the old controller pods are gone.
+This upgrade changes {{ join " and " . }}. Running sidecars keep the old settings until you restart their workloads (docs/sidecars.md#restart-workloads). First wait until the old controller pods are gone.
 {{- end }}
 {{- end }}
 {{- end }}

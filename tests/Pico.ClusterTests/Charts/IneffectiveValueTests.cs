@@ -17,6 +17,16 @@ public sealed class IneffectiveValueTests
         Assert.Equal(warning is not null, notes.Contains(warning ?? "WARNING: networkPolicy", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("limits: {ephemeral-storage: 1Gi, cpu: 1}, request: {cpu: 1}", "no effect: limits.ephemeral-storage, request.")]
+    [InlineData("limits: {cpu: 1, memory: null}, requests: null, claims: []", null)]
+    public async Task Notes_WarnOfAgentResourcesWithoutEffect(string resources, string? warning)
+    {
+        var notes = Helm.Unwrapped(await Helm.NotesAsync($"injector: {{agent: {{resources: {{{resources} }} }} }}"));
+
+        Assert.Equal(warning is not null, notes.Contains(warning ?? "injector.agent.resources", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Unclaimed_InTheServersOptions_IsNotUndoneByTheDefaultPolicy()
     {

@@ -78,7 +78,10 @@ public sealed class PicoRelease : IAsyncDisposable
     }
 
     /// <summary><c>helm</c> on this cluster.</summary>
-    internal async Task<CommandResult> HelmAsync(params string[] arguments) => await new Command(new("helm", "helm"), arguments)
+    internal Task<CommandResult> HelmAsync(params string[] arguments) => RunHelmAsync("helm", arguments);
+
+    /// <summary>The same with <paramref name="program"/>, such as <c>helm3</c>.</summary>
+    internal async Task<CommandResult> RunHelmAsync(string program, string[] arguments) => await new Command(new(program, "helm"), arguments)
     {
         Environment = (await ClusterAsync()).Environment,
         Timeout = InstallTimeout + TimeSpan.FromSeconds(30),

@@ -7,6 +7,12 @@ internal sealed class SmallRelease(TestNamespace scene) : IAsyncDisposable
 {
     private const string Name = "pico";
 
+    /// <summary>With these values, no pod finds a node, so no controller answers.</summary>
+    public static string[] NoPods { get; } = ["server.nodeSelector.absent=true", "controller.nodeSelector.absent=true"];
+
+    /// <summary><c>helm</c> for Helm 4, or <c>helm3</c>.</summary>
+    public string Program { get; init; } = "helm";
+
     /// <summary>The name of its cluster-wide objects.</summary>
     public string ClusterName => $"{scene.Name}-{Name}";
 
@@ -30,5 +36,5 @@ internal sealed class SmallRelease(TestNamespace scene) : IAsyncDisposable
     /// <summary>Removes it. What its controller has made goes with the namespace.</summary>
     public async ValueTask DisposeAsync() => await HelmAsync(["uninstall", Name, "--no-hooks"]);
 
-    private Task<CommandResult> HelmAsync(string[] arguments) => scene.Pico.HelmAsync([.. arguments, "--namespace", scene.Name]);
+    private Task<CommandResult> HelmAsync(string[] arguments) => scene.Pico.RunHelmAsync(Program, [.. arguments, "--namespace", scene.Name]);
 }

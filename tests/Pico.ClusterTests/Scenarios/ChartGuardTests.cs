@@ -1,5 +1,6 @@
 using Pico.ClusterTests.Charts;
 using Pico.ClusterTests.Fixtures;
+using static Pico.ClusterTests.Fixtures.SmallRelease;
 
 namespace Pico.ClusterTests.Scenarios;
 
@@ -8,9 +9,6 @@ public sealed class ChartGuardTests(PicoRelease pico)
 {
     /// <summary>The commit of 0.8.0, the last release without <c>server.enabled</c>.</summary>
     private const string BeforeWorkloadClusters = "4f1a9a1";
-
-    /// <summary>No pod of such a release finds a node, so no controller answers.</summary>
-    private static readonly string[] NoPods = ["server.nodeSelector.absent=true", "controller.nodeSelector.absent=true"];
 
     [Fact]
     public async Task Injector_ThatFailsClosed_RefusesOnlyPodsThatAskForASidecar()
@@ -168,7 +166,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
         Assert.Matches("^WARNING: The proxy port now uses TLS", await NotesAsync(["server.tls.proxySecret=tls"], "--dry-run=server"));
         Assert.Matches("^WARNING: The upstream port now uses TLS, so running sidecars go offline.*needs configmap/pico-ca", await NotesAsync(tls));
         Assert.DoesNotContain("offline", await NotesAsync(tls, "--dry-run=server"), StringComparison.Ordinal);
-        Assert.Matches("^WARNING: The upstream port no longer uses TLS", await NotesAsync([], "--dry-run=server"));
+        Assert.Matches("^WARNING: This upgrade removes the upstream port's TLS.*no longer uses TLS", await NotesAsync([], "--dry-run=server"));
         foreach (var change in (string[])["server.tls.upstreamServerName=a.example.com", "injector.agent.serverCa=configmap/other"])
             Assert.Matches("^WARNING: The upstream port has a new TLS name or CA", await NotesAsync([.. tls, change], "--dry-run=server"));
 

@@ -9,7 +9,7 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  {{- include "pico.metadata" (dict "root" . "component" "controller" "name" $name) | nindent 2 }}
+  {{- include "pico.metadata" (dict "root" . "component" "controller" "name" $name "annotations" (include "pico.policyRecord" . | fromJson)) | nindent 2 }}
 spec:
   replicas: {{ $controller.replicas }}
   selector:

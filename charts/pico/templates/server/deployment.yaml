@@ -8,10 +8,12 @@
 {{- $linger := include "pico.server.lingerSeconds" . }}
 {{- /* A server that fails a probe must be started again, and not linger. */}}
 {{- $probesHaveGrace := and $linger (semverCompare ">=1.25-0" .Capabilities.KubeVersion.Version) }}
+{{- $annotations := include "pico.policyRecord" . | fromJson }}
+{{- if not $replicas }}{{ $_ := set $annotations "pico.dev/autoscaled" "true" }}{{ end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  {{- include "pico.metadata" (dict "root" . "component" "server" "name" $name "annotations" (ternary dict (dict "pico.dev/autoscaled" "true") (ne $replicas ""))) | nindent 2 }}
+  {{- include "pico.metadata" (dict "root" . "component" "server" "name" $name "annotations" $annotations) | nindent 2 }}
 spec:
   {{- with $replicas }}
   replicas: {{ . }}

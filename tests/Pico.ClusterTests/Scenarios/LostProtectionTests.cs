@@ -1,0 +1,107 @@
+using System.Text.RegularExpressions;
+using Pico.ClusterTests.Charts;
+using Pico.ClusterTests.Fixtures;
+using Pico.ClusterTests.Remote;
+
+namespace Pico.ClusterTests.Scenarios;
+
+/// <summary>Helm names each protection that an upgrade takes away, and is silent otherwise.</summary>
+public sealed class LostProtectionTests(PicoRelease pico)
+{
+    private const string DryRun = "--dry-run=server";
+
+    /// <summary>The commit of 0.13.0, the last release without this warning.</summary>
+    private const string Before = "e77ae29";
+
+    private const string Guarded = """
+        server:
+          tls: {proxySecret: a, upstreamSecret: a, adminSecret: a}
+          config: {upstream.tls.client-ca-file: /ca.pem}
+          extraEnv: [{name: PICO_ADMIN_AUTH_SECRET, valueFrom: {secretKeyRef: {name: a, key: a}}}]
+          priorityClassName: high
+        controller: {tolerations: [{key: edge, operator: Exists}]}
+        networkPolicy: {enabled: true, remoteFrom: [{podSelector: {}}], egress: {enabled: true}}
+        """;
+
+    [Theory]
+    [InlineData("helm")]
+    [InlineData("helm3")]
+    public async Task Upgrade_WithoutTheFileOfClientTokens_NamesTheLoss_AlsoFromTheLastRelease(string program)
+    {
+        const string Tokens = "the proxy port's token authentication";
+        using var folder = new TempFolder();
+        var clients = $"--values={folder.Write("clients.yaml", Page.Yaml("docs/ingress.md", "clients.yaml"))}";
+        await using var scene = await CreateNamespaceAsync();
+        await using var release = new SmallRelease(scene) { Program = program, Chart = await Helm.ExportAsync(Before, folder) };
+        await FindLossAsync(release, clients, "--set=networkPolicy.enabled=true");
+        release.Chart = Helm.Chart;
+
+        Assert.Equal(Tokens, await FindLossAsync(release, DryRun));
+        Assert.Equal("", await FindLossAsync(release, clients));
+        Assert.Equal("", await FindLossAsync(release, clients));
+        Assert.Equal("", await FindLossAsync(release, "--set=server.config.proxy.auth.jwks-url=https://example.com/keys"));
+        Assert.Equal("", await FindLossAsync(release, clients));
+        Assert.Equal(Tokens, await FindLossAsync(release));
+        Assert.Equal("", await FindLossAsync(release));
+    }
+
+    [Theory]
+    [InlineData("helm")]
+    [InlineData("helm3")]
+    public async Task Upgrade_WithoutTheFileForASingleNode_NamesTheLoss(string program)
+    {
+        const string Guide = "docs/workload-clusters.md";
+        using var folder = new TempFolder();
+        var workload = $"--values={folder.Write("workload.yaml", Page.Yaml(Guide, "workload.yaml"))}";
+        var single = $"--values={folder.Write("single.yaml", Page.Yaml(Guide, "single.yaml"))}";
+        await using var scene = await CreateNamespaceAsync();
+        await using var release = new SmallRelease(scene) { Program = program };
+
+        Assert.Equal("", await FindLossAsync(release, workload, single));
+        Assert.Equal("", await FindLossAsync(release, workload, single));
+        var template = await pico.RunHelmAsync(program, ["template", "pico", Helm.Chart, "--namespace", scene.Name, "--is-upgrade", workload]);
+        Assert.DoesNotContain("This upgrade", template.Succeeded().Text + template.Error, StringComparison.Ordinal);
+        Assert.Equal(
+            "the controller's priority class, the serviceRef agents' priority class, the serviceRef agents' toleration of node.kubernetes.io/unschedulable",
+            await FindLossAsync(release, workload));
+    }
+
+    [Fact]
+    public async Task Upgrade_NamesEachKindOfProtection_OnlyIfNothingReplacesIt()
+    {
+        (string Change, string Loss)[] cases =
+        [
+            ("server.tls.proxySecret=", "the proxy port's TLS"),
+            ("server.config.upstream.tls.client-auth=request", "the upstream port's client certificate authentication"),
+            ("server.extraEnv=null", "the admin port's token authentication"),
+            ("auth.serviceAccounts.enabled=false", "the upstream port's token authentication"),
+            ("networkPolicy.remoteFrom=null", "the network policies of networkPolicy.remoteFrom"),
+            ("networkPolicy.egress.enabled=false,controller.enabled=false", "the network policies of networkPolicy.egress.enabled"),
+            ("server.priorityClassName=,controller.tolerations[0].key=other", "the servers' priority class, the controller's toleration of edge"),
+            ("server.tls.adminSecret=b,server.priorityClassName=higher,controller.tolerations[0].key=", ""),
+            ("auth.serviceAccounts.enabled=false,auth.agents.keysSecret=a,auth.agents.jwksEntry=a", ""),
+        ];
+        using var folder = new TempFolder();
+        var guarded = $"--values={folder.Write("guarded.yaml", Guarded)}";
+        await using var scene = await CreateNamespaceAsync();
+        await using var release = new SmallRelease(scene);
+        Assert.Equal("", await FindLossAsync(release, guarded));
+
+        foreach (var (change, loss) in cases)
+            Assert.Equal((change, loss), (change, await FindLossAsync(release, guarded, $"--set={change}", DryRun)));
+        Assert.Contains("networkPolicy.enabled", await FindLossAsync(release), StringComparison.Ordinal);
+    }
+
+    // Returns what the warning lists; empty without the warning.
+    private static async Task<string> FindLossAsync(SmallRelease release, params string[] options)
+    {
+        var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(SmallRelease.NoPods, options)));
+        return Regex.Match(notes, @"WARNING: This upgrade removes (.*?)\. If you did not intend that").Groups[1].Value;
+    }
+
+    private async Task<TestNamespace> CreateNamespaceAsync()
+    {
+        await pico.ClusterAsync();
+        return await TestNamespace.CreateAsync(pico);
+    }
+}
