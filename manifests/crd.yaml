@@ -1232,7 +1232,7 @@ spec:
               jwksUrl:
                 description: The HTTPS URL of the cluster's public keys, instead of
                   `jwks`. The servers follow their rotation, and keep the last keys
-                  while the URL is unreachable.
+                  while the URL is unreachable, until they restart.
                 maxLength: 2048
                 type: string
               namespaces:

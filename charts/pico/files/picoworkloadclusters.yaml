@@ -112,7 +112,7 @@ spec:
                 jwksUrl:
                   description: >-
                     The HTTPS URL of the cluster's public keys, instead of `jwks`. The servers follow their rotation, and keep the last keys while
-                    the URL is unreachable.
+                    the URL is unreachable, until they restart.
                   type: string
                   maxLength: 2048
                 issuer:

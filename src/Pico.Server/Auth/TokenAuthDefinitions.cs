@@ -33,7 +33,7 @@ public static class TokenAuthDefinitions
             "JSON Web Key Set file. Reloaded on change.")
         .Add(
             $"{prefix}.jwks-url", OptionTypes.Url("https", "http"), o => o.JwksUrl, (o, v) => o.JwksUrl = v,
-            "JSON Web Key Set URL. Refetched when a token's key is unknown. Cached keys are used during outages.")
+            "JSON Web Key Set URL. Refetched when a token's key is unknown. Cached keys are used during outages, until the server restarts.")
         .Add(
             $"{prefix}.algorithms", OptionTypes.List(Algorithm), o => o.Algorithms, (o, v) => o.Algorithms = v,
             "Accepted signature algorithms.", defaultText: "all that the keys support")

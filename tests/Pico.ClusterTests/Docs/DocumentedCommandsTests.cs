@@ -32,7 +32,8 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     {
         ["README.md"] = "begins with a new installation: QuickStartTests",
         ["docs/install.md"] = "needs the files of a release: PackagedChartTests",
-        ["docs/upgrade.md"] = "needs the files of two releases: UpgradeTests",
+        ["docs/upgrade.md"] = "follows the other guides: GuideValuesTests",
+        ["docs/sidecars.md"] = "restarts the workloads of all namespaces: RestartCommandTests",
         ["docs/sign-up.md"] = "needs the sample and a browser: SignUpTests",
         ["docs/public-url.md"] = "begins with a new installation: PublicUrlTests",
         ["docs/workload-clusters.md"] = "needs two clusters: WorkloadClusterTests",

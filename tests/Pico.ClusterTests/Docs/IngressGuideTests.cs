@@ -14,6 +14,7 @@ namespace Pico.ClusterTests.Docs;
 public sealed class IngressGuideTests(PicoRelease pico)
 {
     private const string Guide = "docs/ingress.md";
+    private const string SmallValues = "server.replicas=1,server.drainDelay=0s,controller.replicas=1";
 
     /// <summary>Not the guide's name, because the cluster may have a Traefik of its own.</summary>
     private const string IngressClass = "pico-test-traefik";
@@ -41,6 +42,7 @@ public sealed class IngressGuideTests(PicoRelease pico)
     [
         new(Guide, 0, "export no_proxy='*'"),
         .. Terminal.ToWorkingDirectory,
+        new(Guide, 0, $"echo --set {SmallValues} >> servers.args"),
         .. Remote.Page.ClientKeyCommands,
         .. DocumentedCommand.Of("docs/public-url.md").Where(command => command.Text.Contains("test.token", StringComparison.Ordinal)),
     ];
@@ -53,7 +55,7 @@ public sealed class IngressGuideTests(PicoRelease pico)
         var kubectl = await pico.ClusterWithoutItAsync();
         try
         {
-            await pico.InstallAsync("server.replicas=1", "server.drainDelay=0s", "controller.replicas=1");
+            await pico.InstallAsync(SmallValues);
             await using var shop = await pico.CreateNamespaceAsync();
             await DeployAsync(shop);
             await using var traefik = StartTraefik(kubectl);

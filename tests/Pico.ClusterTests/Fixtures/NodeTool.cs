@@ -36,6 +36,9 @@ internal sealed class NodeTool
     /// <summary>It signs with that key, and the node's pods get new tokens, by <c>use-key NAME</c>.</summary>
     public Task UseSigningKeyAsync(string node) => RunAsync("use-key", node);
 
+    /// <summary>The controller manager signs the tokens of new Secrets with that key too, by <c>sign-secrets NAME</c>.</summary>
+    public Task UseSigningKeyForSecretsAsync(string node) => RunAsync("sign-secrets", node);
+
     /// <summary>It lists no other key, by <c>drop-keys NAME</c>.</summary>
     public Task DropOldSigningKeysAsync(string node) => RunAsync("drop-keys", node);
 

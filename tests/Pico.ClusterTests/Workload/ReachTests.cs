@@ -115,7 +115,7 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
 
         await scene.FollowAsync("## Change every cluster");
         await Clusters.PatchClusterAsync($"{{jwks: '{new ClusterKey().Jwks}'}}");
-        await Clusters.FollowAsync(DirectCommandsOf("### A workload cluster's key")[..1]);
+        await Clusters.FollowAsync([CommandsOf("### A workload cluster's key", RotationPage)[0].Replace(OwnTunnel, "--context $WORKLOAD")]);
 
         var actual = await ReadSpecAsync("edge");
         Assert.True(JsonNode.DeepEquals(expected, actual), $"{expected}\n{actual}");

@@ -32,6 +32,8 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
 
     private static DocumentedCommand[] KeyCommands => CommandsOf("### A workload cluster's key", RotationPage);
 
+    private static DocumentedCommand LastingTokenCommand => Assert.Single(CommandsOf("## Create a lasting token", RotationPage));
+
     private static DocumentedCommand[] CertificateCommands => CommandsOf("## Server certificates", RotationPage);
 
     [Fact]
@@ -52,16 +54,21 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
     {
         var (tool, node) = await StartAsync();
         var events = await Servers.ListAsync(Home, RefusalEvents);
+        var renewal = await StartPodWithLongGracePeriodAsync();
         var transaction = await OpenTransaction.BeginAsync(scene.Reach, "added-first");
-        var oldTokensEnd = (await ListTokenExpiriesAsync()).Max();
+        var oldTokens = await ListTokenExpiriesAsync();
 
         await tool.AddSigningKeyAsync(node);
         await CopyKeysAsync(expected: 2);
         await tool.UseSigningKeyAsync(node);
-        await FinishKeyRotationAsync(tool, node, oldTokensEnd);
+        await FinishKeyRotationAsync(tool, node, oldTokens);
 
         await transaction.CommitAsync();
         Assert.Equal(events.Count, (await Servers.ListAsync(Home, RefusalEvents)).Count);
+        Assert.InRange(renewal, TimeSpan.FromHours(2), TimeSpan.FromDays(1));
+        Assert.Contains("5. After a day, ", await File.ReadAllTextAsync(Path.Combine(Repository.Root, RotationPage)), StringComparison.Ordinal);
+        await Clusters.RunAsync("curl -fsS -H 'x-pico-endpoint: catalog' localhost:8000");
+        await Workload.RunAsync("delete", "pod/patient", "--namespace", Shop, "--now");
     }
 
     [Fact]
@@ -70,7 +77,7 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
     {
         var (tool, node) = await StartAsync();
         var transaction = await OpenTransaction.BeginAsync(scene.Reach, "unknown-key");
-        var oldTokensEnd = (await ListTokenExpiriesAsync()).Max();
+        var oldTokens = await ListTokenExpiriesAsync();
         await tool.AddSigningKeyAsync(node);
         var newKey = Assert.Single(KeyIds(await Workload.RunAsync("get", "--raw", "/openid/v1/jwks")).Except(await ListTrustedKeysAsync()));
 
@@ -88,7 +95,7 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
         start = TimeProvider.System.GetTimestamp();
         await UntilClusterAsync("the warning ends", found => Conditions.IsTrue(found, "Ready") && !Conditions.IsTrue(found, "Warning"));
         TestNamespace.Report("the warning ends", start);
-        await FinishKeyRotationAsync(tool, node, oldTokensEnd);
+        await FinishKeyRotationAsync(tool, node, oldTokens);
         await transaction.CommitAsync();
     }
 
@@ -199,7 +206,8 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
     private async Task<(NodeTool Tool, string Node)> StartAsync()
     {
         await scene.StartWithTunnelAsync();
-        await Clusters.RunAsync("[ -d clusters/$WORKLOAD ] || cp -R clusters/kube clusters/$WORKLOAD");
+        await Clusters.Terminal.SaveFilesAsync(RotationPage);
+        await Clusters.RunAsync($"[ -d clusters/$WORKLOAD ] || {{ cp -R clusters/kube clusters/$WORKLOAD && {LastingTokenCommand.Text}; }}");
         await Workload.UntilRolledOutAsync(Shop, "postgres", Patience);
         return (NodeTool.Require(), $"{Assert.Single(await Workload.ListAsync("", "nodes"))["metadata"]!["name"]}");
     }
@@ -228,19 +236,47 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
         Assert.Equal(expected, (await ListTrustedKeysAsync()).Length);
     }
 
-    // The page's steps 3 and 4. Instead of an hour, this waits until every tunnel has a new token.
-    private async Task FinishKeyRotationAsync(NodeTool tool, string node, DateTimeOffset oldTokensEnd)
+    // Returns when a kubelet would renew its sidecar's token: after 80% of its lifetime, or after a day.
+    private async Task<TimeSpan> StartPodWithLongGracePeriodAsync()
+    {
+        await Workload.ApplyAsync(Shop, """
+            apiVersion: v1
+            kind: Pod
+            metadata: {name: patient, annotations: {pico.dev/endpoints: catalog/8080}}
+            spec:
+              terminationGracePeriodSeconds: 3600
+              containers: [{name: web, image: "docker.io/nginxinc/nginx-unprivileged:stable-alpine"}]
+            """);
+        var pod = await Workload.UntilAsync("it runs", Shop, "pod/patient", Patience, PicoRelease.IsReady);
+        var sources = pod["spec"]!["volumes"]!.AsArray().SelectMany(volume => volume!["projected"]?["sources"]?.AsArray() ?? []);
+        var token = sources.Select(source => source!["serviceAccountToken"]).Single(found => (string?)found?["audience"] == "pico");
+        return TimeSpan.FromSeconds(Math.Min(0.8 * (long)token!["expirationSeconds"]!, TimeSpan.SecondsPerDay));
+    }
+
+    // The rest of the page's steps 3 to 5. A new kubelet has renewed every token, which stands in for the day that the page waits.
+    private async Task FinishKeyRotationAsync(NodeTool tool, string node, DateTimeOffset[] oldTokens)
     {
         await UntilApiAnswersAsync();
-        await Clusters.RunAsync($"kubectl {OwnTunnel} create token deployer > token && mv token clusters/$WORKLOAD");
+        Assert.False(await RenewLastingTokenAsync(), "The page's check misses a controller manager that still signs with the old key.");
+        await tool.UseSigningKeyForSecretsAsync(node);
         await TestConnectionAsync();
-        await Eventually.TrueAsync("every tunnel has a new token", Patience, async _ => (await ListTokenExpiriesAsync()).Min() > oldTokensEnd);
+        Assert.True(await RenewLastingTokenAsync(), "The page's check refuses a token with the new key.");
+
+        await Eventually.TrueAsync("every tunnel has a new token", Patience, async _ => !(await ListTokenExpiriesAsync()).Intersect(oldTokens).Any());
         await tool.DropOldSigningKeysAsync(node);
         await CopyKeysAsync(expected: 1);
         await TestConnectionAsync();
     }
 
-    private Task<string> TestConnectionAsync() => Clusters.FollowAsync(KeyCommands[1..]);
+    // The page's step 4. Returns whether its two lines are equal.
+    private async Task<bool> RenewLastingTokenAsync()
+    {
+        await Clusters.FollowAsync([LastingTokenCommand]);
+        var lasting = await Clusters.FollowAsync([KeyCommands[2]]);
+        return lasting == await Clusters.FollowAsync([KeyCommands[3]]);
+    }
+
+    private Task<string> TestConnectionAsync() => Clusters.FollowAsync([KeyCommands[1]]);
 
     private async Task ReplaceAuthorityAsync(string name, string hostnames)
     {
@@ -271,7 +307,7 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
     private async Task UpdateAgentsAsync()
     {
         var start = TimeProvider.System.GetTimestamp();
-        await Clusters.FollowAsync(CommandsOf("## Update the agents", RotationPage).Select(command => command.Replace("deployment/web", "deployments")));
+        await Clusters.UpdateAgentsAsync(throughTunnel: true);
 
         var authority = JsonValue.Create((await Clusters.RunAsync("cat new.pem")).Trim()).ToJsonString().Trim('"');
         await Workload.UntilAsync("every agent has the new CA", "", "pods -l pico.dev/agent", Patience, pods => pods.All(IsUpdated));

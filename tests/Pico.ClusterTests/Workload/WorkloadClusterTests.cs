@@ -220,8 +220,8 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         await scene.StartWithEndpointsAsync();
         await using var clients = await TestNamespace.CreateAsync(scene.Pico);
 
-        var update = DirectCommandsOf("## Update the agents");
-        await scene.FollowAsync(update.Select(command => command.Replace("-f workload.yaml", "-f workload.yaml -f proxy.yaml")));
+        await scene.RunAsync("echo -f proxy.yaml >> $WORKLOAD.args");
+        await scene.UpdateAgentsAsync(throughTunnel: false);
         await scene.Workload.UntilAsync("the sample's agents have the proxy", Shop, "pods -l app!=echo", Patience, pods =>
             pods.All(pod => PicoRelease.IsReady(pod) && pod.ToJsonString().Contains("PICO_HTTP_PROXY", StringComparison.Ordinal)));
 

@@ -91,14 +91,6 @@ public sealed class WorkloadScene : IAsyncDisposable
         return [.. DocumentedCommand.Of(page).Where(command => command.Line > start && command.Line <= start + length)];
     }
 
-    /// <summary>The commands under a heading of <see cref="RotationPage"/>, for a reader who reaches the workload cluster without a tunnel.</summary>
-    internal static DocumentedCommand[] DirectCommandsOf(string heading) =>
-    [
-        .. CommandsOf(heading, RotationPage).Select(command => command
-            .Replace($"helm {OwnTunnel}", "helm --kube-context $WORKLOAD")
-            .Replace($"kubectl {OwnTunnel}", "kubectl --context $WORKLOAD")),
-    ];
-
     /// <summary>The addresses of a cluster's nodes.</summary>
     internal static async Task<string[]> ListNodeAddressesAsync(Kubectl kubectl) =>
         (await kubectl.RunAsync("get", "nodes", "--output", """jsonpath={..addresses[?(@.type=="InternalIP")].address}""")).Split();
@@ -164,6 +156,15 @@ public sealed class WorkloadScene : IAsyncDisposable
         }
 
         return output;
+    }
+
+    /// <summary>Follows "Update the agents" of <see cref="RotationPage"/>, through the cluster's own tunnel or directly.</summary>
+    internal Task UpdateAgentsAsync(bool throughTunnel)
+    {
+        var kubeConfig = throughTunnel ? "clusters/$WORKLOAD/config" : _folder.File("edge");
+        var upgrade = CommandsOf("## Update the agents", RotationPage).Select(command => command.Replace(OwnTunnel, $"--kubeconfig {kubeConfig}"));
+        var restart = RestartCommandTests.Commands.Select(command => command with { Text = $"(export KUBECONFIG={kubeConfig}; {command.Text})" });
+        return FollowAsync(upgrade.Concat(restart));
     }
 
     /// <summary>Runs a command in the reader's shell. It must succeed, or fail if it begins with <c>!</c>.</summary>

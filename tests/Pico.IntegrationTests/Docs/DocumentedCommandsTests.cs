@@ -25,6 +25,8 @@ public sealed class DocumentedCommandsTests
         ["docs/workload-clusters.md"] = "needs two clusters: WorkloadClusterTests of Pico.ClusterTests",
         ["docs/reach-clusters.md"] = "needs two clusters: ReachTests of Pico.ClusterTests",
         ["docs/rotation.md"] = "needs two clusters: RotationTests of Pico.ClusterTests",
+        ["docs/sidecars.md"] = "needs a cluster: RestartCommandTests of Pico.ClusterTests",
+        ["docs/upgrade.md"] = "needs a cluster: GuideValuesTests of Pico.ClusterTests",
         ["docs/ingress.md"] = "needs a cluster: IngressGuideTests of Pico.ClusterTests",
         ["docs/door.md"] = "needs a customer's network: DoorGuideTests",
         ["docs/workers.md"] = "needs a database with TLS: WorkersGuideTests",
