@@ -57,6 +57,36 @@ public sealed class PodReadinessTests(PicoRelease pico)
     }
 
     [Fact]
+    public async Task Pod_WhoseUpdatesAPolicyRefuses_GetsAnEventWithTheReason_AndItsReadinessOnceThePolicyIsGone()
+    {
+        const string Reason = "Every pod needs a cost centre.";
+        await using var scene = await pico.CreateNamespaceAsync();
+        var id = scene.Endpoint("web");
+        await scene.DeployAsync(Manifests.Service("web", $"pico.dev/endpoints: {id}/8080"), "web");
+        await scene.UntilAllServeAsync(id, Patience);
+        await using var direct = await PodPort.ForwardAsync(scene.Kubectl, scene.Name, "deployment/web", 8080);
+        await scene.ApplyAsync(PolicyThatRefusesPodUpdates(scene.Name, Reason));
+        try
+        {
+            // The API server reads policies from a cache.
+            await Eventually.TrueAsync("the policy holds", Patience, async _ =>
+                (await scene.Kubectl.TryAsync("annotate", "pods", "--all", "a=b", "--dry-run=server", "--namespace", scene.Name)).ExitCode != 0);
+
+            await direct.GetAsync(id, "/fail");
+            await scene.Kubectl.UntilAsync("the pod is not ready", scene.Name, "pods", Patience, pods => !pods.Any(PicoRelease.IsReady));
+
+            await scene.Kubectl.UntilAsync("an Event gives the reason", scene.Name, "events", TimeSpan.FromSeconds(10), events =>
+                events.Any(each => (string?)each["reason"] == "AnnotationRefused" && $"{each["message"]}".Contains(Reason, StringComparison.Ordinal)));
+        }
+        finally
+        {
+            await scene.Kubectl.RunAsync("delete", "validatingadmissionpolicybinding,validatingadmissionpolicy", scene.Name);
+        }
+
+        await scene.UntilNoneServesAsync(id, TimeSpan.FromMinutes(3));
+    }
+
+    [Fact]
     public async Task Container_ThatFailsItsLivenessProbe_IsRestartedWithoutTheAgent()
     {
         await using var scene = await pico.CreateNamespaceAsync();
@@ -102,6 +132,22 @@ public sealed class PodReadinessTests(PicoRelease pico)
                 Assert.Equal((HttpStatusCode.OK, $"{pod}:8080 /\n"), await server.GetAsync(id));
         }
     }
+
+    private static string PolicyThatRefusesPodUpdates(string @namespace, string reason) => $$"""
+        apiVersion: admissionregistration.k8s.io/v1
+        kind: ValidatingAdmissionPolicy
+        metadata: {name: {{@namespace}} }
+        spec:
+          matchConstraints:
+            namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: {{@namespace}} } }
+            resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [pods]}]
+          validations: [{expression: "'cost-centre' in object.metadata.labels", message: {{reason}} }]
+        ---
+        apiVersion: admissionregistration.k8s.io/v1
+        kind: ValidatingAdmissionPolicyBinding
+        metadata: {name: {{@namespace}} }
+        spec: {policyName: {{@namespace}}, validationActions: [Deny]}
+        """;
 
     private static int Restarts(JsonNode pod, string container) => ((string[])["containerStatuses", "initContainerStatuses"])
         .SelectMany(kind => pod["status"]![kind]!.AsArray()).Single(status => (string?)status!["name"] == container)!["restartCount"]!.GetValue<int>();
