@@ -31,41 +31,16 @@ UNCHECKED_BUILD := --artifacts-path "$(UNCHECKED)" -p:RunAnalyzers=false -p:Gene
 # One short build gains nothing from optimising the compiler's own methods a second time, or from its collector for servers.
 SHORT_BUILD := DOTNET_TC_CallCountThreshold=0x400 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x4000000
 
-## run: a client reaches a sample customer's TCP service, also while the server restarts; Ctrl-C ends all of it
+##@ Everyday
+
+## run: Run a demo, in which a connection survives its server's restart. Ctrl-C ends it.
 run:
 	@echo "Building Pico …"
 	@$(SHORT_BUILD) $(DOTNET_BUILD) src/Pico.Cli --configuration Release $(UNCHECKED_BUILD) -p:UseAppHost=false
 	@exec dotnet "$(UNCHECKED)/bin/Pico.Cli/release/pico.dll" demo $(ARGS)
 
-## help: this list
-help:
-	@sed -n 's/^## //p' Makefile
-
-## build: every project, with the analyzers
-build:
-	@echo "Building everything …"
-	@$(DOTNET_BUILD) --configuration $(CONFIGURATION)
-
-build-basic:
-	@echo "Building Pico and its tests …"
-	@$(SHORT_BUILD) $(DOTNET_BUILD) tests/Pico.Tests --configuration $(CONFIGURATION) $(UNCHECKED_BUILD)
-
-build-quick:
-	@echo "Building the tests …"
-	@$(DOTNET_BUILD) tests/Quick.slnf --configuration $(CONFIGURATION)
-
-## lock: writes the lock files again, after a change of a package, a project reference, the runtime or Pico's version
-# Only CI and releases obey these files, and no other build changes them.
-lock:
-	@dotnet restore --force-evaluate --verbosity quiet -p:RestorePackagesWithLockFile=true -p:RestoreLockedMode=false
-
-$(TOOLS): tools-%:
-	@bash tests/tools --try $*
-
-# run_tests PARTS: what could not be installed is said again at the end, since it explains the skipped tests
-run_tests = status=0; bash tests/run "$(1)" $(CONFIGURATION) $(ARGS) || status=$$?; cat artifacts/tools/lacking >&2; exit $$status
-
-## test: Pico.Tests without the slow ones; needs only the SDK and openssl. AREA=Kubernetes.Injector for one of its folders and those below it
+## test: Run Pico.Tests without the slow tests. Needs only the SDK and openssl.
+##   AREA=Kubernetes.Injector runs one folder and those below it.
 # After `make build`, `make -o build-basic test UNCHECKED=` tests that build.
 AREA ?=
 AREA_FOLDER = tests/Pico.Tests/$(subst .,/,$(AREA))
@@ -80,26 +55,113 @@ area-has-tests:
 		echo "$(AREA_FOLDER) has no tests. These areas have some:"; \
 		cd tests/Pico.Tests && find . -name '*Tests.cs' | sed -n 's:^\./\(.*\)/.*:  \1:p' | tr / . | sort -u; exit 1; } >&2
 
-## test-full: these, and all other tests that hold on a busy machine and need no Kubernetes cluster: real clients, the chart, the gossip's simulation
-test-full: tools-quick build-quick
-	@$(call run_tests,quick)
-
-## test-slow: real waits, ten at once; then load, browsers and allocations, one after the other. PARTS=waiting or PARTS=serial for one of the two
-PARTS ?= waiting serial
-test-slow: tools-slow build
-	@$(call run_tests,$(PARTS))
-
-## test-unit: the quick loop; the faster areas of Pico.Tests, the operator among them, without fuzzing
+## test-unit: Run the faster areas of Pico.Tests, the operator among them.
 QUICK := Agent Codebase Compatibility Configuration Fixtures Kubernetes Options Resilience Server.Limits Server.Observing Server.Tunnels Server.Upstreams Tunnel
 test-unit: build-basic
 	@ArtifactsPath="$(UNCHECKED)" bash tests/run basic $(CONFIGURATION) --filter-namespace Pico.Tests $(QUICK:%='Pico.Tests.%*') \
 		--filter-not-namespace Pico.Tests.Configuration.UserInput --filter-not-class '*FuzzTests' --filter-not-trait 'Runs=*' $(ARGS)
 
-## test-cluster: on the Kubernetes that KUBECONFIG names, else in K3s where Docker runs; needs the images of `make test-images`
+## build: Build every project, with the analyzers.
+build:
+	@echo "Building everything …"
+	@$(DOTNET_BUILD) --configuration $(CONFIGURATION)
+
+build-basic:
+	@echo "Building Pico and its tests …"
+	@$(SHORT_BUILD) $(DOTNET_BUILD) tests/Pico.Tests --configuration $(CONFIGURATION) $(UNCHECKED_BUILD)
+
+build-quick:
+	@echo "Building the tests …"
+	@$(DOTNET_BUILD) tests/Quick.slnf --configuration $(CONFIGURATION)
+
+## format: Correct the code's layout and style.
+format:
+	@dotnet format
+
+## lint: Check the code's layout, the scripts and the workflows.
+lint: tools-lint
+	@echo "Checking the format …"
+	@dotnet format whitespace --no-restore --verify-no-changes
+	@shellcheck $(filter-out %.proj %/licence-texts,$(wildcard release/*)) .ci/run site/build tests/images tests/precompile tests/released tests/run tests/tools
+	@shellcheck $(filter-out %.c %.py %/steps,$(wildcard tests/kube/* tests/kube/steps/*)) tests/Pico.ClusterTests/Remote/Peers/pack
+	@PATH=$$PATH:artifacts/tools/actionlint/bin actionlint
+
+## kit: Build the chart, the images, a customer's archive and this machine's programs
+##   into artifacts/kit. Needs only Helm, and Docker or ENGINE=podman.
+# REGISTRY=… also pushes the images. ARCHITECTURES=… builds for others than the engine's; the first gives pico-server.tar and pico-agent.tar, and is pushed.
+ENGINE ?= $(if $(shell command -v docker; true),docker,podman)
+# A REGISTRY that only stands in the environment must not publish anything.
+from_command_line = $(if $(filter command,$(origin $(1))),$($(1)))
+kit:
+	@release/kit "$(VERSION)" "$(ENGINE)" "$(call from_command_line,REGISTRY)" "$(call from_command_line,ARCHITECTURES)"
+
+## help: Print this list.
+help:
+	@awk '/^##@ / { printf "%s%s\n", (groups++ ? "\n" : ""), substr($$0, 5) } \
+		/^## [a-z-]+: / { printf "  %-16s %s\n", substr($$2, 1, length($$2) - 1), substr($$0, length($$2) + 5) } \
+		/^##   / { printf "  %-16s %s\n", "", substr($$0, 6) }' Makefile
+
+##@ Generated files
+
+## docs: Write the pages that are generated from the code and the chart.
+##   After a change of the CRDs, run `make manifests` first.
+docs:
+	@$(DOTNET_BUILD) tests/Pico.Tests --configuration $(CONFIGURATION)
+	@PICO_TEST_ACCEPT=1 dotnet tests/Pico.Tests/bin/$(CONFIGURATION)/net10.0/Pico.Tests.dll -class Pico.Tests.Docs.GeneratedPagesTests -noLogo -noColor -reporter quiet
+	@echo "docs/configuration.md, metrics.md, reference.json, runbook.md and charts/pico/README.md are written."
+
+## manifests: Write manifests/*.yaml from the chart, and set the chart's version. Needs Helm.
+manifests:
+	@sed -i -E 's/^(version|appVersion): .*/\1: $(VERSION)/' charts/pico/Chart.yaml
+	@manifests/render
+	@echo "manifests/*.yaml are written."
+
+## lock: Write the lock files, after a change of a package, a project reference,
+##   the runtime or Pico's version.
+# Only CI and releases obey these files, and no other build changes them.
+lock:
+	@dotnet restore --force-evaluate --verbosity quiet -p:RestorePackagesWithLockFile=true -p:RestoreLockedMode=false
+
+## site: Build the manual as a web site in artifacts/site, and check its links.
+##   The first run installs Sphinx from conda-forge.
+site:
+	@site/build
+
+## pictures: Take docs/images/*.png of the status page. Needs Chromium, and two minutes.
+pictures: tools-slow build-quick
+	@PICO_TEST_PICTURES=$(CURDIR)/docs/images PROJECTS=Pico.IntegrationTests bash tests/run quick $(CONFIGURATION) --filter-class '*.PicturesTests'
+
+##@ More tests
+
+$(TOOLS): tools-%:
+	@bash tests/tools --try $*
+
+# run_tests PARTS: what could not be installed is said again at the end, since it explains the skipped tests
+run_tests = status=0; bash tests/run "$(1)" $(CONFIGURATION) $(ARGS) || status=$$?; cat artifacts/tools/lacking >&2; exit $$status
+
+ifeq ($(NATIVE),1)
+test-full test-slow test-cluster: publish
+test-full test-slow test-cluster: export PICO_TEST_BINARY ?= $(CURDIR)/artifacts/publish/server/pico
+test-full test-slow test-cluster: export PICO_TEST_AGENT_BINARY ?= $(CURDIR)/artifacts/publish/agent/pico-agent
+endif
+
+## test-full: Also test with real clients, the chart and the gossip's simulation.
+test-full: tools-quick build-quick
+	@$(call run_tests,quick)
+
+## test-slow: Run the tests with real waits, load, browsers and allocation counts.
+##   PARTS=waiting or PARTS=serial runs one half.
+PARTS ?= waiting serial
+test-slow: tools-slow build
+	@$(call run_tests,$(PARTS))
+
+## test-cluster: Test on the Kubernetes that KUBECONFIG names, or else in K3s under Docker.
+##   Needs the images of `make test-images`.
 test-cluster: tools-cluster build-quick
 	@$(call run_tests,cluster)
 
-## cluster-up: a Kubernetes of three nodes and a second cluster on this machine, with the tests' images; needs Debian and root, and replaces earlier ones
+## cluster-up: Start a three-node cluster and a second one, with the tests' images.
+##   Needs Debian and root, and replaces earlier ones.
 cluster-up:
 	@tests/kube/preflight
 	@$(MAKE) --no-print-directory test-images
@@ -109,89 +171,12 @@ cluster-up:
 	@echo "After a change of Pico, run make test-images and tests/kube/load. This tests two guides; without ARGS, it runs all cluster tests:"
 	@echo "  tests/kube/with make test-cluster NATIVE=0 ARGS=\"--filter-class '*.QuickStartTests' '*.WorkloadClusterTests'\""
 
-## cluster-down: removes both clusters, also after an interrupted start
+## cluster-down: Remove both clusters, also after an interrupted start.
 cluster-down:
 	@tests/kube/down
 
-ifeq ($(NATIVE),1)
-test-full test-slow test-cluster: publish
-test-full test-slow test-cluster: export PICO_TEST_BINARY ?= $(CURDIR)/artifacts/publish/server/pico
-test-full test-slow test-cluster: export PICO_TEST_AGENT_BINARY ?= $(CURDIR)/artifacts/publish/agent/pico-agent
-endif
-
-benchmarks:
-	@echo "Building the benchmarks …"
-	@$(DOTNET_BUILD) tests/Pico.Benchmarks --configuration Release
-
-## bench: Pico beside SSH and nginx; ARGS=database for only the way to a database; ARGS=--quick takes about two minutes
-bench: tools-bench publish benchmarks
-	@exec $(BENCHMARKS) $(ARGS)
-
-## bench-distance: Pico beside SSH and direct connections on long, thin and lossy lines; needs root; ARGS="--only customer" for a database 80 ms away
-bench-distance: tools-bench publish benchmarks
-	@exec nice -n -10 $(BENCHMARKS) distance $(ARGS)
-
-## bench-scale: 10,000 idle tunnels, connection storms, 20,000 long streams, 100,000 endpoints, rolling updates, the gossip of 100 nodes; ARGS="--only idle,storm" for some, --quick to try
-bench-scale: tools-bench publish benchmarks
-	@exec $(BENCHMARKS) scale $(ARGS)
-
-## soak: a year's tokens, customers, rolls and crashes in about 20 minutes; fails if retained memory, descriptors, threads or series outgrow a margin; ARGS=--quick for less
-soak: tools-bench publish benchmarks
-	@exec $(BENCHMARKS) soak $(ARGS)
-
-## drill: what Alertmanager sends when the balancer, a site, a database or a server fails, in real time, about 35 minutes; ARGS="--only crash" for one fault
-drill: tools-bench publish benchmarks
-	@exec $(BENCHMARKS) drill $(ARGS)
-
-## simulate: the gossip in its simulator, 24 hours of one cluster and 2000 seeds of ten minutes; ARGS="--seeds 10 --hours 1" for less
-simulate: benchmarks
-	@exec $(BENCHMARKS) simulate $(ARGS)
-
-## format: corrects the layout and the style of the code
-format:
-	@dotnet format
-
-## lint: fails if the layout of the code is not what `make format` gives, or a script or workflow has a fault; every build runs the analyzers and checks most of the style
-lint: tools-lint
-	@echo "Checking the format …"
-	@dotnet format whitespace --no-restore --verify-no-changes
-	@shellcheck $(filter-out %.proj %/licence-texts,$(wildcard release/*)) .ci/run site/build tests/images tests/precompile tests/released tests/run tests/tools
-	@shellcheck $(filter-out %.c %.py %/steps,$(wildcard tests/kube/* tests/kube/steps/*)) tests/Pico.ClusterTests/Remote/Peers/pack
-	@PATH=$$PATH:artifacts/tools/actionlint/bin actionlint
-
-## publish: what is shipped, into artifacts/publish/agent and artifacts/publish/server; one native file each
-# For arm64 on x64, first run `sudo release/tools`, and then add RID=linux-arm64.
-publish: publish-agent publish-server
-
-publish-agent:
-	@echo "Publishing the agent (native, $(RID)) …"
-	@release/program src/Pico.AgentCli $(RID) artifacts/publish/agent
-
-publish-server:
-	@echo "Publishing pico (native, $(RID); the first time takes minutes) …"
-	@release/program src/Pico.Cli $(RID) artifacts/publish/server
-
-## release: everything that users install, into artifacts/release/VERSION (docs/install.md)
-release:
-	@release/build "$(VERSION)" $(ARCHITECTURES)
-
-## kit: the chart, the images, a customer's archive and this machine's programs, into artifacts/kit; needs only Docker (or ENGINE=podman) and Helm
-# REGISTRY=… also pushes the images. ARCHITECTURES=… builds for others than the engine's; the first gives pico-server.tar and pico-agent.tar, and is pushed.
-ENGINE ?= $(if $(shell command -v docker; true),docker,podman)
-# A REGISTRY that only stands in the environment must not publish anything.
-from_command_line = $(if $(filter command,$(origin $(1))),$($(1)))
-kit:
-	@release/kit "$(VERSION)" "$(ENGINE)" "$(call from_command_line,REGISTRY)" "$(call from_command_line,ARCHITECTURES)"
-
-## images: the Dockerfiles of server, agent and a sample service, with the tag dev, for this machine's architecture (BUILDER names another tool)
-BUILDER ?= $(ENGINE) build --pull
-IMAGE_ARGUMENTS = --build-arg VERSION=$(VERSION) --build-arg REVISION=$(shell git rev-parse HEAD) --build-arg DAY=$(shell date +%Y-%m-%d)
-images:
-	@$(BUILDER) --file Dockerfile.server $(IMAGE_ARGUMENTS) --tag pico-server:dev .
-	@$(BUILDER) --file Dockerfile.agent $(IMAGE_ARGUMENTS) --tag pico-agent:dev .
-	@$(BUILDER) --file tests/Pico.TestService/Dockerfile --tag pico-test-service:dev .
-
-## test-images: the cluster tests' images, into artifacts/test-images; Pico's own are those of the release in PICO_TEST_ARTIFACTS, else of a new one
+## test-images: Build the cluster tests' images into artifacts/test-images.
+##   Pico's own come from the release in PICO_TEST_ARTIFACTS, or from a new one.
 # Only Debian can build a release. Elsewhere, or with IMAGES_FROM=publish, the images hold the programs of `make publish`.
 IMAGES_FROM ?= $(if $(or $(PICO_TEST_ARTIFACTS),$(shell grep -sx ID=debian /etc/os-release)),release,publish)
 # The releases that ClaimUpgradeTests, IssuerMigrationTests and UpgradeTests upgrade in CI.
@@ -206,30 +191,73 @@ test-images: tools-cluster $(if $(PICO_TEST_ARTIFACTS),,tools-release) build
 endif
 	@$(if $(EARLIER_RELEASES),tests/images released $(EARLIER_RELEASES))
 
-## released-images: pico-server:COMMIT and pico-agent:COMMIT of each release, into the same folder, for UpgradeTests
+## released-images: Add the images of all earlier releases, for UpgradeTests.
 released-images:
 	@tests/images released $(shell sed -nE 's/.* const string .* = "([0-9a-f]{7})";/\1/p' tests/Pico.IntegrationTests/MixedVersions/ReleasedPrograms.cs)
 
-## released-names: at a release, adds the names in docs/reference.json to those that all later versions must keep; needs jq
+##@ Benchmarks and long runs
+
+benchmarks:
+	@echo "Building the benchmarks …"
+	@$(DOTNET_BUILD) tests/Pico.Benchmarks --configuration Release
+
+## bench: Compare Pico with SSH and nginx. ARGS=--quick takes about two minutes,
+##   and ARGS=database measures only database traffic.
+bench: tools-bench publish benchmarks
+	@exec $(BENCHMARKS) $(ARGS)
+
+## bench-distance: Compare with SSH and direct connections on distant, slow and lossy links.
+##   Needs root. ARGS="--only web" or "--only customer" selects one table.
+bench-distance: tools-bench publish benchmarks
+	@exec nice -n -10 $(BENCHMARKS) distance $(ARGS)
+
+## bench-scale: Measure many tunnels, streams, endpoints and pods, outages and rolling updates.
+##   ARGS="--only idle,storm" selects parts, and ARGS=--quick is a short trial.
+bench-scale: tools-bench publish benchmarks
+	@exec $(BENCHMARKS) scale $(ARGS)
+
+## soak: Simulate a year's tokens, updates and crashes in 20 minutes, and fail on leaks.
+##   ARGS=--quick runs fewer events.
+soak: tools-bench publish benchmarks
+	@exec $(BENCHMARKS) soak $(ARGS)
+
+## drill: Show the alerts for each of ten faults. Takes about 35 minutes.
+##   ARGS="--only crash" runs one fault.
+drill: tools-bench publish benchmarks
+	@exec $(BENCHMARKS) drill $(ARGS)
+
+## simulate: Run the gossip in its simulator: 24 hours, and 2,000 seeds of ten minutes.
+##   ARGS="--seeds 10 --hours 1" runs less.
+simulate: benchmarks
+	@exec $(BENCHMARKS) simulate $(ARGS)
+
+##@ Releases
+
+## publish: Compile the native server and agent into artifacts/publish.
+# For arm64 on x64, first run `sudo release/tools`, and then add RID=linux-arm64.
+publish: publish-agent publish-server
+
+publish-agent:
+	@echo "Publishing the agent (native, $(RID)) …"
+	@release/program src/Pico.AgentCli $(RID) artifacts/publish/agent
+
+publish-server:
+	@echo "Publishing pico (native, $(RID); the first time takes minutes) …"
+	@release/program src/Pico.Cli $(RID) artifacts/publish/server
+
+## images: Build the images of the server, the agent and a sample service, tagged dev.
+##   BUILDER names another build tool.
+BUILDER ?= $(ENGINE) build --pull
+IMAGE_ARGUMENTS = --build-arg VERSION=$(VERSION) --build-arg REVISION=$(shell git rev-parse HEAD) --build-arg DAY=$(shell date +%Y-%m-%d)
+images:
+	@$(BUILDER) --file Dockerfile.server $(IMAGE_ARGUMENTS) --tag pico-server:dev .
+	@$(BUILDER) --file Dockerfile.agent $(IMAGE_ARGUMENTS) --tag pico-agent:dev .
+	@$(BUILDER) --file tests/Pico.TestService/Dockerfile --tag pico-test-service:dev .
+
+## release: Build everything that users install into artifacts/release/VERSION.
+release:
+	@release/build "$(VERSION)" $(ARCHITECTURES)
+
+## released-names: Add docs/reference.json to the names that later versions must keep. Needs jq.
 released-names:
 	@release/names docs/reference.json
-
-## docs: the pages, and the parts of the runbook, that are generated from the code and the chart; after a change of the CRDs, `make manifests` comes first
-docs:
-	@$(DOTNET_BUILD) tests/Pico.Tests --configuration $(CONFIGURATION)
-	@PICO_TEST_ACCEPT=1 dotnet tests/Pico.Tests/bin/$(CONFIGURATION)/net10.0/Pico.Tests.dll -class Pico.Tests.Docs.GeneratedPagesTests -noLogo -noColor -reporter quiet
-	@echo "docs/configuration.md, metrics.md, reference.json, runbook.md and charts/pico/README.md are written."
-
-## site: the manual as a web site with search, into artifacts/site; fails on a broken link. The first run installs Sphinx from conda-forge
-site:
-	@site/build
-
-## pictures: docs/images/*.png, the status page of three servers with real agents; needs Chromium, and takes two minutes
-pictures: tools-slow build-quick
-	@PICO_TEST_PICTURES=$(CURDIR)/docs/images PROJECTS=Pico.IntegrationTests bash tests/run quick $(CONFIGURATION) --filter-class '*.PicturesTests'
-
-## manifests: the chart's version from Directory.Build.props, and manifests/*.yaml from the chart; needs helm
-manifests:
-	@sed -i -E 's/^(version|appVersion): .*/\1: $(VERSION)/' charts/pico/Chart.yaml
-	@manifests/render
-	@echo "manifests/*.yaml are written."
