@@ -458,7 +458,7 @@ networkPolicy:
   # -- Create ingress policies, including one per remote endpoint's Service. When you change this value, new connections to the servers can fail until the
   # controller has written or deleted every policy. To avoid that, temporarily apply a policy that allows all traffic to the servers.
   # Do the same when you change server.ports or controller.ports, because the policies allow only the new ports.
-  # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/kubernetes.md#network-policies.
+  # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/network-policies.md.
   enabled: false
   # -- NetworkPolicy peers that may reach the proxy port. Must include the pods with the annotation pico.dev/forward. Empty: everyone.
   proxyFrom: []
@@ -471,7 +471,7 @@ networkPolicy:
   remoteFrom: []
   egress:
     # -- Create egress policies for Pico's own pods, whether or not networkPolicy.enabled is set. They allow DNS, TCP ports 443 and 6443, the ports of URLs
-    # in these values, and connections to each other and to agents (docs/kubernetes.md#default-deny-namespaces).
+    # in these values, and connections to each other and to agents (docs/network-policies.md#default-deny-namespaces).
     enabled: false
     # -- Additional egress rules, with numeric ports. For an API server on another port: [{ports: [{port: 8443}]}].
     extra: []

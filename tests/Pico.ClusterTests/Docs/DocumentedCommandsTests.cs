@@ -34,6 +34,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         ["docs/install.md"] = "needs the files of a release: PackagedChartTests",
         ["docs/upgrade.md"] = "follows the other guides: GuideValuesTests",
         ["docs/sidecars.md"] = "restarts the workloads of all namespaces: RestartCommandTests",
+        ["docs/backup.md"] = "needs a release with customers: RestoreTests",
         ["docs/sign-up.md"] = "needs the sample and a browser: SignUpTests",
         ["docs/public-url.md"] = "begins with a new installation: PublicUrlTests",
         ["docs/workload-clusters.md"] = "needs two clusters: WorkloadClusterTests",
@@ -49,7 +50,6 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     private static readonly (string Pattern, string Why)[] Left =
     [
         ("^(make|kind) ", "builds the images again, and loads them: CloneTests of Pico.IntegrationTests"),
-        ("saved-", "needs a release with customers: RestoreTests"),
         ("pico-upstream-certificate", "needs cert-manager"),
     ];
 

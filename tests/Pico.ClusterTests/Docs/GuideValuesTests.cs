@@ -17,6 +17,7 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
     private const string IngressPage = "docs/ingress.md";
     private const string PublicPage = "docs/public-url.md";
     private const string WorkloadPage = "docs/workload-clusters.md";
+    private const string PolicyPage = "docs/network-policies.md";
     private const string UpgradePage = "docs/upgrade.md";
     private const string RotationPage = "docs/rotation.md";
 
@@ -29,7 +30,7 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
     public Task Servers_KeepEveryValue_FromTheInstallationToANewVersion(string publishingPage) => WithoutPodsAsync(async terminal =>
     {
         await FollowAsync(terminal, ProductionPage);
-        await AddAsync(terminal, ProductionPage, "egress.yaml", "servers.args");
+        await AddAsync(terminal, PolicyPage, "egress.yaml", "servers.args");
         await FollowAsync(terminal, publishingPage);
         await AddAsync(terminal, "docs/security.md", "revoked.yaml", "servers.args");
         await FollowAsync(terminal, UpgradePage);
@@ -53,7 +54,7 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
         _expected["injector.agent.config.server-tls.ca"] = "\"certificate\"";
         await FollowAsync(terminal, WorkloadPage);
 
-        foreach (var (page, file) in ((string, string)[])[(WorkloadPage, "single.yaml"), (ProductionPage, "egress.yaml"), (WorkloadPage, "proxy.yaml")])
+        foreach (var (page, file) in ((string, string)[])[(WorkloadPage, "single.yaml"), (PolicyPage, "egress.yaml"), (WorkloadPage, "proxy.yaml")])
         {
             await AddAsync(terminal, page, file, "$WORKLOAD.args");
             await FollowAsync(terminal, RotationPage);

@@ -20,6 +20,7 @@ public sealed class DocumentedCommandsTests
         ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/picoendpoint.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
+        ["docs/backup.md"] = "needs a cluster: RestoreTests of Pico.ClusterTests",
         ["docs/sign-up.md"] = "needs a cluster: SignUpTests of Pico.ClusterTests",
         ["docs/public-url.md"] = "needs a cluster: PublicUrlTests of Pico.ClusterTests",
         ["docs/workload-clusters.md"] = "needs two clusters: WorkloadClusterTests of Pico.ClusterTests",

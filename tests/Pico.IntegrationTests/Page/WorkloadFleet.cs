@@ -15,18 +15,22 @@ namespace Pico.IntegrationTests.Page;
 internal sealed class WorkloadFleet : IAsyncDisposable
 {
     public const string Resources = "/apis/pico.dev/v1alpha1/namespaces/pico/picoworkloadclusters/";
+    private const string PublicName = "agents.example.com";
 
     private readonly TempFolder _folder = new();
     private readonly DisposableStack _parts = new();
     private readonly Dictionary<string, Accounts> _keys = [];
     private readonly List<(string Cluster, CancellationTokenSource Stop, Task Running)> _agents = [];
     private int _servicePort;
+    private string? _certificate;
 
     public FakeApiServer Api { get; } = new();
 
     public List<ServerProcess> Servers { get; } = [];
 
-    /// <summary>Agents connect through relays, whose PROXY protocol headers give each of up to ten clusters a documentation address.</summary>
+    /// <summary>
+    /// Agents connect with TLS to a public name, through relays whose PROXY protocol headers give each of up to ten clusters a documentation address.
+    /// </summary>
     public bool HasPublicAddresses { get; init; }
 
     /// <summary>Creates or changes a cluster that has its own key, and may register <c>catalog</c> and <c>NAME-*</c>.</summary>
@@ -45,7 +49,7 @@ internal sealed class WorkloadFleet : IAsyncDisposable
         _servicePort = _parts.Add(await WebService.StartAsync(app => app.MapGet("/", () => "fine"))).Port;
         var kubeConfig = _folder.Write("kubeconfig", _parts.Add(await FakeApiPort.StartAsync(Api)).KubeConfig);
         var (first, key) = (Ports.Free(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
-        string[] trust = HasPublicAddresses ? ["--upstream.proxy-protocol", "--upstream.trusted-proxies", "127.0.0.1"] : [];
+        var trust = HasPublicAddresses ? PublishUpstreamPort() : [];
         for (var i = 0; i < servers; i++)
         {
             string[] options =
@@ -74,6 +78,7 @@ internal sealed class WorkloadFleet : IAsyncDisposable
             Name = pod,
             Token = TokenOf(cluster, @namespace),
             Servers = [Route(cluster, _agents.Count), Route(cluster, _agents.Count + 1)],
+            ServerTls = _certificate is null ? new() : new() { CaFile = _certificate, ServerName = PublicName },
             Endpoints = [new EndpointSpec { Id = endpoint, Target = new ServiceTarget("127.0.0.1", _servicePort) }],
             GracePeriod = TimeSpan.FromSeconds(1),
         };
@@ -109,13 +114,25 @@ internal sealed class WorkloadFleet : IAsyncDisposable
         Api.Dispose();
     }
 
+    private string[] PublishUpstreamPort()
+    {
+        var tls = new TestCertificate(PublicName) { Hosts = [PublicName], IsAuthority = true, NotAfter = TestCertificate.InDays(365) }.Sign().WriteTo(_folder);
+        _certificate = tls.Certificate;
+        return
+        [
+            "--upstream.proxy-protocol", "--upstream.trusted-proxies", "127.0.0.1",
+            "--upstream.tls.certificate-file", tls.Certificate, "--upstream.tls.key-file", tls.Key,
+        ];
+    }
+
     private Uri Route(string cluster, int turn)
     {
         var upstream = Servers[turn % Servers.Count].Upstream;
         if (!HasPublicAddresses)
             return upstream;
         var header = $"PROXY TCP4 203.0.113.{17 + (23 * _keys.Keys.ToList().IndexOf(cluster))} 127.0.0.1 {49152 + _parts.Parts.Count} {upstream.Port}\r\n";
-        return new UriBuilder(upstream) { Port = _parts.Add(new TcpRelay(upstream.Port) { Preamble = Encoding.ASCII.GetBytes(header) }).Port }.Uri;
+        var relay = _parts.Add(new TcpRelay(upstream.Port) { Preamble = Encoding.ASCII.GetBytes(header) });
+        return new UriBuilder(upstream) { Scheme = "wss", Port = relay.Port }.Uri;
     }
 
     private string TokenOf(string cluster, string @namespace) => _keys[cluster].Token(TimeProvider.System.GetUtcNow(), @namespace);

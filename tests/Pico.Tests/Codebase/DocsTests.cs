@@ -100,6 +100,7 @@ public sealed partial class DocsTests
     [InlineData("clustering.md#join-a-single-server customers.md#what-is-recorded observability.md#dashboards-and-alerts")]
     [InlineData("operations.md#configure-a-server-and-an-agent operations.md#read-files-again operations.md#reload-files")]
     [InlineData("chart.md#gitops-with-argo-cd-or-flux kubernetes.md#network-policies workload-clusters.md#test-the-connection")]
+    [InlineData("kubernetes.md#default-deny-namespaces")]
     public void Address_ThatAReleasePrints_IsStillInTheManual(string addresses) => Assert.All(addresses.Split(' '), AssertIsInTheManual);
 
     [Theory]

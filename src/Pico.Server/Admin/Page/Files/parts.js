@@ -67,10 +67,12 @@ export function lineOf(tunnels) {
   const resent = known.reduce((sum, line) => sum + line.retransmissions, 0);
   const resumes = tunnels.reduce((sum, tunnel) => sum + tunnel.resumes, 0);
   const notes = [...new Set(known.map((line) => line.congestionControl)), resent && `${number(resent)} resent`, resumes && `${number(resumes)} resumed`];
-  const rates = known.some((line) => line.bytesPerSecond) ? `↑ ${lineRate(tunnels, "fromAgent")} ↓ ${lineRate(tunnels, "toAgent")}` : "–";
+  const note = notes.filter(Boolean).join(" · ");
+  if (!known.some((line) => line.bytesPerSecond)) return [make("div", { class: "sub", text: note || "–" })];
+  const rates = `↑ ${lineRate(tunnels, "fromAgent")} ↓ ${lineRate(tunnels, "toAgent")}`;
   return [
     make("div", { class: "rates", title: "↑ from the agent, ↓ to the agent", text: rates }),
-    make("div", { class: "sub", text: notes.filter(Boolean).join(" · ") }),
+    make("div", { class: "sub", text: note }),
   ];
 }
 
