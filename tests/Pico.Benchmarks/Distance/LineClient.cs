@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Net.WebSockets;
+using Pico.Benchmarks.Load;
 using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Distance;
@@ -7,6 +9,9 @@ namespace Pico.Benchmarks.Distance;
 /// <summary>A client in a network namespace. It keeps its connection between requests.</summary>
 internal sealed class LineClient : IDisposable
 {
+    /// <summary>gRPC's clients for Go, Python and C++ grow their windows to about this size, and keep it for later calls. .NET's does not.</summary>
+    private const int GrpcWindow = 4 * 1024 * 1024;
+
     private readonly NetworkSpace _space;
     private readonly IPEndPoint _address;
     private readonly HttpClient _http;
@@ -20,6 +25,7 @@ internal sealed class LineClient : IDisposable
             UseProxy = false,
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
             MaxResponseDrainSize = 0,
+            InitialHttp2StreamWindowSize = GrpcWindow,
             ConnectCallback = async (_, cancellationToken) => await ConnectAsync(cancellationToken),
         };
         _http = new(handler) { BaseAddress = new($"http://{_address}/"), Timeout = Timeout.InfiniteTimeSpan };
@@ -56,6 +62,30 @@ internal sealed class LineClient : IDisposable
         using var body = new Zeros(bytes);
         using var response = await _http.PostAsync(path, body, cancellationToken);
         response.EnsureSuccessStatusCode();
+    }
+
+    /// <summary>Makes a gRPC call with bodies of these sizes, and checks its answer.</summary>
+    public async Task CallAsync(long requestBytes, long answerBytes, CancellationToken cancellationToken)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"/{answerBytes}")
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new Zeros(requestBytes) { Headers = { ContentType = new(GrpcMessage.ContentType) } },
+        };
+        using var response = await _http.SendAsync(request, cancellationToken);
+        var length = response.EnsureSuccessStatusCode().Content.Headers.ContentLength;
+        var status = response.TrailingHeaders.TryGetValues("grpc-status", out var values) ? values.First() : "none";
+        if (length != answerBytes || status != "0")
+            throw new IOException($"A gRPC call ended with the status {status}, after {length} of {answerBytes} bytes.");
+    }
+
+    /// <summary>Opens a WebSocket that echoes.</summary>
+    public async Task<WebSocket> OpenWebSocketAsync(CancellationToken cancellationToken)
+    {
+        var socket = new ClientWebSocket();
+        await socket.ConnectAsync(new($"ws://{_address}/"), _http, cancellationToken);
+        return socket;
     }
 
     /// <summary>A page; null if nobody listens, or the status is not 200.</summary>

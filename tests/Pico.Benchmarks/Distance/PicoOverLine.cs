@@ -21,6 +21,9 @@ internal sealed record PicoSetup(PicoExecutables Programs, Credentials Credentia
 
     /// <summary>The agent's <c>max-bandwidth</c>; null for none.</summary>
     public string? MaxBandwidth { get; init; }
+
+    /// <summary>How many agents serve the same endpoints, as a Deployment's sidecars do.</summary>
+    public int Replicas { get; init; } = 1;
 }
 
 /// <summary>Two nodes in the cloud, and an agent at the site with a <c>wss://</c> tunnel to each. Clients use the first node's ports.</summary>
@@ -29,9 +32,9 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
     public const int HttpPort = 7001;
     public const int TcpPort = 7002;
     public const int EchoPort = 7003;
+    public const int GrpcPort = 7004;
 
-    private const int AgentPort = 7004;
-    private const int Registrations = 6; // three endpoints on two tunnels
+    private const int Registrations = 8; // four endpoints on two tunnels
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -46,7 +49,8 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         var gossipKey = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
-        StartNode(1, gossipKey, "--proxy.ports", $"http=127.0.0.1:{HttpPort},tcp=127.0.0.1:{TcpPort},echo=127.0.0.1:{EchoPort}");
+        var ports = $"http=127.0.0.1:{HttpPort},tcp=127.0.0.1:{TcpPort},echo=127.0.0.1:{EchoPort},grpc=127.0.0.1:{GrpcPort}";
+        StartNode(1, gossipKey, "--proxy.ports", ports);
         StartNode(2, gossipKey);
         int[] nodes = setup.Relayed ? [2] : [1, 2];
         if (setup.BehindHAProxy)
@@ -54,18 +58,14 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
         foreach (var node in nodes)
             await WaitForAsync(line.Cloud, AdminPort(node), "/ready", _ => true, cancellationToken);
 
-        var endpoints = $"http/127.0.0.1:{SiteService.HttpPort},tcp/tcp://127.0.0.1:{SiteService.HttpPort},echo/tcp://127.0.0.1:{SiteService.EchoPort}";
-        var servers = nodes.Select(node => $"wss://{Line.CloudHost}:{(setup.BehindHAProxy ? BalancerPort(node) : UpstreamPort(node))}");
-        string[] limit = setup.MaxBandwidth is { } rate ? ["--max-bandwidth", rate] : [];
-        Start("agent", line.Site, [
-            setup.Programs.Agent, "agent", "--endpoints", endpoints, "--server", string.Join(',', servers), "--http-proxy", "none",
-            "--server-tls.ca-file", setup.Credentials.Certificate, "--server-tls.server-name", Credentials.ServerName,
-            "--bind-addr", $"127.0.0.1:{AgentPort}", .. limit]);
+        for (var replica = 1; replica <= setup.Replicas; replica++)
+            StartAgent(replica, nodes);
         foreach (var node in nodes)
             await WaitForAsync(line.Cloud, AdminPort(node), "/metrics", page => MetricsPage.Sum(page, "pico_tunnels") > 0, cancellationToken);
 
         // An earlier request could leave an idle stream that takes the way through the other node.
-        await WaitForAsync(line.Site, AgentPort, "/metrics", page => MetricsPage.Sum(page, "pico_agent_registrations") == Registrations, cancellationToken);
+        for (var replica = 1; replica <= setup.Replicas; replica++)
+            await WaitForAsync(line.Site, AgentPort(replica), "/metrics", HasRegisteredAll, cancellationToken);
         await WaitForAsync(line.Cloud, HttpPort, "/1", _ => true, cancellationToken);
         await WaitForAsync(line.Cloud, TcpPort, "/1", _ => true, cancellationToken);
     }
@@ -83,6 +83,10 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
 
         await (_balancer?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
+
+    private static bool HasRegisteredAll(string metrics) => MetricsPage.Sum(metrics, "pico_agent_registrations") == Registrations;
+
+    private static int AgentPort(int replica) => 7100 + replica;
 
     private static int UpstreamPort(int node) => 8001 + (100 * node);
 
@@ -102,6 +106,18 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
         "--upstream.tls.certificate-file", setup.Credentials.Certificate, "--upstream.tls.key-file", setup.Credentials.Key,
         "--cluster.bind-addr", $"127.0.0.1:{GossipPort(node)}", "--cluster.join", $"127.0.0.1:{GossipPort(1)},127.0.0.1:{GossipPort(2)}",
         "--cluster.key", gossipKey, .. more]);
+
+    private void StartAgent(int replica, int[] nodes)
+    {
+        var endpoints = $"http/127.0.0.1:{SiteService.HttpPort},tcp/tcp://127.0.0.1:{SiteService.HttpPort},"
+            + $"echo/tcp://127.0.0.1:{SiteService.EchoPort},grpc/h2c://127.0.0.1:{SiteService.GrpcPort}";
+        var servers = nodes.Select(node => $"wss://{Line.CloudHost}:{(setup.BehindHAProxy ? BalancerPort(node) : UpstreamPort(node))}");
+        string[] limit = setup.MaxBandwidth is { } rate ? ["--max-bandwidth", rate] : [];
+        Start($"agent {replica}", line.Site, [
+            setup.Programs.Agent, "agent", "--endpoints", endpoints, "--server", string.Join(',', servers), "--http-proxy", "none",
+            "--server-tls.ca-file", setup.Credentials.Certificate, "--server-tls.server-name", Credentials.ServerName,
+            "--bind-addr", $"127.0.0.1:{AgentPort(replica)}", .. limit]);
+    }
 
     private void Start(string name, NetworkSpace space, string[] command) =>
         _processes.Push(BackgroundProcess.StartDaemon(name, [.. space.Launcher, .. command]));

@@ -21,10 +21,15 @@ internal sealed class Route : IAsyncDisposable
     /// <summary>Null if clients go directly.</summary>
     public PicoOverLine? Pico { get; }
 
-    /// <summary>Makes a route through Pico, or a direct one if <paramref name="setup"/> is null.</summary>
-    public static async Task<Route> StartAsync(LineShape shape, PicoSetup? setup, TimeProvider time, CancellationToken cancellationToken)
+    /// <summary>Makes a route through Pico, or a direct one with CUBIC if <paramref name="setup"/> is null.</summary>
+    public static Task<Route> StartAsync(LineShape shape, PicoSetup? setup, TimeProvider time, CancellationToken cancellationToken) =>
+        StartAsync(shape, setup, setup is { WithoutBbr: false } ? null : Line.Cubic, time, cancellationToken);
+
+    /// <summary>Makes a route whose line allows only <paramref name="congestionControl"/>, or any if that is null.</summary>
+    public static async Task<Route> StartAsync(
+        LineShape shape, PicoSetup? setup, string? congestionControl, TimeProvider time, CancellationToken cancellationToken)
     {
-        var route = new Route(await Line.CreateAsync(shape, time, setup is { WithoutBbr: false } ? null : Line.Cubic), setup, time);
+        var route = new Route(await Line.CreateAsync(shape, time, congestionControl), setup, time);
         try
         {
             await route.Service.StartAsync(cancellationToken);
@@ -46,6 +51,9 @@ internal sealed class Route : IAsyncDisposable
 
     /// <summary>A new client of the HTTP service that shares the line with Pico, but does not use it.</summary>
     public LineClient Direct() => new(Line.Cloud, Line.PublicHost, SiteService.HttpPort);
+
+    /// <summary>A new client of the gRPC service.</summary>
+    public LineClient Grpc() => Client(PicoOverLine.GrpcPort, SiteService.GrpcPort);
 
     /// <summary>A new client of the echo.</summary>
     public LineClient Echo() => Client(PicoOverLine.EchoPort, SiteService.EchoPort);

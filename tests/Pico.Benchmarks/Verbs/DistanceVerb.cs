@@ -3,6 +3,7 @@ using Pico.Benchmarks.Customer;
 using Pico.Benchmarks.Distance;
 using Pico.Benchmarks.Reports;
 using Pico.Benchmarks.Targets;
+using Pico.Benchmarks.Web;
 
 namespace Pico.Benchmarks.Verbs;
 
@@ -11,9 +12,10 @@ internal static class DistanceVerb
 {
     private static readonly Option<string[]> Only = CommonOptions.Names(
         "--only", "Groups or cases",
-        [.. CustomerNames, .. DistanceCase.All.Select(c => c.Group).Distinct(), .. DistanceCase.All.Select(c => c.Name)]);
+        [.. CustomerNames, WebRun.Name, .. WebCase.All.Select(c => c.Name),
+        .. DistanceCase.All.Select(c => c.Group).Distinct(), .. DistanceCase.All.Select(c => c.Name)]);
 
-    private static readonly Option<int?> Rounds = CommonOptions.Rounds("How often the group `customer` measures each row. Default: 3.");
+    private static readonly Option<int?> Rounds = CommonOptions.Rounds("How often the groups `customer` and `web` measure each row. Default: 3.");
     private static readonly Option<bool> Quick = new("--quick") { Description = "The group `customer` has one round with little work, to see that it works." };
     private static readonly Option<bool> WithoutBbr = new("--without-bbr") { Description = "The kernel refuses BBR in every case." };
     private static readonly Option<bool> HAProxy = new("--haproxy") { Description = "HAProxy stands in front of the nodes, as a TCP proxy." };
@@ -33,8 +35,8 @@ internal static class DistanceVerb
         {
             string[] only = [.. result.GetResult(Only)?.Tokens.SelectMany(token => token.Value.Split(',')) ?? []];
             var isChanged = result.GetValue(WithoutBbr) || result.GetValue(HAProxy) || result.GetValue(Relayed) || result.GetValue(LimitAgent);
-            if (result.GetValue(WriteDocs) && (isChanged || only is not ([] or [CustomerRun.Name])))
-                result.AddError("--write-docs needs the whole run or --only customer, without --without-bbr, --haproxy, --relayed and --limit-agent.");
+            if (result.GetValue(WriteDocs) && (isChanged || only is not ([] or [CustomerRun.Name or WebRun.Name])))
+                result.AddError("--write-docs needs the whole run or --only customer|web, without --without-bbr, --haproxy, --relayed and --limit-agent.");
             if (result.GetValue(HAProxy) && only.Intersect(CustomerNames).Any())
                 result.AddError("The group `customer` has no HAProxy. Leave out --haproxy, or choose other cases.");
         });
@@ -74,18 +76,31 @@ internal static class DistanceVerb
                 PageSections.Write(workspace, CustomerRun.Name, report.Summarize(), parsed, time);
         }
 
-        DistanceCase[] cases = [.. DistanceCase.All.Where(c => IsChosen(c.Group, c.Name))];
-        if (cases.Length == 0)
-            return 0;
-        using var run = new DistanceRun(setup, time, Say);
-        var results = await run.RunAsync(cases, cancellationToken);
-        Console.WriteLine($"\n{MarkdownTable.Of(["line", .. Figure.Columns], results.SelectMany(result => result.Rows()))}");
-        Console.WriteLine($"On the worst line, the machine delivered {results.Max(result => result.LateShare):P1} of the packets over 5 ms late.");
-        if (parsed.GetValue(WriteDocs))
-            PageSections.Write(workspace, "distance", DistanceSummary.Of(results), parsed, time);
+        List<string> missed = [];
+        WebCase[] webRows = [.. WebCase.All.Where(c => IsChosen(WebRun.Name, c.Name))];
+        if (webRows.Length > 0)
+        {
+            var web = new WebRun(WebWay.CreateAll(setup, CommonOptions.BaselineOf(parsed)), time, Say);
+            var report = await web.RunAsync(webRows, parsed.GetValue(Rounds) ?? 3, cancellationToken);
+            Console.WriteLine($"\n{report.FormatDetails()}\n{report.Summarize()}");
+            if (parsed.GetValue(WriteDocs))
+                PageSections.Write(workspace, WebRun.Name, report.Summarize(), parsed, time);
+            missed.AddRange(report.FindMissed());
+        }
 
-        var missed = results.Where(result => result.Figures.Any(figure => !figure.IsMet)).Select(result => result.Case.Name).ToArray();
-        return missed.Length == 0 ? 0 : throw new BenchmarkException($"Missed: {string.Join(',', missed)}");
+        DistanceCase[] cases = [.. DistanceCase.All.Where(c => IsChosen(c.Group, c.Name))];
+        if (cases.Length > 0)
+        {
+            using var run = new DistanceRun(setup, time, Say);
+            var results = await run.RunAsync(cases, cancellationToken);
+            Console.WriteLine($"\n{MarkdownTable.Of(["line", .. Figure.Columns], results.SelectMany(result => result.Rows()))}");
+            Console.WriteLine($"On the worst line, the machine delivered {results.Max(result => result.LateShare):P1} of the packets over 5 ms late.");
+            if (parsed.GetValue(WriteDocs))
+                PageSections.Write(workspace, "distance", DistanceSummary.Of(results), parsed, time);
+            missed.AddRange(results.Where(result => result.Figures.Any(figure => !figure.IsMet)).Select(result => result.Case.Name));
+        }
+
+        return missed.Count == 0 ? 0 : throw new BenchmarkException($"Missed: {string.Join(',', missed)}");
 
         bool IsChosen(string group, string name) => only.Length == 0 || only.Contains(group) || only.Contains(name);
 
