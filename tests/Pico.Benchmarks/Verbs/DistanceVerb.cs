@@ -12,7 +12,7 @@ internal static class DistanceVerb
 {
     private static readonly Option<string[]> Only = CommonOptions.Names(
         "--only", "Groups or cases",
-        [.. CustomerNames, WebRun.Name, .. WebCase.All.Select(c => c.Name),
+        [.. CustomerNames, WebRun.Name, .. WebCase.All.Select(c => c.Name), DistanceSummary.Name,
         .. DistanceCase.All.Select(c => c.Group).Distinct(), .. DistanceCase.All.Select(c => c.Name)]);
 
     private static readonly Option<int?> Rounds = CommonOptions.Rounds("How often the groups `customer` and `web` measure each row. Default: 3.");
@@ -35,8 +35,8 @@ internal static class DistanceVerb
         {
             string[] only = [.. result.GetResult(Only)?.Tokens.SelectMany(token => token.Value.Split(',')) ?? []];
             var isChanged = result.GetValue(WithoutBbr) || result.GetValue(HAProxy) || result.GetValue(Relayed) || result.GetValue(LimitAgent);
-            if (result.GetValue(WriteDocs) && (isChanged || only is not ([] or [CustomerRun.Name or WebRun.Name])))
-                result.AddError("--write-docs needs the whole run or --only customer|web, without --without-bbr, --haproxy, --relayed and --limit-agent.");
+            if (result.GetValue(WriteDocs) && (isChanged || only is not ([] or [CustomerRun.Name or WebRun.Name or DistanceSummary.Name])))
+                result.AddError("--write-docs needs the whole run or --only customer|web|links, without --without-bbr, --haproxy, --relayed or --limit-agent.");
             if (result.GetValue(HAProxy) && only.Intersect(CustomerNames).Any())
                 result.AddError("The group `customer` has no HAProxy. Leave out --haproxy, or choose other cases.");
         });
@@ -88,7 +88,7 @@ internal static class DistanceVerb
             missed.AddRange(report.FindMissed());
         }
 
-        DistanceCase[] cases = [.. DistanceCase.All.Where(c => IsChosen(c.Group, c.Name))];
+        DistanceCase[] cases = [.. DistanceCase.All.Where(c => IsChosen(c.Group, c.Name) || (only.Contains(DistanceSummary.Name) && DistanceSummary.Shows(c)))];
         if (cases.Length > 0)
         {
             using var run = new DistanceRun(setup, time, Say);
