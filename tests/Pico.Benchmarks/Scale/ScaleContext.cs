@@ -1,3 +1,4 @@
+using Pico.Benchmarks.Scale.Controller;
 using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Roll;
 using Pico.Benchmarks.Targets;
@@ -41,6 +42,7 @@ internal sealed record ScaleSizes
         Streams = 500,
         Endpoints = 5_000,
         WorkloadClusters = 100,
+        Cluster = new(OtherPods: 1_500, AnnotatedPods: 500),
         Peers = 10,
         KeysPerPeer = 1_000,
         Idle = TimeSpan.FromSeconds(12),
@@ -81,6 +83,9 @@ internal sealed record ScaleSizes
 
     /// <summary>PicoWorkloadClusters at one server.</summary>
     public int WorkloadClusters { get; init; } = 1_000;
+
+    /// <summary>The largest Kubernetes cluster that the controller reads.</summary>
+    public ClusterSize Cluster { get; init; } = new(OtherPods: 15_000, AnnotatedPods: 5_000);
 
     /// <summary>Nodes of a cluster beside the one that is measured.</summary>
     public int Peers { get; init; } = 99;

@@ -1,4 +1,5 @@
 using Pico.Benchmarks.Scale.Clusters;
+using Pico.Benchmarks.Scale.Controller;
 using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Neighbours;
 using Pico.Benchmarks.Scale.Parts;
@@ -27,6 +28,7 @@ internal sealed record ScalePart(string Name, Func<ScaleContext, CancellationTok
         new("routes", GrowthPart.RunWithEndpointsAsync),
         new("clusters", ClusterPart.RunAsync),
         new("items", ItemPart.RunAsync),
+        new("controller", ControllerPart.RunAsync),
         new("gossip", GossipPart.RunAsync),
         new(ReturnPart.Name, ReturnPart.RunAsync) { Cases = [.. ReturnPart.CaseNames] },
         new(FleetPart.Name, FleetPart.RunAsync) { Cases = [.. FleetPart.CaseNames] },
