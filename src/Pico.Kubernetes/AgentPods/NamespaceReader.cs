@@ -8,7 +8,7 @@ namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
 /// Reads <see cref="NamespaceFacts"/> from the API server. It keeps no cache, because a quota's usage changes with every pod. Instead, callers that arrive
-/// while their namespace is being read share the next read. So a burst makes few requests, and nobody gets quotas from before their call. From any thread.
+/// while their namespace is being read share the next read. So a burst makes few requests, and nobody gets facts from before their call. From any thread.
 /// </summary>
 internal sealed partial class NamespaceReader(KubeClient client, TimeProvider time, ILogger logger)
 {
@@ -43,22 +43,17 @@ internal sealed partial class NamespaceReader(KubeClient client, TimeProvider ti
             _newest[@namespace] = read;
         }
 
-        _ = RunAsync(@namespace, read, previous);
+        _ = RunAsync(@namespace, read, previous?.Facts.Task ?? Task.CompletedTask);
         return read.Facts.Task.WaitAsync(cancellationToken);
     }
 
     // Others may be waiting for the result, so no caller can cancel this.
-    private async Task RunAsync(string @namespace, SharedRead read, SharedRead? previous)
+    private async Task RunAsync(string @namespace, SharedRead read, Task previous)
     {
-        if (previous is not null)
-            await ((Task)previous.Facts.Task.WaitAsync(LongestWait, time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await previous.WaitAsync(LongestWait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
             read.HasStarted = true;
-
-        // A list of PicoEndpoints that is still running is long, or the API server is overloaded. A second one beside it would slow down both.
-        var endpoints = previous?.Endpoints is { IsCompleted: false } running ? running : ListEndpointsAsync(@namespace);
-        read.Endpoints = endpoints;
-        var listing = ListAllAsync(@namespace, endpoints);
+        var listing = ListAllAsync(@namespace);
         await ((Task)listing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
@@ -69,15 +64,15 @@ internal sealed partial class NamespaceReader(KubeClient client, TimeProvider ti
         read.Facts.SetFromTask(listing);
     }
 
-    private async Task<NamespaceFacts> ListAllAsync(string @namespace, Task<List<PicoEndpoint>> endpoints)
+    private async Task<NamespaceFacts> ListAllAsync(string @namespace)
     {
         var quotas = ListAsync(Quotas, @namespace, static quota => quota);
         var ranges = ListAsync(LimitRanges, @namespace, static range => range.Spec?.Limits ?? []);
-        return new(await quotas, [.. (await ranges).SelectMany(limits => limits)], await endpoints);
+        var endpoints = ReadsEndpoints ? await ListAsync(ResourceTypes.PicoEndpoints, @namespace, KeepSpec) : [];
+        return new(await quotas, [.. (await ranges).SelectMany(limits => limits)], endpoints);
     }
 
-    private async Task<List<PicoEndpoint>> ListEndpointsAsync(string @namespace) =>
-        ReadsEndpoints ? await ListAsync(ResourceTypes.PicoEndpoints, @namespace, static endpoint => new PicoEndpoint { Spec = endpoint.Spec }) : [];
+    private static PicoEndpoint KeepSpec(PicoEndpoint endpoint) => new() { Spec = endpoint.Spec };
 
     private async Task<List<TItem>> ListAsync<T, TItem>(ResourceType<T> type, string @namespace, Func<T, TItem> project)
         where T : IKubernetesObject<V1ObjectMeta>
@@ -105,7 +100,5 @@ internal sealed partial class NamespaceReader(KubeClient client, TimeProvider ti
         public TaskCompletionSource<NamespaceFacts> Facts { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public bool HasStarted { get; set; }
-
-        public Task<List<PicoEndpoint>>? Endpoints { get; set; }
     }
 }

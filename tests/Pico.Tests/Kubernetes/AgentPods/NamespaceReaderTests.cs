@@ -1,4 +1,3 @@
-using System.Text;
 using System.Threading.Channels;
 using Pico.Kubernetes.AgentPods;
 using Pico.Tests.Fixtures.Agent;
@@ -6,7 +5,7 @@ using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.AgentPods;
 
-/// <summary>Reviews that overlap share their lists, and none gets quotas from before it began.</summary>
+/// <summary>Reviews that overlap share their lists, and none gets facts from before it began.</summary>
 public sealed class NamespaceReaderTests : IDisposable
 {
     private const string Quota = "/api/v1/namespaces/shop/resourcequotas/compute";
@@ -48,33 +47,19 @@ public sealed class NamespaceReaderTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task SlowListOfEndpoints_IsSharedWithTheNextRead_WhoseQuotasAreFresh()
+    public async Task Read_ThatHangs_DelaysItsNamespaceAQuarterSecond_AndNoOther()
     {
-        PutQuota(used: 1);
         var first = await BeginHeldReadAsync();
-        PutQuota(used: 4);
         var second = ReadAsync();
+        await _reader.ReadAsync("billing", TestContext.Current.CancellationToken);
 
         Assert.Equal(TimeSpan.FromMilliseconds(250), await _time.ElapseAsync(new(typeof(NamespaceReader), "RunAsync")));
-        await _api.WaitAsync(static api => api.Count("GET") == 5, "quotas and LimitRanges are requested again");
-        ReleaseList("""{"spec": {"port": 8004}}""");
+        await second;
+        Assert.False(first.IsCompleted);
 
-        Assert.Equal(("1", "4"), (UsedCpu(await first), UsedCpu(await second)));
-        Assert.Equal(8004, Assert.Single((await second).Endpoints).Spec.Port);
-        Assert.Equal(1, _api.Count($"GET {Endpoints}"));
-    }
-
-    [Fact(Timeout = 60_000)]
-    public async Task List_ThatHangs_CountsAsEmptyAfterTwoSeconds_AndDelaysNoOtherNamespace()
-    {
-        var read = await BeginHeldReadAsync();
-        await _reader.ReadAsync("billing", TestContext.Current.CancellationToken);
-        Assert.False(read.IsCompleted);
-
-        _time.Advance(TimeSpan.FromSeconds(2));
-
-        Assert.Empty((await read).Endpoints);
-        Assert.Contains(_log.Messages, line => line.Message.StartsWith("Cannot list picoendpoints in namespace shop", StringComparison.Ordinal));
+        _time.Advance(TimeSpan.FromMilliseconds(1750));
+        Assert.Empty((await first).Endpoints);
+        Assert.StartsWith("Cannot list picoendpoints in namespace shop", Assert.Single(_log.Messages).Message, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 60_000)]
@@ -108,17 +93,16 @@ public sealed class NamespaceReaderTests : IDisposable
     // Its list of PicoEndpoints stays open until ReleaseList.
     private async Task<Task<NamespaceFacts>> BeginHeldReadAsync()
     {
-        _api.Intercept = request =>
-            request.RequestUri!.AbsolutePath == Endpoints ? new() { Content = new StreamContent(new LineStream(_heldList.Reader)) } : null;
+        _api.Intercept = request => request.RequestUri!.AbsolutePath == Endpoints ? new() { Content = new StreamContent(new LineStream(_heldList.Reader)) } : null;
         var read = ReadAsync();
         await _api.WaitAsync(static api => api.Count("GET") == 3, "all three kinds are requested");
         _api.Intercept = static _ => null;
         return read;
     }
 
-    private void ReleaseList(string items = "")
+    private void ReleaseList()
     {
-        _heldList.Writer.TryWrite(Encoding.UTF8.GetBytes($$"""{"metadata": {"resourceVersion": "1"}, "items": [{{items}}]}"""));
+        _heldList.Writer.TryWrite("""{"metadata": {"resourceVersion": "1"}}"""u8.ToArray());
         _heldList.Writer.Complete();
     }
 }
