@@ -13,8 +13,10 @@ public sealed class MemoryRuleTests
     [InlineData(101, 101, true, true, true)]
     [InlineData(100, 100, true, false, false)] // something else has filled the heap
     [InlineData(101, 202, true, true, false)] // others hold as much
+    [InlineData(70, 130, true, true, true)] // two sites have stalled
+    [InlineData(50, 300, true, false, false)] // many have
     [InlineData(400, 400, false, true, false)] // nobody else needs the memory
-    public void Site_IsSingledOut_OnlyWithOverASixthOfTheHeap(long held, long total, bool hasNeighbour, bool isCause, bool dominates)
+    public void Site_IsSingledOut_OnlyIfUnreadBytesFillASixthOfTheHeap(long held, long total, bool hasNeighbour, bool isCause, bool dominates)
     {
         var share = new SiteShare(Store, held, total, hasNeighbour);
 
