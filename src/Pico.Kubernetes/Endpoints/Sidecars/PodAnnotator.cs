@@ -18,7 +18,7 @@ namespace Pico.Kubernetes.Endpoints.Sidecars;
 internal sealed partial class PodAnnotator(
     KubeClient client, ClusterView view, EventRecorder events, ControllerMetrics metrics, TimeProvider time, ILogger logger) : IDisposable
 {
-    /// <summary>One policy can refuse thousands of pods, so all of them share five retries a second.</summary>
+    /// <summary>One policy can refuse thousands of pods, so all of them share five failed retries a second.</summary>
     private static readonly TimeSpan BetweenRetries = TimeSpan.FromMilliseconds(200);
 
     private readonly ConcurrentDictionary<Annotation, RefusedWrite> _refused = new();
@@ -48,16 +48,14 @@ internal sealed partial class PodAnnotator(
     public async Task<bool> SetAsync(AgentPod pod, string name, string value, CancellationToken cancellationToken)
     {
         var annotation = new Annotation(pod.Key, pod.Uid, name);
-        while (_refused.TryGetValue(annotation, out var waiting))
+        // A pod that has changed may meet the policy now, so it does not wait behind other pods' retries.
+        while (_refused.TryGetValue(annotation, out var waiting) && waiting.PodVersion == pod.Version)
         {
-            if (!_refused.TryUpdate(annotation, waiting with { Value = value, PodVersion = pod.Version }, waiting))
-                continue;
-            // The change may have made the pod meet the policy, so its retry skips the backoff.
-            if (waiting.PodVersion != pod.Version)
-                _retries.Add(annotation);
-            return false;
+            if (_refused.TryUpdate(annotation, waiting with { Value = value }, waiting))
+                return false;
         }
 
+        _refused.TryRemove(annotation, out var earlier);
         try
         {
             return await PatchAsync(annotation, value, cancellationToken);
@@ -66,8 +64,10 @@ internal sealed partial class PodAnnotator(
         {
             if (FindPod(annotation) is null)
                 return false;
-            LogNotAnnotated(pod.Key, e.Message);
-            var write = new RefusedWrite(value, pod.Version, FirstReason(annotation) ?? e.Message, Refusals: 1);
+            if (earlier is null)
+                LogNotAnnotated(pod.Key, e.Message);
+            var reason = earlier?.Reason ?? FirstReason(annotation) ?? e.Message;
+            var write = new RefusedWrite(value, pod.Version, reason, Refusals: (earlier?.Refusals ?? 0) + 1);
             _refused[annotation] = write;
             Warn(pod, write);
             _retries.AddAfter(annotation, KubeRetries.Reconciling.Pause(write.Refusals));
@@ -92,26 +92,29 @@ internal sealed partial class PodAnnotator(
         }
 
         var start = time.GetTimestamp();
-        var wentWell = false;
+        var isWritten = false;
+        var isForbidden = false;
         try
         {
             await PatchAsync(annotation, write.Value, stop);
-            wentWell = true;
+            isWritten = true;
             // A value that was set in the meantime is still to be written.
             return _refused.TryRemove(KeyValuePair.Create(annotation, write)) ? null : TimeSpan.Zero;
         }
         catch (KubeApiException e) when (e.IsRefusal)
         {
-            // A hand-written Role may deliberately lack this permission, which must not raise an alert.
-            wentWell = e.IsForbidden;
+            isForbidden = e.IsForbidden;
             _refused.TryUpdate(annotation, write with { Refusals = write.Refusals + 1 }, write);
             Warn(pod, write);
             return KubeRetries.Reconciling.Pause(write.Refusals + 1);
         }
         finally
         {
+            // A hand-written Role may deliberately lack this permission, which must not raise an alert.
+            var wentWell = isWritten || isForbidden;
             metrics.Reconciled(annotation.Name == PicoNames.Ready ? WorkKind.Pod : WorkKind.Namespace, wentWell, time.GetElapsedTime(start));
-            await Task.Delay(BetweenRetries, time, stop);
+            if (!isWritten)
+                await Task.Delay(BetweenRetries, time, stop);
         }
     }
 
@@ -163,7 +166,7 @@ internal sealed partial class PodAnnotator(
 
     /// <summary>A write that waits for its retry.</summary>
     /// <param name="Value">The value that the annotation should have now.</param>
-    /// <param name="PodVersion">The resource version of the pod for which that value was chosen.</param>
+    /// <param name="PodVersion">The resource version of the pod when it was last patched outside a retry.</param>
     /// <param name="Reason">The pod's first refusal. Later ones may be worded differently, and each wording would become another Event.</param>
     /// <param name="Refusals">How often in a row it was refused.</param>
     private sealed record RefusedWrite(string Value, string PodVersion, string Reason, int Refusals);

@@ -71,8 +71,9 @@ public sealed class PodAnnotatorTests : IAsyncDisposable
         Assert.InRange(pauses[^1].TotalSeconds, 60, 120);
         Assert.Equal(Enumerable.Repeat(result, 12), _results);
         _refusal = null;
-        await RetryAsync();
+        await Clock.ElapseAsync(Backoff);
 
+        await Eventually.TrueAsync(() => _results.Count == 13);
         Assert.Equal("true", AnnotationOf("old", Ready));
         Assert.Equal(14, Patches("old"));
         Assert.Equal("pod ok", _results.Last());
@@ -116,14 +117,25 @@ public sealed class PodAnnotatorTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Pod_ThatIsChangedToMeetThePolicy_SkipsTheBackoff()
+    public async Task Pod_ThatIsChangedToMeetThePolicy_WaitsForNoOtherPodsRetry()
     {
-        await _annotator.WriteReadinessAsync(AddPod("old").Key, _stop.Token);
+        await RefuseManyAsync();
         _refusal = null;
 
-        await _annotator.WriteReadinessAsync(AddPod("old", mark: "false").Key, _stop.Token);
+        await _annotator.WriteReadinessAsync(AddPod("old-29", mark: "false").Key, _stop.Token);
 
-        await Api.WaitAsync(_ => AnnotationOf("old", Ready) == "true", "the pod is annotated, though no time has passed");
+        Assert.Equal("true", AnnotationOf("old-29", Ready));
+    }
+
+    [Fact]
+    public async Task Retries_OnceThePolicyIsGone_DoNotPause()
+    {
+        var pods = await RefuseManyAsync();
+        _refusal = null;
+
+        Clock.Advance(TimeSpan.FromSeconds(1));
+
+        await Api.WaitAsync(_ => pods.Count(pod => AnnotationOf(pod, Ready) == "true") >= pods.Count - 1, "the pods that are due are annotated");
     }
 
     [Fact]
@@ -180,8 +192,9 @@ public sealed class PodAnnotatorTests : IAsyncDisposable
         Assert.Equal(1, Patches("old"));
 
         _refusal = null;
-        await RetryAsync();
+        await Clock.ElapseAsync(Backoff);
 
+        await Api.WaitAsync(_ => AnnotationOf("old", Hash) is not null, "the retry has succeeded");
         Assert.Equal(AnnotationOf("new", Hash), AnnotationOf("old", Hash));
     }
 
@@ -234,7 +247,18 @@ public sealed class PodAnnotatorTests : IAsyncDisposable
         await _namespaces.ReconcileAsync("shop", _stop.Token);
     }
 
-    // Gives the backoff before the retry.
+    // Returns while the retries pause after the first of them.
+    private async Task<List<string>> RefuseManyAsync()
+    {
+        List<string> pods = [.. Enumerable.Range(0, 30).Select(n => $"old-{n}")];
+        foreach (var pod in pods)
+            await _annotator.WriteReadinessAsync(AddPod(pod).Key, _stop.Token);
+        await Clock.ElapseAsync(Backoff);
+        await Clock.WhenTimerAsync(Pace);
+        return pods;
+    }
+
+    // Gives the backoff before a retry that is refused.
     private async Task<TimeSpan> RetryAsync()
     {
         var pause = await Clock.ElapseAsync(Backoff);
