@@ -11,15 +11,16 @@ namespace Pico.Tests.Kubernetes.Cache;
 [Collection(nameof(Alone))]
 public sealed class ForeignPodsMemoryTests(ITestOutputHelper output)
 {
+    /// <summary>One reference for each pod would be more.</summary>
+    private const long Margin = 512 * 1024;
+
     [Fact(Timeout = 300_000)]
     public async Task RetainedMemory_DuringAndAfterTheList_DoesNotFollowThePods()
     {
         await MeasureAsync(1_500); // fills the process's own caches
-        var few = await MeasureAsync(1_500);
-        var many = await MeasureAsync(150_000);
+        var few = await MeasureUndisturbedAsync(1_500);
+        var many = await MeasureUndisturbedAsync(150_000);
 
-        // One reference for each pod would be more.
-        const long Margin = 512 * 1024;
         Assert.InRange(many.AtLastPage, long.MinValue, few.AtLastPage + Margin);
         Assert.InRange(many.Afterwards, long.MinValue, few.Afterwards + Margin);
     }
@@ -37,6 +38,15 @@ public sealed class ForeignPodsMemoryTests(ITestOutputHelper output)
                       "labels": {"{{{(number == 0 ? "pico.dev/agent" : "app")}}}": "sidecar"}},
          "spec": {"containers": [{"name": "app", "image": "app:{{{number}}}"}]}, "status": {"phase": "Running"}}
         """;
+
+    // The runtime trims the pools that earlier tests have filled, which would hide as much retained memory.
+    private async Task<(long AtLastPage, long Afterwards)> MeasureUndisturbedAsync(int pods)
+    {
+        var retained = await MeasureAsync(pods);
+        while (Math.Min(retained.AtLastPage, retained.Afterwards) < -Margin / 4)
+            retained = await MeasureAsync(pods);
+        return retained;
+    }
 
     private async Task<(long AtLastPage, long Afterwards)> MeasureAsync(int pods)
     {
