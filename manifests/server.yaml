@@ -365,6 +365,8 @@ metadata:
     app.kubernetes.io/version: "0.14.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
+  annotations:
+    pico.dev/tolerations: '[{"effect":"NoExecute","key":"node.kubernetes.io/unreachable","operator":"Exists","tolerationSeconds":30},{"effect":"NoExecute","key":"node.kubernetes.io/not-ready","operator":"Exists","tolerationSeconds":30}]'
 spec:
   replicas: 3
   selector:

@@ -1,19 +1,37 @@
 {{/* Helm resets each value that an upgrade omits. These templates name the protections that a forgotten values file takes away. */}}
 
 {{/*
-The annotations that record the network policies on a Deployment, as JSON.
-A lookup of the policies would fail an upgrade that may not read them.
+The annotations that record on a Deployment what it does not show, as JSON: dict root, values (the server's or the controller's).
+A lookup of the network policies would fail an upgrade that may not read them.
+Admission webhooks add tolerations and priority classes of their own, which an upgrade does not remove.
 */}}
-{{- define "pico.policyRecord" -}}
+{{- define "pico.protectionRecord" -}}
+{{- $record := dict -}}
+{{- $policy := .root.Values.networkPolicy -}}
 {{- $values := list -}}
-{{- if .Values.networkPolicy.enabled -}}
+{{- if $policy.enabled -}}
 {{- $values = append $values "enabled" -}}
 {{- range list "proxyFrom" "upstreamFrom" "remoteFrom" -}}
-{{- if get $.Values.networkPolicy . }}{{ $values = append $values . }}{{ end -}}
+{{- if get $policy . }}{{ $values = append $values . }}{{ end -}}
 {{- end -}}
 {{- end -}}
-{{- if include "pico.hasEgress" . }}{{ $values = append $values "egress.enabled" }}{{ end -}}
-{{- toJson (ternary dict (dict "pico.dev/network-policies" (join "," $values)) (empty $values)) -}}
+{{- if include "pico.hasEgress" .root }}{{ $values = append $values "egress.enabled" }}{{ end -}}
+{{- with $values }}{{ $_ := set $record "pico.dev/network-policies" (join "," .) }}{{ end -}}
+{{- with .values.priorityClassName }}{{ $_ := set $record "pico.dev/priority-class-name" . }}{{ end -}}
+{{- with .values.tolerations }}{{ $_ := set $record "pico.dev/tolerations" (toJson .) }}{{ end -}}
+{{- toJson $record -}}
+{{- end -}}
+
+{{/* The protections of a placement, one a line: dict owner, priorityClassName, tolerations (JSON, which a manual edit can have broken). */}}
+{{- define "pico.placementProtections" -}}
+{{- if .priorityClassName }}
+{{ .owner }} priority class
+{{- end }}
+{{- range .tolerations | default "[]" | fromJsonArray }}
+{{- if kindIs "map" . }}
+{{ $.owner }} toleration of {{ default "all taints" .key }}
+{{- end }}
+{{- end }}
 {{- end -}}
 
 {{/* The protections that a Deployment shows, one a line: dict deployment, owner (such as "the servers'"), and config (the text of its server.yaml). */}}
@@ -33,20 +51,15 @@ the {{ $name }} port's client certificate authentication
 the {{ $name }} port's TLS
 {{- end }}
 {{- end }}
-{{- range dig "metadata" "annotations" "pico.dev/network-policies" "" .deployment | splitList "," | compact }}
+{{- $record := default dict .deployment.metadata.annotations }}
+{{- range get $record "pico.dev/network-policies" | splitList "," | compact }}
 the network policies of networkPolicy.{{ . }}
 {{- end }}
+{{- $own := dict "priorityClassName" (get $record "pico.dev/priority-class-name") "tolerations" (get $record "pico.dev/tolerations") }}
+{{- include "pico.placementProtections" (set $own "owner" .owner) }}
 {{- $options := include "pico.optionsOf" .deployment | fromJson }}
-{{- $agents := dict "priorityClassName" (get $options "--agent.priority-class-name") }}
-{{- $_ := set $agents "tolerations" (get $options "--agent.tolerations" | default "[]" | fromJsonArray) }}
-{{- range $owner, $placement := dict .owner $pod "the serviceRef agents'" $agents }}
-{{- if $placement.priorityClassName }}
-{{ $owner }} priority class
-{{- end }}
-{{- range $placement.tolerations }}
-{{ $owner }} toleration of {{ default "all taints" .key }}
-{{- end }}
-{{- end }}
+{{- $agents := dict "priorityClassName" (get $options "--agent.priority-class-name") "tolerations" (get $options "--agent.tolerations") }}
+{{- include "pico.placementProtections" (set $agents "owner" "the serviceRef agents'") }}
 {{- end -}}
 
 {{/* Compares each Deployment that runs with the one that this revision renders. */}}

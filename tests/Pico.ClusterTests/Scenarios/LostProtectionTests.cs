@@ -92,6 +92,24 @@ public sealed class LostProtectionTests(PicoRelease pico)
         Assert.Contains("networkPolicy.enabled", await FindLossAsync(release), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("helm")]
+    [InlineData("helm3")]
+    public async Task Upgrade_OfADeploymentThatOthersHaveChanged_NamesNoLoss_AndDoesNotFail(string program)
+    {
+        const string Changes = """
+            [{"op": "add", "path": "/spec/template/spec/tolerations", "value": [{"key": "kubernetes.io/arch", "operator": "Exists"}]},
+             {"op": "add", "path": "/spec/template/spec/priorityClassName", "value": "platform"},
+             {"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--agent.tolerations=edge"}]
+            """;
+        await using var scene = await CreateNamespaceAsync();
+        await using var release = new SmallRelease(scene) { Program = program };
+        await FindLossAsync(release);
+        await scene.Kubectl.RunAsync("patch", "deployment/pico-controller", "--namespace", scene.Name, "--type=json", $"--patch={Changes}");
+
+        Assert.Equal("", await FindLossAsync(release, DryRun));
+    }
+
     // Returns what the warning lists; empty without the warning.
     private static async Task<string> FindLossAsync(SmallRelease release, params string[] options)
     {

@@ -6,10 +6,11 @@
 {{- $certificate := .Values.injector.certificate }}
 {{- $mountsCertificate := and .Values.injector.enabled (ne $certificate.source "self") }}
 {{- $asksServers := include "pico.servicePorts" . }}
+{{- $annotations := include "pico.protectionRecord" (dict "root" . "values" $controller) | fromJson }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  {{- include "pico.metadata" (dict "root" . "component" "controller" "name" $name "annotations" (include "pico.policyRecord" . | fromJson)) | nindent 2 }}
+  {{- include "pico.metadata" (dict "root" . "component" "controller" "name" $name "annotations" $annotations) | nindent 2 }}
 spec:
   replicas: {{ $controller.replicas }}
   selector:

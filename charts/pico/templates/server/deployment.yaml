@@ -8,7 +8,7 @@
 {{- $linger := include "pico.server.lingerSeconds" . }}
 {{- /* A server that fails a probe must be started again, and not linger. */}}
 {{- $probesHaveGrace := and $linger (semverCompare ">=1.25-0" .Capabilities.KubeVersion.Version) }}
-{{- $annotations := include "pico.policyRecord" . | fromJson }}
+{{- $annotations := include "pico.protectionRecord" (dict "root" . "values" $server) | fromJson }}
 {{- if not $replicas }}{{ $_ := set $annotations "pico.dev/autoscaled" "true" }}{{ end }}
 apiVersion: apps/v1
 kind: Deployment
