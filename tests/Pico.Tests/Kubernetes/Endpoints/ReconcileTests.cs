@@ -1,9 +1,6 @@
-using System.Net;
 using System.Text.Json.Nodes;
 using k8s.Models;
-using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Controller;
-using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
