@@ -62,11 +62,11 @@ internal static class ProblemRemedies
             + "To reach a private endpoint, use its Service, a ServiceAccount in [`clients`](records.md#grant-access-to-pods), or a token that lists "
             + "its exact ID. Setting `public: true` exposes the endpoint to all proxy port clients."),
         ProxyError.UpstreamUnreachable => (
-            "The agent cannot connect to the service, often because of a [wrong port](#requests-to-a-pod-return-502). "
+            "The agent cannot connect to the service, often because of a [wrong port](#requests-to-a-pod-return-502) or an untrusted certificate. "
             + "Alternatively, the service, agent or server dropped the connection before the response, "
             + "or a firewall blocks TCP on the gossip port.",
             "Read the agent's log, and `curl` the service from the agent's host. Retry only requests that are safe to repeat. "
-            + "If the service disconnects without responding, try [`host=local`](endpoints.md#rewrite-the-host-and-origin-headers) or `https://`. "
+            + "If the service disconnects without responding, try [`host=local`](endpoints.md#rewrite-the-host-and-origin-headers) or HTTPS. "
             + "If it rejects the TLS handshake, it may need [`ciphers=legacy`](endpoints.md#settings)."),
         ProxyError.UpstreamProtocolError => (
             "The service uses another protocol, its response has ambiguous framing, or its headers exceed `proxy.max-response-head-size`.",

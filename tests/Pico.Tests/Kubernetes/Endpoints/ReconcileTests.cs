@@ -1,8 +1,6 @@
 using System.Text.Json.Nodes;
 using k8s.Models;
 using Pico.Kubernetes.Controller;
-using Pico.Kubernetes.Resources;
-using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 using Pico.Tests.Fixtures.Kubernetes;
 
