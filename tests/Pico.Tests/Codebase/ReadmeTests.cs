@@ -16,7 +16,8 @@ public sealed partial class ReadmeTests
         Assert.All(claims, claim =>
         {
             var section = Assert.Contains(BenchmarkLink().Match(claim).Groups["anchor"].Value, sections);
-            Assert.Empty(Figures(claim).Except(Figures(section)));
+            var inMilliseconds = Seconds().Replace(claim, ",000 ms");
+            Assert.Empty(Figures(inMilliseconds).Except(Figures(section)));
         });
     }
 
@@ -62,6 +63,9 @@ public sealed partial class ReadmeTests
     // A number that is no part of a name such as x64, HTTP/1.1 or .NET 10.
     [GeneratedRegex(@"(?<![\w/.,]|\.NET )\d+(,\d{3})*(\.\d+)?")]
     private static partial Regex Figure();
+
+    [GeneratedRegex(@"(?<=\d) s\b")]
+    private static partial Regex Seconds();
 
     [GeneratedRegex(@"\(docs/benchmarks\.md#(?<anchor>[\w-]+)\)")]
     private static partial Regex BenchmarkLink();
