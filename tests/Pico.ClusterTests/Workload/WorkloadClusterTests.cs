@@ -28,7 +28,8 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
     {
         await scene.StartAsync();
 
-        Assert.Equal(2, CommandsOf("## Connect the cluster").Length);
+        // One more line only saves Helm's options for later upgrades.
+        Assert.Equal(2, CommandsOf("## Connect the cluster").Count(command => !command.Text.EndsWith(">> $WORKLOAD.args", StringComparison.Ordinal)));
         Assert.Equal(["pico-controller"], await NamesAsync(PicoRelease.Namespace, "deployments"));
         Assert.Equal(["pico-webhook-certificate"], await NamesAsync(PicoRelease.Namespace, "secrets -l owner!=helm"));
         Assert.Equal(["kube-root-ca.crt"], await NamesAsync(Shop, "secrets,configmaps -l app.kubernetes.io/managed-by!=pico-controller"));
