@@ -118,7 +118,10 @@ public sealed partial class TunnelConnection : IAsyncDisposable
     /// <summary>True if both sides have said that they probe only while an answer is owed, and that otherwise the agent does.</summary>
     internal bool ProbesOnDemand { get; }
 
-    /// <summary>Without enough CPU the reader can be many seconds behind. What waits for it in the kernel shows that the peer lives.</summary>
+    /// <summary>
+    /// Without enough CPU, or when thousands of connections wake at once, the reader can be 20 s behind while timers are on time.
+    /// What waits for it in the kernel shows that the peer lives.
+    /// </summary>
     internal bool HasUnread => _transport.HasUnread;
 
     internal bool IsEnding => Volatile.Read(ref _ending) != 0;

@@ -6,6 +6,7 @@ namespace Pico.Gossip.Network;
 /// Decides when a node that chose its own address must advertise another one: the local address on the route to a node that it hears from.
 /// A node that is cut off hears from nobody, so it keeps its address. Owned by the core's gate.
 /// </summary>
+/// <remarks>With another address, the node continues as a later instance, which the others take for a restart.</remarks>
 /// <param name="isGuess">True if the first address was chosen without a join target.</param>
 /// <param name="findSource">Returns the local address on the route to a node, or null if there is no usable route.</param>
 /// <param name="isLocal">Returns true if this machine has an address.</param>

@@ -11,7 +11,8 @@ namespace Pico.Gossip.Sealing;
 /// </code>
 /// <list type="bullet">
 /// <item>AES-256-GCM under a key of the sender's own: HKDF of the shared key, with the sender's tag and a salt that each run draws anew. The nonce is the packet's number, which
-/// counts up from 1: no two packets are ever sealed with the same key and nonce.</item>
+/// counts up from 1: no two packets are ever sealed with the same key and nonce.
+/// Random nonces under one shared key would become unsafe after many packets.</item>
 /// <item>A packet is bound to the receiver's life, so what was recorded before a restart, or at another node, is worth nothing. Within a life a <see cref="ReplayWindow"/> per
 /// sender takes each packet once. Packets to whoever is at an address (receiver's tag 0) may be old ones; the core answers them and learns nothing from them.</item>
 /// <item>Without a key the form says so, and the payload is in the clear.</item>

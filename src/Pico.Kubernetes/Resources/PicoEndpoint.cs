@@ -43,6 +43,7 @@ internal sealed class PicoEndpoint : IKubernetesObject<V1ObjectMeta>
 
     /// <summary>
     /// Since when it has named its endpoint ID. Without a record, that is its creation. Null if the ID has changed, and the controller has yet to record that.
+    /// The time comes from the API server's clock, because it is compared with creation timestamps.
     /// </summary>
     [JsonIgnore]
     public DateTime? ClaimedSince => Status?.Claim switch

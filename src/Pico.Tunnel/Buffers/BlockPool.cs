@@ -12,7 +12,11 @@ namespace Pico.Tunnel.Buffers;
 ///     └──── _cold (addresses without memory)
 /// </code>
 /// </summary>
-/// <remarks>Kestrel's blocks are so small that they would need many more receive calls.</remarks>
+/// <remarks>
+/// Kestrel's blocks are so small that they would need many more receive calls.
+/// A block must return after a failure too. Only a full collection frees a pinned block, and a server allocates so little that those are many minutes apart.
+/// The exception is a block that another thread may still use, which is left to the collector.
+/// </remarks>
 public sealed class BlockPool : MemoryPool<byte>
 {
     /// <summary>A borrower holds a whole block for a part of it. So this bounds what slow readers hold beyond their windows: 2 MiB of large blocks.</summary>

@@ -12,6 +12,7 @@ namespace Pico.Tunnel.Streams;
 /// Empty, it holds no array. The consumer goes on where the tunnel's reader stands (a hop to another thread costs more than what most consumers do
 /// with a piece), so consumers never block.
 /// </summary>
+/// <remarks>Only a few of the tunnel's blocks are shared with streams, because a slow consumer holds a whole one.</remarks>
 internal sealed class StreamInput(TunnelStream stream) : PipeReader, IValueTaskSource<ReadResult>
 {
     /// <summary>Fewer bytes are copied. They are not worth a segment of their own, and a block that the tunnel cannot use again.</summary>

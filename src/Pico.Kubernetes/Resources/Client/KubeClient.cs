@@ -16,6 +16,10 @@ namespace Pico.Kubernetes.Resources.Client;
 /// The API server: every kind by the same few calls, with server-side apply, paged lists and watches. Each call has a time-out of 30 s. What the API server
 /// refuses is a <see cref="KubeApiException"/>, what does not reach it an <see cref="HttpRequestException"/> or <see cref="TimeoutException"/>.
 /// </summary>
+/// <remarks>
+/// KubernetesClient does not send the requests, because its serializer would bring reflection and every Kubernetes kind into the native binary.
+/// KubernetesClient.Aot avoids the reflection, but still includes every kind, and has no typed watches.
+/// </remarks>
 internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? credentials, TimeProvider time) : IDisposable
 {
     private const int PageSize = 500;

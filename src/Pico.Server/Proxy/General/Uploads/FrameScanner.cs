@@ -9,6 +9,7 @@ namespace Pico.Server.Proxy.General.Uploads;
 ///   payload of WINDOW_UPDATE:            reserved (1) | increment (31)
 /// </code>
 /// </summary>
+/// <remarks>Kestrel does not expose the connection's window, so it is counted from these frames.</remarks>
 internal sealed class FrameScanner
 {
     private const int PrefaceLength = 24;
