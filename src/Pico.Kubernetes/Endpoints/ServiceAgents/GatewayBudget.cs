@@ -15,7 +15,9 @@ namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 internal sealed partial class GatewayBudget(KubeClient client, TimeProvider time, ILogger logger)
 {
     private const string NotManaged = PicoNames.ManagedBy + "!=" + PicoNames.Controller;
-    private static readonly TimeSpan BetweenFullLists = TimeSpan.FromMinutes(1);
+
+    // Long enough for a burst of Deployments to share a list, and too short for a user to copy a budget and then change its PicoEndpoint.
+    private static readonly TimeSpan BetweenFullLists = TimeSpan.FromSeconds(2);
 
     // By namespace: when all its budgets were listed, and those among them that have Pico's label without being a Deployment's own.
     private readonly ConcurrentDictionary<string, (long At, List<V1PodDisruptionBudget> Copies)> _listed = new(StringComparer.Ordinal);
@@ -60,8 +62,10 @@ internal sealed partial class GatewayBudget(KubeClient client, TimeProvider time
     private async Task<List<V1PodDisruptionBudget>> ListAsync(ObjectKey key, CancellationToken cancellationToken)
     {
         var type = ResourceTypes.DisruptionBudgets;
-        if (!_listed.TryGetValue(key.Namespace, out var last) || time.GetElapsedTime(last.At) >= BetweenFullLists)
+        if (!_listed.TryGetValue(key.Namespace, out var last) || IsOutdated(last.At))
         {
+            foreach (var outdated in _listed.Where(listed => IsOutdated(listed.Value.At)))
+                _listed.TryRemove(outdated);
             var all = await client.ListAllAsync(type, new(key.Namespace), cancellationToken);
             _listed[key.Namespace] = (time.GetTimestamp(), all.FindAll(IsCopy));
             return all;
@@ -71,6 +75,8 @@ internal sealed partial class GatewayBudget(KubeClient client, TimeProvider time
         var ofUsers = await client.ListAllAsync(type, new(key.Namespace, NotManaged), cancellationToken);
         return [.. named, .. ofUsers.Concat(last.Copies).Where(b => b.Metadata.Name != key.Name)];
     }
+
+    private bool IsOutdated(long listedAt) => time.GetElapsedTime(listedAt) >= BetweenFullLists;
 
     private static bool IsCopy(V1PodDisruptionBudget budget) =>
         budget.GetLabel(PicoNames.ManagedBy) == PicoNames.Controller && budget.Metadata.OwnerReferences?.Any(o => o.Name == budget.Metadata.Name) != true;

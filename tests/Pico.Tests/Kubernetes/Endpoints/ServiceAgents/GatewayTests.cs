@@ -83,6 +83,22 @@ public sealed class GatewayTests : IDisposable
     }
 
     [Fact]
+    public async Task Budget_ThatTheUserCopies_ReplacesPicosWithTheNextChange()
+    {
+        var clock = new TestClock();
+        await using var leader = new RunningLeader(_api, new(), clock);
+        await leader.ReadyAsync("False", "NoAgents");
+        var own = _api.Get(Budgets + "pico-agent-orders")!;
+
+        clock.Advance(TimeSpan.FromSeconds(2));
+        _api.Put(Budgets + "copy", Manifests.Parse($"metadata: {{labels: {own["metadata"]!["labels"]!.ToJsonString()} }}\nspec: {own["spec"]!.ToJsonString()}"));
+        _api.Put(RunningLeader.Orders, Manifests.ForService("orders-renamed", "web", "80"));
+
+        await _api.WaitAsync(api => api.Get(Budgets + "pico-agent-orders") is null, "Pico's budget is deleted");
+        Assert.NotNull(_api.Get(Budgets + "copy"));
+    }
+
+    [Fact]
     public async Task Agents_WhereTheControllerMayNotMakeBudgets_RunAllTheSame()
     {
         _api.Intercept = static r => r.RequestUri!.AbsolutePath.StartsWith("/apis/policy/", StringComparison.Ordinal)
