@@ -134,14 +134,16 @@ internal sealed partial class PodAnnotator(
     }
 
     // The API server reports another pod of the same name as an attempt to change an immutable field.
-    private static bool IsAboutUid(KubeApiException e) => e.IsRefusal && e.Message.Contains("metadata.uid: Invalid value", StringComparison.Ordinal);
+    private static bool IsAboutUid(KubeApiException e) => e.InvalidFields.Contains("metadata.uid");
 
     /// <summary>Null if the pod has ended or been replaced, or if another release writes the annotation now.</summary>
     private AgentPod? FindPod(Annotation annotation)
     {
         var @namespace = annotation.Pod.Namespace;
         var isOurs = annotation.Name == PicoNames.Ready ? view.Releases.Serves(@namespace) : view.OwnerOfConfigMap(@namespace) == view.Releases.Own;
-        return isOurs && view.Pods.Get(annotation.Pod) is { IsLive: true } pod && pod.Uid == annotation.Uid ? pod : null;
+        if (!isOurs || view.Pods.Get(annotation.Pod) is not { IsLive: true } pod)
+            return null;
+        return pod.Uid == annotation.Uid ? pod : null;
     }
 
     private string? FirstReason(Annotation annotation)

@@ -10,6 +10,9 @@ internal sealed class KubeApiException(HttpStatusCode status, string reason, str
     /// <summary>The API's own word for it, such as <c>AlreadyExists</c>; empty if there was none.</summary>
     public string Reason { get; } = reason;
 
+    /// <summary>The paths of the fields that failed validation, such as <c>metadata.uid</c>.</summary>
+    public IReadOnlyList<string> InvalidFields { get; init; } = [];
+
     public bool IsNotFound => Status == HttpStatusCode.NotFound;
 
     /// <summary>The API says that the object is not there. Any other 404 means that the address serves no such API.</summary>

@@ -335,9 +335,21 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
             return new KubeApiException(status, "", json.ToString());
         if (json.TryGetProperty("code", out var code) && code.TryGetInt32(out var number))
             status = (HttpStatusCode)number;
-        return new KubeApiException(status, Text("reason"), Text("message") is { Length: > 0 } message ? message : $"{(int)status}");
+        return new KubeApiException(status, Text("reason"), Text("message") is { Length: > 0 } message ? message : $"{(int)status}")
+        {
+            InvalidFields = [.. InvalidFields(json)],
+        };
 
         string Text(string name) => json.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
+    }
+
+    private static IEnumerable<string> InvalidFields(JsonElement status)
+    {
+        if (Member(Member(status, "details"), "causes") is not { ValueKind: JsonValueKind.Array } causes)
+            return [];
+        return causes.EnumerateArray().Select(cause => Member(cause, "field").ToString()).Where(field => field.Length > 0);
+
+        static JsonElement Member(JsonElement of, string name) => of.ValueKind == JsonValueKind.Object && of.TryGetProperty(name, out var member) ? member : default;
     }
 
     private static string Json(object body) => KubeJson.Serialize(body);

@@ -138,15 +138,20 @@ public sealed class PodAnnotatorTests : IAsyncDisposable
         await Api.WaitAsync(_ => pods.Count(pod => AnnotationOf(pod, Ready) == "true") >= pods.Count - 1, "the pods that are due are annotated");
     }
 
-    [Fact]
-    public async Task Pod_ThatWasReplacedUnseen_IsNotTakenForRefused()
+    [Theory]
+    [InlineData("{causes: [{reason: FieldValueInvalid, field: metadata.uid}]}", false)]
+    [InlineData("{causes: [{reason: FieldValueInvalid, field: metadata.annotations}]}", true)]
+    [InlineData("{causes: [{message: 'denied by the policy: metadata.uid: Invalid value'}]}", true)]
+    [InlineData("{causes: [null, 1, {field: 2}]}", true)]
+    [InlineData("none", true)]
+    public async Task Patch_ThatIsInvalid_IsRetried_UnlessThePodWasReplacedUnseen(string details, bool isRetried)
     {
-        const string Error = "Pod \"web-0\" is invalid: metadata.uid: Invalid value: \"1\": field is immutable";
-        Api.Intercept = static _ => FakeApiServer.Fail(HttpStatusCode.UnprocessableEntity, Error);
+        var status = Manifests.Parse($"{{kind: Status, code: 422, reason: Invalid, message: invalid, details: {details} }}");
+        Api.Intercept = request => request.Method == HttpMethod.Patch ? FakeApiServer.Json(status, HttpStatusCode.UnprocessableEntity) : null;
 
         Assert.False(await _annotator.SetAsync(AddPod("web-0"), Ready, "true", _stop.Token));
 
-        Assert.Empty(Clock.TimeLeftOf(Backoff));
+        Assert.Equal(isRetried, Clock.TimeLeftOf(Backoff).Any());
         Assert.Equal(1, Patches("web-0"));
     }
 
