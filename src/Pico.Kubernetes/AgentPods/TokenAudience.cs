@@ -29,6 +29,7 @@ internal static class TokenAudience
     private static string[] Split(string servers) => servers.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     // Host and port: with and without TLS it is the same server.
-    private static string Place(string server) =>
-        HostName.TryParseUrl(server, out var url) ? $"{url.IdnHost}:{(url.IsDefaultPort ? "" : url.Port.ToString(System.Globalization.CultureInfo.InvariantCulture))}" : server;
+    private static string Place(string server) => HostName.TryParseUrl(server, out var url)
+        ? $"{url.IdnHost}:{(url.IsDefaultPort ? "" : url.Port.ToString(System.Globalization.CultureInfo.InvariantCulture))}"
+        : server;
 }

@@ -349,7 +349,8 @@ internal sealed class KubeClient(HttpClient http, ServiceClientCredentials? cred
             return [];
         return causes.EnumerateArray().Select(cause => Member(cause, "field").ToString()).Where(field => field.Length > 0);
 
-        static JsonElement Member(JsonElement of, string name) => of.ValueKind == JsonValueKind.Object && of.TryGetProperty(name, out var member) ? member : default;
+        static JsonElement Member(JsonElement of, string name) =>
+            of.ValueKind == JsonValueKind.Object && of.TryGetProperty(name, out var member) ? member : default;
     }
 
     private static string Json(object body) => KubeJson.Serialize(body);

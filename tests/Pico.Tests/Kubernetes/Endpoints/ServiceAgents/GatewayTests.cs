@@ -89,9 +89,10 @@ public sealed class GatewayTests : IDisposable
         await using var leader = new RunningLeader(_api, new(), clock);
         await leader.ReadyAsync("False", "NoAgents");
         var own = _api.Get(Budgets + "pico-agent-orders")!;
+        var copy = $"metadata: {{labels: {own["metadata"]!["labels"]!.ToJsonString()} }}\nspec: {own["spec"]!.ToJsonString()}";
 
         clock.Advance(TimeSpan.FromSeconds(2));
-        _api.Put(Budgets + "copy", Manifests.Parse($"metadata: {{labels: {own["metadata"]!["labels"]!.ToJsonString()} }}\nspec: {own["spec"]!.ToJsonString()}"));
+        _api.Put(Budgets + "copy", Manifests.Parse(copy));
         _api.Put(RunningLeader.Orders, Manifests.ForService("orders-renamed", "web", "80"));
 
         await _api.WaitAsync(api => api.Get(Budgets + "pico-agent-orders") is null, "Pico's budget is deleted");
