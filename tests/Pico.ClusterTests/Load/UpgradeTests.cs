@@ -25,6 +25,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     private const string Twelfth = "600ad58";
     private const string Thirteenth = "3e9b262";
     private const string Fourteenth = "e77ae29";
+    private const string Fifteenth = "0b6f0a1";
     private const string Remote = "customer";
     private const string PrivateItem = "edge-private";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
@@ -32,7 +33,7 @@ public sealed class UpgradeTests(PicoRelease pico)
 
     /// <summary>At a rate that a whole cluster on two cores can bear. <c>make test-images</c> makes this release's images too.</summary>
     [Fact]
-    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Fourteenth, requestsPerSecond: 3);
+    public Task LastRelease_UpgradedAndRolledBackAtALowRate_KeepsEveryResourceAndRequest() => UpgradeAndRollBackAsync(Fifteenth, requestsPerSecond: 3);
 
     [Theory]
     [Trait(UnderLoad.Trait, UnderLoad.Runs)]
@@ -50,6 +51,7 @@ public sealed class UpgradeTests(PicoRelease pico)
     [InlineData(Twelfth)]
     [InlineData(Thirteenth)]
     [InlineData(Fourteenth)]
+    [InlineData(Fifteenth)]
     public Task Release_UpgradedAndRolledBackUnderLoad_KeepsEveryResourceAndRequest(string released) =>
         UpgradeAndRollBackAsync(released, requestsPerSecond: 30);
 

@@ -86,6 +86,7 @@ public sealed class GrpcLineTests
     [InlineData("agent's server", ReleasedPrograms.Twelfth, true)]
     [InlineData("agent's server", ReleasedPrograms.Thirteenth, true)]
     [InlineData("agent's server", ReleasedPrograms.Fourteenth, true)]
+    [InlineData("agent's server", ReleasedPrograms.Fifteenth, true)]
     [InlineData("agent's server", ReleasedPrograms.Eleventh, false)]
     [InlineData("client's server", ReleasedPrograms.Eleventh, false)]
     public async Task RelayedCall_AfterAPause_KeepsItsConnection_UnlessAPeerIsTooOld(string oldPeer, string release, bool isKept)

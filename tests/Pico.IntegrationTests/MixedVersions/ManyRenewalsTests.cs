@@ -32,6 +32,7 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
     [InlineData(ReleasedPrograms.Twelfth, null)]
     [InlineData(ReleasedPrograms.Thirteenth, null)]
     [InlineData(ReleasedPrograms.Fourteenth, null)]
+    [InlineData(ReleasedPrograms.Fifteenth, null)]
     [InlineData(null, ReleasedPrograms.Fifth)]
     public async Task Renewals_UnderAPoolAndADump_CutNothing(string? serverRelease, string? agentRelease)
     {

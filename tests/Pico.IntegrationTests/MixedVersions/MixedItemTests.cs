@@ -14,6 +14,7 @@ public sealed class MixedItemTests
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
     [InlineData(ReleasedPrograms.Fourteenth)]
+    [InlineData(ReleasedPrograms.Fifteenth)]
     public async Task Items_BesideAServerOfAReleaseWithItems_HaveTheSameAccessAtBoth(string commit)
     {
         var release = await ReleasedPrograms.GetAsync(commit);

@@ -24,6 +24,7 @@ public sealed class MixedRestartTests
     [InlineData(ReleasedPrograms.Twelfth, true)]
     [InlineData(ReleasedPrograms.Thirteenth, true)]
     [InlineData(ReleasedPrograms.Fourteenth, true)]
+    [InlineData(ReleasedPrograms.Fifteenth, true)]
     [InlineData(ReleasedPrograms.Seventh, false)]
     [InlineData(ReleasedPrograms.Eighth, false)]
     [InlineData(ReleasedPrograms.Ninth, false)]
@@ -32,6 +33,7 @@ public sealed class MixedRestartTests
     [InlineData(ReleasedPrograms.Twelfth, false)]
     [InlineData(ReleasedPrograms.Thirteenth, false)]
     [InlineData(ReleasedPrograms.Fourteenth, false)]
+    [InlineData(ReleasedPrograms.Fifteenth, false)]
     public async Task Server_ThatIsKilledAndStarted_GetsBothTunnelsBack_WithARelease(string release, bool isServerOld)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -48,6 +48,7 @@ public sealed class MixedSessionTests
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
     [InlineData(ReleasedPrograms.Fourteenth)]
+    [InlineData(ReleasedPrograms.Fifteenth)]
     public async Task Connection_OfARelease_GoesOnWhileItsClusterIsUpgraded(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

@@ -50,11 +50,14 @@ internal static class ReleasedPrograms
     /// <summary>The commit of the fourteenth release, 0.13.0.</summary>
     public const string Fourteenth = "e77ae29";
 
+    /// <summary>The commit of the fifteenth release, 0.14.0.</summary>
+    public const string Fifteenth = "0b6f0a1";
+
     private const int NotAvailable = 3;
 
     /// <summary>The commits of all releases.</summary>
     public static IReadOnlyList<string> All { get; } =
-        [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Thirteenth, Fourteenth];
+        [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth, Thirteenth, Fourteenth, Fifteenth];
 
     /// <summary>The same, as the rows of a theory.</summary>
     public static TheoryData<string> Releases => [.. All];

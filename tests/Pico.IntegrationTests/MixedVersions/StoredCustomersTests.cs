@@ -22,6 +22,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
     [InlineData(ReleasedPrograms.Fourteenth)]
+    [InlineData(ReleasedPrograms.Fifteenth)]
     public async Task Files_OfARelease_AdmitItsAgentAndTodays_AndRevokeAsBefore(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);
@@ -60,6 +61,7 @@ public sealed class StoredCustomersTests
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
     [InlineData(ReleasedPrograms.Fourteenth)]
+    [InlineData(ReleasedPrograms.Fifteenth)]
     public async Task DoorKeyAndTokens_OfARelease_OpenOnlyTheirEndpoint_AndKeepTheirCutOff(string release)
     {
         var old = await ReleasedPrograms.GetAsync(release);

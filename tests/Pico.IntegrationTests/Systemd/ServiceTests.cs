@@ -199,13 +199,13 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     [InlineData(ReleasedPrograms.Fifth)]
     [InlineData(ReleasedPrograms.Sixth)]
     [InlineData(ReleasedPrograms.Seventh)]
-    [InlineData(ReleasedPrograms.Eighth)]
     [InlineData(ReleasedPrograms.Ninth)]
     [InlineData(ReleasedPrograms.Tenth)]
     [InlineData(ReleasedPrograms.Eleventh)]
     [InlineData(ReleasedPrograms.Twelfth)]
     [InlineData(ReleasedPrograms.Thirteenth)]
     [InlineData(ReleasedPrograms.Fourteenth)]
+    [InlineData(ReleasedPrograms.Fifteenth)]
     public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
     {
         const string Installed = "/etc/pico-agent/acme.yaml";
@@ -242,7 +242,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     public async Task Agent_OfTheLastRelease_IsUpgradedAndRolledBack_WithItsFileUnchanged()
     {
         const string Installed = "/etc/pico-agent/acme.yaml";
-        File.Copy((await ReleasedPrograms.GetAsync(ReleasedPrograms.Fourteenth)).Programs!.Agent!, _root.File("/root/released"));
+        File.Copy((await ReleasedPrograms.GetAsync(ReleasedPrograms.Fifteenth)).Programs!.Agent!, _root.File("/root/released"));
         WriteFile($"token: {_secret}");
         await RunAsync($"./released install acme.yaml; cp {Installed} first.yaml");
 

@@ -71,6 +71,7 @@ public sealed class RolloutProcessTests(ITestOutputHelper output) : IAsyncLifeti
     [InlineData(ReleasedPrograms.Twelfth, true)]
     [InlineData(ReleasedPrograms.Thirteenth, false)]
     [InlineData(ReleasedPrograms.Fourteenth, false)]
+    [InlineData(ReleasedPrograms.Fifteenth, false)]
     public async Task Upgrade_AndItsRollback_AreNotHeld(string release, bool isIssuerAway)
     {
         var released = await ReleasedPrograms.GetAsync(release);
