@@ -110,7 +110,8 @@ public sealed class FrameFuzzTests(ITestOutputHelper output)
             var id = ownOpens > 0 && random.Next(3) == 0 ? ownId : peerId;
             var frame = (peerOpens == 0 ? 0 : random.Next(16)) switch
             {
-                0 or 1 or 2 => Frames.Open(firstPeerId + 2 * (uint)peerOpens++),
+                0 or 1 => Frames.Open(firstPeerId + 2 * (uint)peerOpens++),
+                2 => Frames.Open(firstPeerId + 2 * (uint)peerOpens++, firstBytes: random.Next(StreamOpen.MaxFirstBytes + 200)),
                 3 or 4 => Frames.Data(id, random.Next(2000), random.Next(5) == 0),
                 5 => Frames.Number(FrameType.Window, id, (uint)random.Next(100_000)),
                 6 when ownOpens > 0 => Frames.Number(FrameType.Accept, ownId, 65_536),

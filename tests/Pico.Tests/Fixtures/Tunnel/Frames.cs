@@ -9,8 +9,8 @@ internal static class Frames
 {
     public static byte[] Hello(string id) => Build(FrameType.Hello, 0, 0, span => HelloCodec.WriteHello(span, new TunnelHello { Id = id }));
 
-    public static byte[] Open(uint id, uint window = 65_536) =>
-        Build(FrameType.Open, 0, id, span => MessageCodec.WriteOpen(span, new StreamOpen { Protocol = EndpointProtocol.Tcp, RegistrationId = 1 }, window));
+    public static byte[] Open(uint id, uint window = 65_536, int firstBytes = 0) =>
+        Build(FrameType.Open, 0, id, span => MessageCodec.WriteOpen(span, TunnelPair.Tcp with { FirstBytes = new byte[firstBytes] }, window));
 
     public static byte[] Number(FrameType type, uint id, uint value) => Build(type, 0, id, span =>
     {
