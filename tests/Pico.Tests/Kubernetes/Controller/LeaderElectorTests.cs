@@ -14,6 +14,9 @@ public sealed class LeaderElectorTests : IDisposable
     private const string Lease = "/apis/coordination.k8s.io/v1/namespaces/pico/leases/pico-controller";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
+    private static readonly TimerOwner Pause = new(typeof(LeaderElector), nameof(LeaderElector.RunAsync));
+    private static readonly TimerOwner Renewal = new(typeof(LeaderElector), "RenewAsync");
+
     private readonly FakeApiServer _api = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly List<string> _story = [];
@@ -99,6 +102,40 @@ public sealed class LeaderElectorTests : IDisposable
         Assert.Equal("second", Holder());
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Candidate_WhoseReadHangs_TriesAgainAfterTheRenewDeadline()
+    {
+        var clock = new TestClock();
+        var hasHung = false;
+        _api.Intercept = _ => Interlocked.Exchange(ref hasHung, true) ? null : FakeApiServer.Hang();
+        _ = Start("first", renewSeconds: 10, retrySeconds: 2, time: clock);
+        await Eventually.TrueAsync(() => Volatile.Read(ref hasHung));
+
+        clock.Advance(TimeSpan.FromSeconds(10));
+        await clock.ElapseAsync(Pause);
+
+        await WaitAsync("first begins");
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(0, 20)]
+    [InlineData(10, 2)]
+    public async Task Leader_ThatLosesItsLease_LetsItRunOut_OnlyAfterAShortTerm(int renewals, int pauseSeconds)
+    {
+        var clock = new TestClock();
+        _ = Start("first", renewSeconds: 10, retrySeconds: 2, time: clock);
+        await WaitAsync("first begins");
+        for (var renewal = 0; renewal < renewals; renewal++)
+            await clock.ElapseAsync(Renewal);
+
+        _api.Intercept = _ => FakeApiServer.Fail(HttpStatusCode.Forbidden, "away");
+        await clock.WhenTimerAsync(Renewal);
+        clock.Advance(TimeSpan.FromSeconds(10));
+        await WaitAsync("first ends");
+
+        Assert.InRange((await clock.ElapseAsync(Pause)).TotalSeconds, pauseSeconds, 1.2 * pauseSeconds);
+    }
+
     [Fact]
     public async Task Write_ThatStalls_IsNotRepeatedWhileItsAuthorLeads()
     {
@@ -144,7 +181,7 @@ public sealed class LeaderElectorTests : IDisposable
     }
 
     // Where nobody is to lose the lease, a machine that stands still for a while must not bring it about.
-    private Task Start(string identity, CancellationToken? stop = null, int renewSeconds = 30, double retrySeconds = 0.1)
+    private Task Start(string identity, CancellationToken? stop = null, int renewSeconds = 30, double retrySeconds = 0.1, TimeProvider? time = null)
     {
         var options = new LeadershipOptions
         {
@@ -152,7 +189,7 @@ public sealed class LeaderElectorTests : IDisposable
             RenewDeadline = TimeSpan.FromSeconds(renewSeconds),
             RetryPeriod = TimeSpan.FromSeconds(retrySeconds),
         };
-        var elector = new LeaderElector(_api.Connect(PacedClock.Shared), "pico", identity, options, PacedClock.Shared, NullLogger.Instance);
+        var elector = new LeaderElector(_api.Connect(PacedClock.Shared), "pico", identity, options, time ?? PacedClock.Shared, NullLogger.Instance);
         return elector.RunAsync(
             async lost =>
             {
