@@ -50,7 +50,7 @@ internal sealed class ResumablePair : IAsyncDisposable
     }
 
     /// <summary>Both sides of a resume. <paramref name="falsify"/> changes what the node reads in the agent's HELLO.</summary>
-    public Task ResumeAsync(Wire wire, CancellationToken cancellationToken, Func<Resumption, Resumption>? falsify = null)
+    public Task ResumeAsync(Wire wire, CancellationToken cancellationToken, Func<Resumption, Resumption>? falsify = null, bool isRelayed = false)
     {
         _wires.Add(wire);
         return Task.WhenAll(Client.ResumeAsync(wire.Client, Agent, cancellationToken), AcceptAsync());
@@ -59,7 +59,7 @@ internal sealed class ResumablePair : IAsyncDisposable
         {
             var handshake = new Handshake(wire.Server, Options, Clock);
             var asked = (await handshake.ReceiveAsync(cancellationToken)).Resumption!;
-            await Table.ResumeAsync(handshake, falsify?.Invoke(asked) ?? asked, isRelayed: false, cancellationToken);
+            await Table.ResumeAsync(handshake, falsify?.Invoke(asked) ?? asked, isRelayed, cancellationToken);
         }
     }
 
