@@ -46,14 +46,15 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
     }
 
     /// <summary>Starts an agent for <paramref name="endpoint"/>, such as <c>web?session=cookie</c>, and waits until all nodes know so many <paramref name="upstreams"/>.</summary>
-    public async Task<RunningAgent> AddAgentAsync(string endpoint, int port, int upstreams = 1, int node = 0, string? scheme = null, TimeProvider? time = null)
+    public async Task<RunningAgent> AddAgentAsync(
+        string endpoint, int port, int upstreams = 1, int node = 0, string? scheme = null, TimeProvider? time = null, TcpRelay? line = null)
     {
         var id = endpoint.Split('?')[0];
         List<string> errors = [];
         var options = new AgentOptions
         {
             Endpoints = EndpointSpecParser.Parse([$"{id}/{scheme ?? (IsServiceHttp2 ? "h2c" : "http")}://127.0.0.1:{port}{endpoint[id.Length..]}"], errors),
-            Servers = [new($"ws://{cluster[node].Server.UpstreamAddress}")],
+            Servers = [line?.Url ?? new($"ws://{cluster[node].Server.UpstreamAddress}")],
             Connections = 1,
             GracePeriod = 2 * Patience,
         };
