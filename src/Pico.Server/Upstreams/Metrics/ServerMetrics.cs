@@ -64,8 +64,11 @@ internal sealed class ServerMetrics
             _endpoints.All().Where(e => !histogramOf(e).IsEmpty).ToLookup(static e => e.Label, histogramOf);
     }
 
-    /// <summary>A request's head was read. Every call is paired with one of <see cref="RequestEnded"/>.</summary>
+    /// <summary>A request's head was read. Every call is paired with one of <see cref="RequestEnded"/> or <see cref="RequestAbandoned"/>.</summary>
     public void RequestStarted() => Interlocked.Increment(ref _inFlight);
+
+    /// <summary>An exception has ended a request before it had an outcome.</summary>
+    public void RequestAbandoned() => Interlocked.Decrement(ref _inFlight);
 
     /// <summary>The response is complete, or was cut.</summary>
     public void RequestEnded(in RequestOutcome outcome)

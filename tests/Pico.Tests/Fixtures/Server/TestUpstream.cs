@@ -18,6 +18,9 @@ internal sealed class TestUpstream(string endpointId, TimeProvider? time = null,
     public Func<CancellationToken, ValueTask<TunnelStream>> OnOpen { get; set; } =
         _ => throw new StreamException(StreamError.ServiceUnreachable, "connection refused");
 
+    /// <summary>Called before each request is counted in.</summary>
+    public Action? OnBegin { get; set; }
+
     public int Opens { get; private set; }
 
     public Proximity Distance { get; set; }
@@ -45,7 +48,11 @@ internal sealed class TestUpstream(string endpointId, TimeProvider? time = null,
 
     public override string Description => "test";
 
-    public override ProxyError BeginRequest() => Refusal == ProxyError.None ? base.BeginRequest() : Refusal;
+    public override ProxyError BeginRequest()
+    {
+        OnBegin?.Invoke();
+        return Refusal == ProxyError.None ? base.BeginRequest() : Refusal;
+    }
 
     public override ValueTask<TunnelStream> OpenAsync(StreamClient? client, System.Diagnostics.ActivityContext trace, CancellationToken cancellationToken)
     {

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Server.Proxy.General.H2c;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Opening;
 using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -61,6 +62,42 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
 
         Assert.All(answers, answer => Assert.Equal($"1 {upload}", answer));
         Assert.Single(_streams);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Streams_ThatTheirClientsEnd_KeepTheirOneConnection()
+    {
+        for (var i = 0; i < 2 * ClogRules.Clogged; i++)
+        {
+            (await _client.GetAsync("/stream", HttpCompletionOption.ResponseHeadersRead, Cancel)).Dispose();
+            await Eventually.TrueAsync(() => _upstream.Outstanding == 0);
+        }
+
+        Assert.Equal("1 call", await CallAsync());
+        Assert.Single(_streams);
+    }
+
+    [Theory]
+    [InlineData(true, StreamError.ServiceUnreachable, new[] { 10, 20, 40, 80, 160, 300, 300 })]
+    [InlineData(true, StreamError.TooManyStreams, new[] { 10, 10, 10 })]
+    [InlineData(true, StreamError.TunnelLost, new[] { 10, 10, 10 })]
+    [InlineData(false, StreamError.ServiceUnreachable, new[] { 10, 10, 10 })]
+    public async Task Pause_DoublesOnlyWhileTheServiceRefusesRelayedConnections(bool isRelayed, StreamError error, int[] pauses)
+    {
+        var clock = new TestClock();
+        clock.Advance(TimeSpan.FromSeconds(1));
+        var upstream = new Fixtures.Server.TestUpstream("rpc", clock) { OnOpen = _ => throw new StreamException(error, "refused") };
+        upstream.Distance = isRelayed ? Proximity.Zone : Proximity.Here;
+        var further = new FurtherConnections(upstream, Fixtures.Server.TestMetrics.Create(clock), clock);
+
+        foreach (var pause in pauses)
+        {
+            await Assert.ThrowsAsync<StreamNotOpenedException>(() => further.TakeAsync(lane: 1, TimeSpan.Zero, trace: default));
+            clock.Advance(TimeSpan.FromSeconds(pause - 1));
+            Assert.True(further.IsPaused);
+            clock.Advance(TimeSpan.FromSeconds(1));
+            Assert.False(further.IsPaused);
+        }
     }
 
     [Fact(Timeout = 120_000)]
@@ -195,6 +232,12 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
         if (context.Request.Path == "/hang")
         {
             _hanging.Release();
+            await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, context.RequestAborted);
+        }
+
+        if (context.Request.Path == "/stream")
+        {
+            await context.Response.WriteAsync("first message");
             await Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, context.RequestAborted);
         }
 

@@ -181,6 +181,8 @@ public sealed class H2cFaultTests
     [Theory]
     [InlineData(false, H2cScript.Cancel, "upstream_unreachable", "The service reset the request (RST_STREAM with CANCEL).")]
     [InlineData(false, 99, "upstream_unreachable", "The service reset the request (RST_STREAM with error code 99).")]
+    [InlineData(false, int.MinValue, "upstream_unreachable", "The service reset the request (RST_STREAM with error code 2147483648).")]
+    [InlineData(true, -1, "upstream_unreachable", "The service closed the connection (GOAWAY with error code 4294967295).")]
     [InlineData(true, H2cScript.EnhanceYourCalm, "upstream_unreachable", "The service closed the connection (GOAWAY with ENHANCE_YOUR_CALM).")]
     [InlineData(true, H2cScript.ProtocolError, "upstream_protocol_error", "PROTOCOL_ERROR")]
     public async Task Service_ThatGivesUpBeforeItsAnswer_IsReportedWithItsCode(bool closes, int code, string error, string detail)
@@ -199,6 +201,39 @@ public sealed class H2cFaultTests
         Assert.Equal((HttpStatusCode.BadGateway, error), (response.StatusCode, Assert.Single(response.Headers.GetValues("x-pico-error"))));
         await log.WaitForAsync(detail, Patience);
         Assert.Equal(1, received);
+    }
+
+    [Theory]
+    [InlineData(true, HttpStatusCode.BadGateway, 1)]
+    [InlineData(false, HttpStatusCode.OK, 2)]
+    public async Task Call_AfterGoAwayWithRefusedStream_IsRepeatedOnlyIfItWasNotProcessed(bool isProcessed, HttpStatusCode status, int arrivals)
+    {
+        var received = 0;
+        await using var server = await ProxyTestServer.StartAsync();
+        var serve = H2cScript.Serve(ended: (service, id, _) => Interlocked.Increment(ref received) == 1
+            ? service.GoAwayAsync(isProcessed ? id : 0, H2cScript.RefusedStream)
+            : service.HeadAsync(id, isLast: true, (":status", "200")));
+        await server.AddAsync("rpc", EndpointProtocol.H2C, serve);
+        await server.AddAsync("rpc", EndpointProtocol.H2C, serve);
+        using var client = server.CreateClient("rpc", HttpVersion.Version20);
+
+        using var response = await client.PostAsync("/", new StringContent("pay"), Cancel);
+
+        Assert.Equal((status, arrivals), (response.StatusCode, received));
+    }
+
+    [Theory]
+    [MemberData(nameof(Versions))]
+    public async Task EventStream_ThatTheServiceResets_Gets502_SoThatNoGatewayBlamesTheServer(string version)
+    {
+        await using var server = await ProxyTestServer.StartAsync();
+        await server.AddAsync("rpc", EndpointProtocol.H2C, H2cScript.Serve((service, id) => service.ResetAsync(id, H2cScript.InternalError)));
+        using var client = server.CreateClient("rpc", new Version(version));
+        client.DefaultRequestHeaders.Add("Accept", "text/event-stream");
+
+        using var response = await client.GetAsync("/", Cancel);
+
+        Assert.Equal(HttpStatusCode.BadGateway, response.StatusCode);
     }
 
     [Theory]
