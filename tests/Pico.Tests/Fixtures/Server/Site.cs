@@ -45,6 +45,14 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
         return service.Port;
     }
 
+    /// <summary>Starts a relay to the first node, for an agent whose line a test disturbs.</summary>
+    public TcpRelay AddLine()
+    {
+        var line = new TcpRelay(cluster[0].Server.UpstreamAddress);
+        _parts.Add(line);
+        return line;
+    }
+
     /// <summary>Starts an agent for <paramref name="endpoint"/>, such as <c>web?session=cookie</c>, and waits until all nodes know so many <paramref name="upstreams"/>.</summary>
     public async Task<RunningAgent> AddAgentAsync(
         string endpoint, int port, int upstreams = 1, int node = 0, string? scheme = null, TimeProvider? time = null, TcpRelay? line = null)

@@ -20,7 +20,7 @@ public sealed class SessionDropoutTests
     public async Task Session_WhoseLineReturnsAfterTheOtherReplicas_Stays(string way, string mode)
     {
         await using var site = await Site.StartAsync(way, nodes: 2, o => o.Proxy.ConnectTimeout = Site.Patience);
-        await using var replicas = await Replicas.StartAsync(site, mode);
+        using var replicas = await Replicas.StartAsync(site, mode);
         Interrupt(replicas.Own);
         Interrupt(replicas.Other);
         var asked = Task.WhenAll(replicas.AskAsync(0), replicas.AskAsync(1));
@@ -40,7 +40,7 @@ public sealed class SessionDropoutTests
     public async Task Session_WhoseAgentAloneIsSilent_Moves(string way, string mode)
     {
         await using var site = await Site.StartAsync(way, nodes: 2, o => o.Proxy.ConnectTimeout = Site.Patience);
-        await using var replicas = await Replicas.StartAsync(site, mode);
+        using var replicas = await Replicas.StartAsync(site, mode);
         Interrupt(replicas.Own);
 
         var answers = await Task.WhenAll(replicas.AskAsync(0), replicas.AskAsync(1));
@@ -64,7 +64,7 @@ public sealed class SessionDropoutTests
         site.Cluster[0].Get<Pico.Server.Upstreams.RouteTable>().Endpoints.Single().Upstreams.ToArray().Count(u => u.IsSilent) == silent);
 
     /// <summary>Two agents with a line each, and one session.</summary>
-    private sealed class Replicas(Site site, TcpRelay[] lines, string home, string[] session) : IAsyncDisposable
+    private sealed class Replicas(Site site, TcpRelay[] lines, string home, string[] session) : IDisposable
     {
         public string Home => home;
 
@@ -74,7 +74,7 @@ public sealed class SessionDropoutTests
 
         public static async Task<Replicas> StartAsync(Site site, string mode)
         {
-            TcpRelay[] lines = [new(site.Cluster[0].Server.UpstreamAddress), new(site.Cluster[0].Server.UpstreamAddress)];
+            TcpRelay[] lines = [site.AddLine(), site.AddLine()];
             await site.AddAgentAsync($"web?session={mode}", await site.AddServiceAsync("a"), line: lines[0]);
             await site.AddAgentAsync($"web?session={mode}", await site.AddServiceAsync("b"), upstreams: 2, line: lines[1]);
             var first = await site.AskAsync(0, "GET web", "say-x-session: one");
@@ -89,13 +89,7 @@ public sealed class SessionDropoutTests
 
         public Task<Site.Answer> AskAsync(int node) => site.AskAsync(node, "POST web", [.. session, "body: call"]).WaitAsync(Stop);
 
-        public async ValueTask DisposeAsync()
-        {
-            foreach (var line in lines)
-            {
-                line.Release();
-                await line.DisposeAsync();
-            }
-        }
+        // A server that stops would wait for its silent tunnels.
+        public void Dispose() => Array.ForEach(lines, line => Restore(line, site));
     }
 }
