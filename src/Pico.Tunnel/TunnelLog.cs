@@ -17,4 +17,23 @@ internal static partial class TunnelLog
 
     [LoggerMessage(1003, LogLevel.Debug, "Tunnel with {Peer} ({Address}): stream {Stream} exceeded its window and was reset")]
     public static partial void WindowExceeded(ILogger logger, string peer, string address, uint stream);
+
+    /// <summary>Logs <paramref name="failure"/> if it is exhausted memory, which would otherwise pass for a broken connection. Never throws.</summary>
+    public static void ReportIfOutOfMemory(ILogger logger, string peer, string address, Exception? failure)
+    {
+        if (failure?.GetBaseException() is not OutOfMemoryException)
+            return;
+        try
+        {
+            InsufficientMemory(logger, peer, address);
+        }
+        catch (OutOfMemoryException)
+        {
+            // The tunnel must still end, since that frees memory.
+        }
+    }
+
+    [LoggerMessage(1004, LogLevel.Error,
+        "Insufficient memory: the tunnel with {Peer} ({Address}) loses its connection. Raise this process's memory limit.")]
+    private static partial void InsufficientMemory(ILogger logger, string peer, string address);
 }

@@ -133,6 +133,8 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException or OutOfMemoryException)
         {
+            if (exception is OutOfMemoryException)
+                admission.ReportOutOfMemory(port);
             return null; // after an exception Kestrel would never accept again
         }
         finally

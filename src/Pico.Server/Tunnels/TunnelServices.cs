@@ -22,6 +22,7 @@ internal static class TunnelServices
         .AddSingleton<AgentAuthenticator>()
         .AddSingleton<RegistrationKeeper>()
         .AddSingleton(new ResumeTable(options.ResumeTimeout, MaxResuming) { MinTimeout = options.MinResumeTimeout })
+        .AddSingleton<ServerTunnelOptions>()
         .AddSingleton<ResumeRouter>()
         .AddSingleton<AgentSockets>()
         .AddSingleton<TunnelAcceptor>();

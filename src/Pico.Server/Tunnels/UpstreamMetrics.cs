@@ -12,7 +12,8 @@ internal sealed class UpstreamMetrics
     private readonly AgentTunnels _tunnels;
     private readonly TunnelAdmission _admission;
 
-    public UpstreamMetrics(IMeterFactory meters, RouteTable routes, AgentTunnels tunnels, TunnelAdmission admission, ResumeTable resumes)
+    public UpstreamMetrics(
+        IMeterFactory meters, RouteTable routes, AgentTunnels tunnels, TunnelAdmission admission, ResumeTable resumes, ServerTunnelOptions options)
     {
         (_tunnels, _admission) = (tunnels, admission);
         var meter = ServerMeter.Of(meters);
@@ -30,6 +31,9 @@ internal sealed class UpstreamMetrics
         meter.CreateObservableGauge(
             "pico.tunnel.window.free", () => _tunnels.All.Min(static t => (long?)t.Connection.FreeWindow) ?? TunnelOptions.Default.ReceiveBudget, "By",
             "Lowest remaining receive budget of any agent tunnel. Near 0, that tunnel slows down.");
+        meter.CreateObservableGauge(
+            "pico.tunnel.window.held", () => options.WindowPool.Held, "By",
+            "Receive windows of all agent and forward tunnels. They share a quarter of the heap.");
         meter.CreateObservableGauge("pico.tunnels.resuming", () => resumes.Waiting, "{tunnel}", "Agent tunnels waiting for a new connection.");
         meter.CreateObservableCounter("pico.tunnel.breaks", () => resumes.Breaks, "{break}", "Times a resumable tunnel lost its connection.");
         meter.CreateObservableCounter("pico.tunnels.resumed", () => resumes.Resumes, "{tunnel}", "Times a tunnel resumed on a new connection.");

@@ -39,6 +39,9 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
     /// </summary>
     private const int ConnectionBytes = 5 << 10;
 
+    /// <summary>What a first window takes of a node's pool.</summary>
+    private const int FirstWindowShare = (256 - 16) << 10;
+
     /// <summary>An agent or a sidecar collects by itself when it has been idle for 2 s, and needs up to two polls to notice that.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(6);
 
@@ -80,12 +83,22 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
 
         var metrics = await node.ReadAsync("/metrics");
         await File.WriteAllTextAsync(Path.Combine(context.Logs, $"{node.Program.Name}.metrics"), metrics, context.Stopping);
+        CheckWindows(metrics);
         var live = FullCollection.ReadLiveBytes(metrics) ?? throw new BenchmarkException($"{node.Program.Name} has no metrics of its heap.");
         // Buffer pools keep the size of their highest peak, up to a limit. A leaked buffer is not among these.
         live -= MetricsPage.Sum(metrics, "pico_node_unused_buffer_bytes") ?? 0;
         // Any connections beyond the pool have leaked, and must count.
         var connections = (int)Math.Min(WorkerPool.Size, MetricsPage.Sum(metrics, "pico_endpoint_in_flight") ?? 0);
         return Read(node.Program, metrics) with { Memory = (live - (connections * ConnectionBytes)) / Mebibyte, Connections = connections };
+    }
+
+    /// <summary>At rest, a stream holds at most its first window. A forwarded connection has a second stream, in the sidecar's tunnel.</summary>
+    private void CheckWindows(string metrics)
+    {
+        var held = MetricsPage.Sum(metrics, "pico_tunnel_window_held_bytes") ?? 0;
+        var streams = (MetricsPage.Sum(metrics, "pico_streams") ?? 0) + (MetricsPage.Sum(metrics, "pico_endpoint_in_flight") ?? 0);
+        if (held > streams * FirstWindowShare)
+            throw new BenchmarkException($"{node.Program.Name} holds {held} bytes of its pool of windows for {streams} idle streams.");
     }
 
     private Holdings Read(SoakProgram program, string metrics)

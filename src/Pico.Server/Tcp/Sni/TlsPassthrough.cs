@@ -58,6 +58,7 @@ internal sealed partial class TlsPassthrough(
             return;
         }
 
+        client.SetDestination(relayed.Connected.Stream!);
         await relay.RunAsync(client, relayed, lifecycle.Stopped); // 4
         await client.WhenResetAsync();
     }

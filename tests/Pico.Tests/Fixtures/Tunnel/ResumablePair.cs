@@ -33,13 +33,15 @@ internal sealed class ResumablePair : IAsyncDisposable
     public TunnelConnection Server { get; private set; } = null!;
 
     public static async Task<ResumablePair> CreateAsync(
-        Wire wire, ResumeTable? table = null, long budget = 16 * 1024 * 1024, bool keepsBuffer = false, TimeSpan? silentAfter = null)
+        Wire wire, ResumeTable? table = null, long budget = 16 * 1024 * 1024, bool keepsBuffer = false, TimeSpan? silentAfter = null,
+        Pico.Tunnel.Streams.ReceiveBudget? pool = null)
     {
         var options = TunnelOptions.Default with { ReplayBudget = new ReplayBudget(budget), KeepsReceiveBuffer = keepsBuffer, SilentAfter = silentAfter };
         var pair = new ResumablePair(table ?? new ResumeTable(Timeout, maxWaiting: 10), options);
         pair._wires.Add(wire);
+        var ofServer = options with { ResumeTable = pair.Table, WindowPool = pool };
         var accepting = TunnelConnection.AcceptAsync(
-            wire.Server, new TunnelHello { Id = "node-1" }, _ => null, pair.ServerOwner, options with { ResumeTable = pair.Table }, pair.Clock,
+            wire.Server, new TunnelHello { Id = "node-1" }, _ => null, pair.ServerOwner, ofServer, pair.Clock,
             NullLogger.Instance, CancellationToken.None);
         pair.Client = await TunnelConnection.ConnectAsync(
             wire.Client, Agent, pair.ClientOwner, options, pair.Clock, NullLogger.Instance, CancellationToken.None);
