@@ -25,16 +25,19 @@ internal sealed record WebCase(string Name, string Title, Func<WebClients, Cance
         },
         new("web-pause-download", "1 MB response after 2 s idle", (clients, token) => clients.DownloadAsync(Megabyte, token))
         {
-            Pause = ShortPause, MaxRatio = 1.7,
+            Pause = ShortPause, MaxRatio = 1.25,
         },
-        new("web-pause-small", "small request after 2 s idle", (clients, token) => clients.DownloadAsync(Small, token)) { Pause = ShortPause, Repeats = 3 },
+        new("web-pause-small", "small request after 2 s idle", (clients, token) => clients.DownloadAsync(Small, token))
+        {
+            Pause = ShortPause, Repeats = 3, MaxRatio = 1.15,
+        },
         new("web-grpc", "small gRPC call", (clients, token) => clients.CallAsync(1, Small, Small, token)),
         new("web-grpc-100k", "100 kB gRPC response", (clients, token) => clients.CallAsync(1, Small, Megabyte / 10, token)),
         new("web-grpc-1m", "1 MB gRPC response", (clients, token) => clients.CallAsync(1, Small, Megabyte, token)),
         new("web-grpc-uploads", "ten 1 MB gRPC uploads", (clients, token) => clients.CallAsync(10, Megabyte, Small, token)) { WarmUps = 2, Repeats = 3 },
         new("web-minute", "small request after a minute", (clients, token) => clients.DownloadAsync(Small, token))
         {
-            Pause = TimeSpan.FromSeconds(65), Repeats = 1,
+            Pause = TimeSpan.FromSeconds(70), Repeats = 1, MaxRatio = 1.15,
         },
     ];
 

@@ -17,7 +17,7 @@ public sealed class QuietFrozenAgentTests(ITestOutputHelper output)
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact(Timeout = 240_000)]
-    public async Task OneOfTwoAgents_FreezesDuringAPause_TheNextRequestsReachTheOther_EachOnce()
+    public async Task OneOfTwoAgents_FreezesDuringAPause_TheNextRequestsReachTheOther_AndOnlySafeOnesArriveTwice()
     {
         await using var cluster = await ClusterProcesses.StartAsync();
         await using var first = await StartServiceAsync("frozen");
@@ -42,7 +42,7 @@ public sealed class QuietFrozenAgentTests(ITestOutputHelper output)
 
         // The agent has then read all that waited for it.
         await cluster.Nodes[0].Process.WaitUntilAsync("it uses the agent again", async _ => (await BurstAsync(cluster.Nodes[0])).Contains("frozen"));
-        Assert.Distinct(_arrived);
+        Assert.Distinct(_arrived.Where(static request => !request.StartsWith("GET", StringComparison.Ordinal)));
 
         // All at once, so that some choose the frozen agent. A GET takes any kept stream, and a POST only a recent one.
         Task<string[]> BurstAsync(ServerProcess node) => Task.WhenAll(Enumerable.Range(0, 16).Select(async number =>
@@ -55,7 +55,7 @@ public sealed class QuietFrozenAgentTests(ITestOutputHelper output)
 
     private Task<WebService> StartServiceAsync(string name) => WebService.StartAsync(app => app.Run(context =>
     {
-        _arrived.Enqueue(context.Request.Path);
+        _arrived.Enqueue($"{context.Request.Method} {context.Request.Path}");
         return context.Response.WriteAsync(name, context.RequestAborted);
     }));
 }

@@ -45,6 +45,21 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
         return upstream.IsOfCustomer && !(isPermitted && IsOfKind(upstream, Item)) ? Withdrawal.NoEntry : null;
     }
 
+    /// <summary>Why <paramref name="client"/> may not send to <paramref name="upstream"/>; null if it may. Its token's validity is not checked.</summary>
+    /// <param name="endpointId">The endpoint.</param>
+    /// <param name="client">The client; null for a relayed stream.</param>
+    /// <param name="upstream">The upstream; null if none is chosen yet.</param>
+    public Withdrawal? FindWithdrawal(string endpointId, AdmittedClient? client, Upstream? upstream)
+    {
+        if (client is { IsAccount: true } && upstream is { LeadsToCustomer: false })
+            return Withdrawal.OtherAgent;
+        if ((upstream is null ? Closure : FindWithdrawal(upstream)) is { } withdrawal)
+            return withdrawal;
+        if (client?.Account is { } account && upstream?.NodeLists(account) == false)
+            return Withdrawal.Of(AccessRefusal.Unlisted);
+        return Withdrawal.Of(client?.FindRefusal(endpointId, Rule, isPrivate: upstream is not null && IsPrivate(upstream)));
+    }
+
     /// <summary>Why the rule or a private entry refuses <paramref name="client"/>, whichever agent serves the endpoint.</summary>
     public AccessRefusal FindRefusal(AdmittedClient client, string endpointId) => client.FindRefusal(endpointId, Rule, isPrivate: Entry is { IsPublic: false });
 

@@ -149,12 +149,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
             return withdrawal;
         if (FirstToken is not null && streams.FindWithdrawal(FirstToken) is { } ofFirst)
             return ofFirst;
-        if (Client is { IsAccount: true } && _upstream is { LeadsToCustomer: false })
-            return Withdrawal.OtherAgent;
-        var terms = _endpoint!.Terms;
-        var (ofTerms, isPrivate) = _upstream is { } upstream ? (terms.FindWithdrawal(upstream), terms.IsPrivate(upstream)) : (terms.Closure, false);
-        var isUnlistedThere = Client?.Account is { } account && _upstream?.NodeLists(account) == false;
-        return ofTerms ?? Withdrawal.Of(isUnlistedThere ? AccessRefusal.Unlisted : Client?.FindRefusal(_endpoint.Id, terms.Rule, isPrivate));
+        return _endpoint!.Terms.FindWithdrawal(_endpoint.Id, Client, _upstream);
     }
 
     private Withdrawal? EndFor(Withdrawal? withdrawal)

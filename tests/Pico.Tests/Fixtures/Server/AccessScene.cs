@@ -31,9 +31,9 @@ internal sealed class AccessScene : IAsyncDisposable
     /// <summary>How many connections and requests have reached the customers' services.</summary>
     public int Served => Door.Served + _wiki.Requests.Count;
 
-    public static async Task<AccessScene> StartAsync(bool isRelayed)
+    public static async Task<AccessScene> StartAsync(bool isRelayed, Action<ServerOptions>? configure = null)
     {
-        var scene = await StartWithoutCustomersAsync(isRelayed);
+        var scene = await StartWithoutCustomersAsync(isRelayed, configure);
         foreach (var name in Customers)
         {
             scene._atClientsNode?.Add(name, "{name: net}");
