@@ -42,6 +42,7 @@ public sealed class SessionDropoutTests
         await using var site = await Site.StartAsync(way, nodes: 2, o => o.Proxy.ConnectTimeout = Site.Patience);
         using var replicas = await Replicas.StartAsync(site, mode);
         Interrupt(replicas.Own);
+        await WhenAsync(site, silent: 1); // an earlier request could take a pooled stream, and would have to stay on it
 
         var answers = await Task.WhenAll(replicas.AskAsync(0), replicas.AskAsync(1));
 
