@@ -15,9 +15,6 @@ internal static class TraceParent
     /// <summary>The header's name.</summary>
     public const string HeaderName = "traceparent";
 
-    /// <summary>The name of the header with what tracing systems add for themselves.</summary>
-    public const string StateHeaderName = "tracestate";
-
     /// <summary>The length of a value of version 00, in bytes.</summary>
     public const int Length = 55;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.Net.Http.Headers;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.General;
@@ -19,7 +18,7 @@ internal static class RequestDoubts
     public static bool Has(HttpRequest request)
     {
         var isHttp2 = HttpProtocol.IsHttp2(request.Protocol);
-        if ((isHttp2 && HasHopFields(request.Headers)) || !IsTargetGood(request, isHttp2) || HasLookalikes(request.Headers))
+        if (!IsTargetGood(request, isHttp2) || HasRefusedHeader(request))
             return true;
         if (request.Headers.TransferEncoding is not { Count: > 0 } encoding)
             return false;
@@ -37,19 +36,16 @@ internal static class RequestDoubts
         return OriginTarget.TryGet(request.HttpContext, out _) && HostField.IsValid(Encoding.Latin1.GetBytes(request.Headers.Host.ToString()));
     }
 
-    private static bool HasLookalikes(IHeaderDictionary headers)
+    // The service is not known yet, and no refusal depends on it.
+    private static bool HasRefusedHeader(HttpRequest request)
     {
-        foreach (var (name, _) in headers)
+        var rule = new ContextHeaders(request, isHttp2Service: false);
+        foreach (var (name, _) in request.Headers)
         {
-            if (name.Contains('_') && KnownHeaders.Identify(Encoding.Latin1.GetBytes(name)) == KnownHeader.FramingLookalike)
+            if (rule.Decide(name, out _) == HeaderAction.Refuse)
                 return true;
         }
 
         return false;
     }
-
-    // RFC 9113 8.2.2: malformed. Kestrel refuses Connection and TE itself.
-    private static bool HasHopFields(IHeaderDictionary headers) =>
-        headers.ContainsKey(HeaderNames.KeepAlive) || headers.ContainsKey(HeaderNames.ProxyConnection) || headers.ContainsKey(HeaderNames.Upgrade)
-        || headers.ContainsKey("HTTP2-Settings");
 }

@@ -105,17 +105,25 @@ internal static class RequestHeadWriter
     private static bool IsReplaced(in HeaderField field, ReadOnlySpan<byte> head, RequestWatch watch) =>
         field.Known == KnownHeader.Other && watch.Replaces(field.Name(head));
 
-    private static bool Passes(in HeaderField field, RequestHead request, ReadOnlySpan<byte> head, in RequestTarget target, ForwardedTrail trail) => field.Known switch
+    private static bool Passes(in HeaderField field, RequestHead request, ReadOnlySpan<byte> head, in RequestTarget target, ForwardedTrail trail)
     {
-        KnownHeader.ContentLength => true,
+        var name = field.Name(head);
+        var isNamed = (request.Connection & ConnectionOptions.NamesFields) != 0 && HopByHop.IsNamed(name, head, request.Fields);
+        return RequestHeaderRule.Decide(field.Known, name, isNamed, RequestProtocols.Http1) switch
+        {
+            HeaderAction.Pass => field.Known == KnownHeader.Other || IsUnchanged(field, request, head, target),
+            HeaderAction.PassIfTrusted => !trail.TryTake(name, field.Value(head)),
+            _ => false, // a request with a header to refuse has failed to parse
+        };
+    }
+
+    // On the general path, the routing and the admission have changed these headers before a writer sees them.
+    private static bool IsUnchanged(in HeaderField field, RequestHead request, ReadOnlySpan<byte> head, in RequestTarget target) => field.Known switch
+    {
         KnownHeader.Host => !target.IsAbsolute && !LacksHost(request, head),
-        KnownHeader.Other when (request.Connection & ConnectionOptions.NamesFields) == 0 => true,
         KnownHeader.Authorization => !request.HidesAuthorization,
         KnownHeader.MaxForwards => !request.CountsForwards || !MaxForwards.TryParse(field.Value(head), out _),
-        KnownHeader.ForwardedLookalike => false,
-        KnownHeader.Forwarded or KnownHeader.XForwardedFor or KnownHeader.XForwardedHost or KnownHeader.XForwardedProto or KnownHeader.XForwardedOther =>
-            !trail.TryTake(field.Name(head), field.Value(head)),
-        _ => !HopByHop.IsDropped(field, request.Connection, head, request.Fields),
+        _ => true,
     };
 
     private static void WriteInstead(HeadBuffer output, in HeaderField field, RequestHead request, ReadOnlySpan<byte> head, in RequestTarget target)

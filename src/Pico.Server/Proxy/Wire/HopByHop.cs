@@ -55,7 +55,7 @@ internal static class HopByHop
     }
 
     /// <summary>
-    /// True if <paramref name="field"/> is not passed on. Transfer-Encoding counts: the sender of the next hop writes its own, to fit how it frames the body.
+    /// True if a response's <paramref name="field"/> is not passed on. Transfer-Encoding counts: the sender of the next hop writes its own, to fit how it frames the body.
     /// Upgrade and TE count too: who passes an upgrade or <c>TE: trailers</c> on writes them anew. <c>x-pico-authorization</c> is Pico's own.
     /// </summary>
     public static bool IsDropped(in HeaderField field, ConnectionOptions options, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields) => field.Known switch
@@ -129,7 +129,8 @@ internal static class HopByHop
         return true;
     }
 
-    private static bool IsNamed(ReadOnlySpan<byte> name, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields)
+    /// <summary>True if a Connection field of the message lists <paramref name="name"/>.</summary>
+    public static bool IsNamed(ReadOnlySpan<byte> name, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields)
     {
         foreach (ref readonly var field in fields)
         {

@@ -5,7 +5,7 @@ namespace Pico.Tests.Server.Proxy;
 
 /// <summary>
 /// Sends the same requests over each kind of connection to each kind of service, and compares the headers that arrive with those of the lean path.
-/// It pins each difference that exists.
+/// Each difference that it allows is named in docs/endpoints.md, under "Request headers".
 /// </summary>
 public sealed class RequestHeadersTests
 {
@@ -70,6 +70,19 @@ public sealed class RequestHeadersTests
         Assert.Equal(expected, received);
     }
 
+    [Theory]
+    [InlineData(ClientConnection.Fresh)]
+    [InlineData(ClientConnection.Reused)]
+    public async Task Upgrade_WithTrailers_ReachesTheServiceAlike(ClientConnection connection)
+    {
+        await using var scene = await HeaderScene.StartAsync();
+        var request = new SentRequest("GET", [("Connection", "Upgrade, TE"), ("Upgrade", "websocket"), ("TE", "trailers")]);
+
+        var received = await scene.SendAsync(request, connection, EndpointProtocol.Http);
+
+        Assert.Superset(request.Headers.ToHashSet(), received!.ToHashSet());
+    }
+
     private static SentRequest CreateRequest(Random random)
     {
         List<(string Name, string Value)> headers = [.. Pick(EndToEnd, 0.3), .. Pick(ForPico, 0.15), .. Pick(OfHttp1Connections, 0.04), .. Pick(FramingLookalikes, 0.02)];
@@ -112,7 +125,8 @@ public sealed class RequestHeadersTests
         if (connection == ClientConnection.Fresh && service == EndpointProtocol.Http)
             return expected;
 
-        expected.Remove("expect");
+        if (connection == ClientConnection.Http2 || service == EndpointProtocol.H2C)
+            expected.Remove("expect");
         if (expected.TryGetValue("cookie", out var cookies))
             expected["cookie"] = [string.Join("; ", cookies)];
         if (service == EndpointProtocol.Http)
@@ -130,12 +144,8 @@ public sealed class RequestHeadersTests
         // Kestrel reduces a Connection header that has one of its own options to that option, so Pico does not see the other names.
         var options = request.Headers.Where(static header => header.Name == "Connection").SelectMany(static header => header.Value.ToLowerInvariant().Split(", "));
         var isReduced = options.Contains("keep-alive");
-        foreach (var name in options.Where(name => (isReduced || name == "trailer") && !expected.ContainsKey(name)))
+        foreach (var name in options.Where(name => isReduced && !expected.ContainsKey(name)))
             actual.Remove(name);
-
-        // Only HTTP/2 services get an unknown expectation.
-        if (actual.GetValueOrDefault("expect") is ["x-other"])
-            actual.Remove("expect");
     }
 
     /// <summary>Ignores the case of names, the order of different headers, and the endpoint's ID.</summary>

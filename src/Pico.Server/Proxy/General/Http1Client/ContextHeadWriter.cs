@@ -25,8 +25,6 @@ namespace Pico.Server.Proxy.General.Http1Client;
 /// </summary>
 internal static class ContextHeadWriter
 {
-    private const int UsualName = 64;
-
     /// <summary>
     /// Writes the head; false if something in it cannot be said in HTTP/1.1: then nothing of it may be sent. If <paramref name="watch"/> traces the request, room is
     /// left for the service's <c>traceparent</c>, at <paramref name="parentAt"/>; else that is 0.
@@ -41,11 +39,12 @@ internal static class ContextHeadWriter
         if (!TryWriteRequestLine(output, context, upgrade) || !output.TryWriteField("Host", rewrite?.Host ?? host))
             return false;
 
-        WriteHopFields(output, headers, upgrade);
+        var rule = new ContextHeaders(context.Request, isHttp2Service: false, watch);
+        WriteHopFields(output, rule.TakesTrailers, upgrade);
         var trail = new ForwardedTrail(context.Features.GetRequiredFeature<ForwardedHop>());
         foreach (var (name, values) in headers)
         {
-            if (!(watch?.Replaces(Encoding.Latin1.GetBytes(name)) ?? false) && !TryWriteField(output, name, values, headers.Connection, trail))
+            if (!TryWriteField(output, name, values, rule, trail))
                 return false;
         }
 
@@ -80,55 +79,32 @@ internal static class ContextHeadWriter
         return true;
     }
 
-    private static void WriteHopFields(ArrayBufferWriter<byte> output, IHeaderDictionary headers, UpgradeRequest? upgrade)
+    private static void WriteHopFields(ArrayBufferWriter<byte> output, bool takesTrailers, UpgradeRequest? upgrade)
     {
         if (upgrade is not null)
-            upgrade.WriteFields(output);
-        else if (HopByHop.Lists(Encoding.Latin1.GetBytes(headers.TE.ToString()), "trailers"u8))
+            upgrade.WriteFields(output, takesTrailers);
+        else if (takesTrailers)
             output.Write("TE: trailers\r\nConnection: TE\r\n"u8);
     }
 
-    private static bool TryWriteField(ArrayBufferWriter<byte> output, string name, StringValues values, StringValues connection, ForwardedTrail trail)
+    private static bool TryWriteField(ArrayBufferWriter<byte> output, string name, StringValues values, in ContextHeaders rule, ForwardedTrail trail)
     {
-        // Kestrel gives HTTP/2's pseudo fields together with the others; what they say stands in the request line.
-        if (name.StartsWith(':'))
+        var action = rule.Decide(name, out var header);
+        if (action == HeaderAction.Refuse)
+            return false;
+        if (action == HeaderAction.Drop || header is KnownHeader.Host or KnownHeader.ContentLength) // these two have their own places
             return true;
-
-        Span<byte> bytes = name.Length <= UsualName ? stackalloc byte[name.Length] : new byte[name.Length];
-        Encoding.Latin1.GetBytes(name, bytes);
-        switch (KnownHeaders.Identify(bytes))
-        {
-            case KnownHeader.FramingLookalike:
-                return false;
-            case KnownHeader.Host or KnownHeader.Connection or KnownHeader.KeepAlive or KnownHeader.ProxyConnection or KnownHeader.TransferEncoding
-                or KnownHeader.ContentLength or KnownHeader.Upgrade or KnownHeader.Te or KnownHeader.Http2Settings or KnownHeader.Expect
-                or KnownHeader.ForwardedLookalike:
-                // Expect: Kestrel answers it when the body is read, which is at once.
-                return true;
-            case KnownHeader.Other when IsNamed(connection, bytes):
-                return true;
-            case KnownHeader.Other when name.Equals("Cookie", StringComparison.OrdinalIgnoreCase):
-                return output.TryWriteField(name, string.Join("; ", values.ToArray()));
-        }
+        if (name.Equals("Cookie", StringComparison.OrdinalIgnoreCase))
+            return output.TryWriteField(name, string.Join("; ", values.ToArray()));
 
         foreach (var value in values)
         {
-            if (!trail.TryTake(name, value ?? "") && !output.TryWriteField(name, value ?? ""))
+            var isTaken = action == HeaderAction.PassIfTrusted && trail.TryTake(name, value ?? "");
+            if (!isTaken && !output.TryWriteField(name, value ?? ""))
                 return false;
         }
 
         return true;
-    }
-
-    private static bool IsNamed(StringValues connection, ReadOnlySpan<byte> name)
-    {
-        foreach (var value in connection)
-        {
-            if (value is not null && HopByHop.Lists(Encoding.Latin1.GetBytes(value), name) && !HopByHop.IsProtected(name))
-                return true;
-        }
-
-        return false;
     }
 
     private static void WriteFraming(ArrayBufferWriter<byte> output, RequestFraming framing, long? length)
