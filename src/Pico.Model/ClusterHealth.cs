@@ -11,7 +11,7 @@ public static class ClusterHealth
     /// <summary>How long a change to a shared list, such as the revoked tokens, may take to reach every node.</summary>
     public static readonly TimeSpan TimeToAgree = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long before its expiry a certificate is reported as a problem.</summary>
+    /// <summary>How long before its expiry a CA or a long-lived certificate is reported as a problem. See <see cref="CertificateWarning"/>.</summary>
     public static readonly TimeSpan TimeToRenew = TimeSpan.FromDays(14);
 
     /// <summary>What the status and the metrics call the root CA in a port's certificate file.</summary>
@@ -22,14 +22,14 @@ public static class ClusterHealth
     {
         var lists = fleet.Reports.SelectMany(static report => report.Lists ?? [], static (report, list) => (report.Node, List: list))
             .GroupBy(static each => each.List.Name).ToList();
-        var certificates = fleet.Reports.SelectMany(static report => report.Certificates ?? [], static (report, own) => (report.Node, own.Port, own.EndsAt))
-            .GroupBy(static each => each.Port);
-        var seen = IngressEnd(fleet.Reports.SelectMany(static report => report.SeenCertificates ?? []));
+        var certificates = fleet.Reports.SelectMany(static report => report.Certificates ?? [], static (report, own) => (report.Node, Own: own))
+            .GroupBy(static each => each.Own.Port);
+        var seen = fleet.Reports.SelectMany(static report => report.SeenCertificates ?? []).ToList();
         HealthFinding?[] findings =
         [
             .. certificates.Select(port => JudgePort(port, now)),
             .. FindEndingAuthorities(fleet, now),
-            seen is { } end ? JudgeIngress(end, now) : null,
+            IngressEnd(seen) is { } end ? JudgeIngress(end, CertificateWarning.PeriodOf(seen, end), now) : null,
             .. FindEmptyKeys(fleet),
             .. lists.Select(FindBroken),
             .. lists.Select(FindDifference),
@@ -68,6 +68,7 @@ public static class ClusterHealth
         .. sightings.GroupBy(static seen => seen.EndsAt)
             .Select(static same => new SeenCertificate(same.Key, same.Max(static seen => seen.SeenAt), same.Sum(static seen => seen.Witnesses))
             {
+                StartsAt = same.Min(static seen => seen.StartsAt),
                 Replaces = same.Max(static seen => seen.Replaces),
             }),
     ];
@@ -98,26 +99,30 @@ public static class ClusterHealth
     }
 
     // Many load balancers renew without closing connections, so no agent sees the new certificate. Therefore only warn, even after the expiry.
-    private static HealthFinding? JudgeIngress(DateTimeOffset end, DateTimeOffset now)
+    private static HealthFinding? JudgeIngress(DateTimeOffset end, TimeSpan warningPeriod, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
         var reason = $"The ingress certificate that agents last saw is valid until {time}. Agents detect a renewal only when they connect.";
-        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, reason) { Name = Ingress } : null;
+        return end - now < warningPeriod ? new(HealthCause.CertificateEnding, reason) { Name = Ingress } : null;
     }
 
-    private static HealthFinding? JudgePort(IGrouping<string, (string Node, string Port, DateTimeOffset EndsAt)> port, DateTimeOffset now)
+    // The first certificate to expire need not be the first to be reported, since the servers' certificates can have different lifetimes.
+    private static HealthFinding? JudgePort(IGrouping<string, (string Node, PortCertificate Own)> port, DateTimeOffset now)
     {
-        var end = port.Min(static each => each.EndsAt);
-        var nodes = Names(port.Where(each => each.EndsAt == end).Select(static each => each.Node));
+        var due = port.Where(each => each.Own.EndsAt - now < CertificateWarning.PeriodOf(each.Own)).ToList();
+        if (due.Count == 0)
+            return null;
+        var end = due.Min(static each => each.Own.EndsAt);
+        var nodes = Names(due.Where(each => each.Own.EndsAt == end).Select(static each => each.Node));
         return Judge($"{port.Key}.tls", $"The certificate of the {port.Key} port on {nodes}", end, now);
     }
 
-    private static HealthFinding? Judge(string name, string what, DateTimeOffset end, DateTimeOffset now)
+    private static HealthFinding Judge(string name, string what, DateTimeOffset end, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
         if (end <= now)
             return new(HealthCause.CertificateEnded, $"{what} expired at {time}. New connections fail until it is replaced.") { Name = name, Since = end };
-        return end - now < TimeToRenew ? new(HealthCause.CertificateEnding, $"{what} expires at {time}.") { Name = name } : null;
+        return new(HealthCause.CertificateEnding, $"{what} expires at {time}.") { Name = name };
     }
 
     private static HealthFinding? FindBroken(IGrouping<string, (string Node, ListState List)> list)

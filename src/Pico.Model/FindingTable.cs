@@ -154,7 +154,7 @@ public enum HealthCause
     /// <summary>Nodes have had different versions of a list, such as the revoked tokens, for over a minute.</summary>
     ListDiffers,
 
-    /// <summary>A certificate expires within 14 days.</summary>
+    /// <summary>A certificate expires soon, as <see cref="CertificateWarning"/> defines it.</summary>
     CertificateEnding,
 
     /// <summary>A certificate has expired.</summary>

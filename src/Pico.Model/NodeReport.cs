@@ -80,6 +80,9 @@ public sealed record PortCertificate(string Port, DateTimeOffset EndsAt)
 {
     /// <summary>Of the unexpired roots in the certificate's file that have signed its chain, the first to expire. Servers before 0.13.0 omit this.</summary>
     public RootAuthority? Authority { get; init; }
+
+    /// <summary>When it, or an intermediate certificate that clients need, is first reported as expiring. Servers before 0.15.0 omit this.</summary>
+    public DateTimeOffset? WarnsAt { get; init; }
 }
 
 /// <summary>A root CA's certificate.</summary>
@@ -97,6 +100,9 @@ public sealed record SeenCertificate(DateTimeOffset EndsAt, DateTimeOffset SeenA
     /// A sentinel <c>EndsAt</c> for the upstream port's own certificate. The node knows that expiry itself, and an agent's report may be stale.
     /// </summary>
     public static readonly DateTimeOffset Own = DateTimeOffset.MaxValue;
+
+    /// <summary>The start of its validity; null if only agents or servers before 0.15.0 have reported it.</summary>
+    public DateTimeOffset? StartsAt { get; init; }
 
     /// <summary>The expiry of the certificate that an agent saw before this one; null if no agent saw another.</summary>
     public DateTimeOffset? Replaces { get; init; }

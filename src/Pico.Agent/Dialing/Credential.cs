@@ -53,13 +53,13 @@ internal sealed class Credential(string token)
     /// <summary>The source has another token. Idempotent.</summary>
     public void Replace() => _replaced.TrySetResult();
 
-    /// <summary>Records the expiry of the certificate that a server showed when it accepted the token; null without TLS.</summary>
+    /// <summary>Records the validity of the certificate that a server showed when it accepted the token; null without TLS.</summary>
     /// <remarks>One of two concurrent calls can be lost. That delays only a figure in the server's status.</remarks>
-    public void RecordCertificate(int server, DateTimeOffset? end) =>
-        _certificates = [.. Array.FindAll(_certificates, seen => seen.Server != server), new(server, end)];
+    public void RecordCertificate(int server, CertificateValidity? validity) =>
+        _certificates = [.. Array.FindAll(_certificates, seen => seen.Server != server), new(server, validity)];
 
     /// <summary>What <see cref="RecordCertificate"/> has last recorded for that server; null if nothing.</summary>
-    public DateTimeOffset? FindCertificateEnd(int server) => Array.Find(_certificates, seen => seen.Server == server)?.End;
+    public CertificateValidity? FindCertificate(int server) => Array.Find(_certificates, seen => seen.Server == server)?.Validity;
 
-    private sealed record SeenCertificate(int Server, DateTimeOffset? End);
+    private sealed record SeenCertificate(int Server, CertificateValidity? Validity);
 }

@@ -8,6 +8,6 @@ namespace Pico.Agent.Dialing;
 /// <param name="Line">Its socket.</param>
 internal readonly record struct ServerConnection(Stream Stream, string Remote, ILine Line)
 {
-    /// <summary>When the certificate that the far end has shown expires; null without TLS.</summary>
-    public DateTimeOffset? CertificateEnd { get; init; }
+    /// <summary>When the certificate that the far end has shown is valid; null without TLS.</summary>
+    public CertificateValidity? Certificate { get; init; }
 }

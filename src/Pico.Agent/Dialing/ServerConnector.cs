@@ -71,11 +71,11 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
                 onAnswer?.Invoke();
             }
 
-            DateTimeOffset? certificateEnd = null;
+            CertificateValidity? certificate = null;
             if (server.Scheme == "wss")
-                (stream, certificateEnd) = await SecureAsync(stream, server, trace, cancellationToken);
+                (stream, certificate) = await SecureAsync(stream, server, trace, cancellationToken);
             onAnswer?.Invoke();
-            return new ServerConnection(stream, remote, line) { CertificateEnd = certificateEnd };
+            return new ServerConnection(stream, remote, line) { Certificate = certificate };
         }
         catch
         {
@@ -96,12 +96,12 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
         }
     }
 
-    private async Task<(Stream Stream, DateTimeOffset? CertificateEnd)> SecureAsync(
+    private async Task<(Stream Stream, CertificateValidity? Certificate)> SecureAsync(
         Stream stream, Uri server, HandshakeTrace trace, CancellationToken cancellationToken)
     {
         var secure = await TlsClient.AuthenticateAsync(new RecordStream(stream), server.IdnHost, tls, Advice.ServerTls, cancellationToken, trace: trace);
         // Once it was asked for, the stream no longer disposes of it.
         using var certificate = secure.RemoteCertificate as X509Certificate2;
-        return (new BatchedTls(secure), certificate?.NotAfter.ToUniversalTime());
+        return (new BatchedTls(secure), certificate is null ? null : new(certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime()));
     }
 }

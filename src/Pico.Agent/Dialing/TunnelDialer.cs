@@ -156,10 +156,10 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
             stream = connection.Stream;
             _handshakes[target.Way.Server].RecordSuccess();
             await WebSocketUpgrade.UpgradeAsync(
-                stream, target.Server, path, credential.Token, either.Token, connection.CertificateEnd, connector.Tls, connector.Advice,
+                stream, target.Server, path, credential.Token, either.Token, connection.Certificate, connector.Tls, connector.Advice,
                 _hasWorked[target.Way.Server]);
             _hasWorked[target.Way.Server] = true;
-            credential.RecordCertificate(target.Way.Server, connection.CertificateEnd);
+            credential.RecordCertificate(target.Way.Server, connection.Certificate);
             return new WebSocketTransport(stream, isClient: true, connection.Remote) { Line = connection.Line, Limit = _messageLimit };
         }
         catch (Exception e)

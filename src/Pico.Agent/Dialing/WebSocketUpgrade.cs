@@ -21,11 +21,11 @@ internal static class WebSocketUpgrade
     private const string AcceptSuffix = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
     /// <summary>Throws <see cref="TunnelException"/> when the server answers with anything but the upgrade that was asked for.</summary>
-    /// <remarks>It tells the node <paramref name="certificateEnd"/>, since only agents see the certificate of an ingress.
+    /// <remarks>It tells the node when the <paramref name="certificate"/> that it has shown is valid.
     /// With the <paramref name="tls"/> of the connection, it names a client certificate that the far end has refused without an answer.
     /// If the server <paramref name="hasWorked"/> before, a missing answer is no sign of a wrong scheme.</remarks>
     public static async Task UpgradeAsync(
-        Stream stream, Uri server, string path, string token, CancellationToken cancellationToken, DateTimeOffset? certificateEnd = null,
+        Stream stream, Uri server, string path, string token, CancellationToken cancellationToken, CertificateValidity? certificate = null,
         TlsSettings? tls = null, DialAdvice? advice = null, bool hasWorked = false)
     {
         advice ??= DialAdvice.Flags;
@@ -36,7 +36,8 @@ internal static class WebSocketUpgrade
             .Append("Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n")
             .Append(CultureInfo.InvariantCulture, $"Sec-WebSocket-Key: {key}\r\nSec-WebSocket-Protocol: {SubProtocol}\r\n")
             .Append(token.Length > 0 ? $"Authorization: Bearer {token}\r\n" : "")
-            .Append(certificateEnd is { } end ? string.Create(CultureInfo.InvariantCulture, $"Pico-Certificate-End: {end.ToUnixTimeSeconds()}\r\n") : "")
+            .Append(FormatTime("Pico-Certificate-Start", certificate?.Start))
+            .Append(FormatTime("Pico-Certificate-End", certificate?.End))
             .Append("\r\n");
         AnswerHead answer;
         try
@@ -71,6 +72,9 @@ internal static class WebSocketUpgrade
         if (answer.Header("sec-websocket-protocol") is not (null or SubProtocol))
             throw new TunnelException(TunnelError.ProtocolError, $"{server.Authority} selected a subprotocol other than {SubProtocol}");
     }
+
+    private static string FormatTime(string header, DateTimeOffset? time) =>
+        time is { } known ? string.Create(CultureInfo.InvariantCulture, $"{header}: {known.ToUnixTimeSeconds()}\r\n") : "";
 
     // Balancers send an alert. The proxy port and servers up to 0.3.0 just close, so only a flaw of the certificate points to it.
     private static string? FindCertificateRefusal(IOException failure, TlsSettings tls, TlsAdvice advice) =>

@@ -27,7 +27,7 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
     private const int MaxRejectedOffers = 2;
 
     private readonly TaskCompletionSource _notRenewed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly bool _hasTls = first.FindCertificateEnd(server) is not null;
+    private readonly bool _hasTls = first.FindCertificate(server) is not null;
     private volatile Credential _current = first;
     private volatile Task _asking = Task.CompletedTask;
     private readonly Lock _offering = new();
@@ -117,7 +117,7 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
     // Nodes learn only from agents that an ingress has a new certificate. A token's trial has usually seen it, but a provider's token has no trial.
     private async Task LookAtCertificateAsync(ITunnelDialer dialer, Credential next)
     {
-        if (!_hasTls || next.FindCertificateEnd(server) is not null)
+        if (!_hasTls || next.FindCertificate(server) is not null)
             return;
         using var deadline = new CancellationTokenSource(CertificateTimeout, time);
         try
@@ -150,7 +150,8 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
 
     private async Task AskAsync(Credential next)
     {
-        if (await tunnel.Renewals.AskAsync(new Renewal(next.Token) { CertificateEnd = next.FindCertificateEnd(server) }) is { } refusal)
+        var seen = next.FindCertificate(server);
+        if (await tunnel.Renewals.AskAsync(new Renewal(next.Token) { CertificateStart = seen?.Start, CertificateEnd = seen?.End }) is { } refusal)
         {
             GiveUp(refusal);
             return;

@@ -96,7 +96,7 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         TlsException when step == CheckStep.Proxy && source == SettingsSource.Chart => $"Correct {ProxySetting}, or ask the proxy's operator.",
         TlsException when step == CheckStep.Proxy => $"Correct {ProxySetting} or {Setting("http-proxy-ca-file")}, or ask the proxy's operator.",
         TlsException { Refusal: { HasOtherName: true, Certificate: { } certificate } } =>
-            $"The certificate is for {NameOf(certificate)}. If that is this network's login page, log in with a browser. "
+            $"The certificate is for {CertificateName.Of(certificate)}. If that is this network's login page, log in with a browser. "
             + $"Otherwise correct {ServerSetting} or {Setting("server-tls.server-name")}, or ask the server's operator.",
         TlsException { Refusal: { Certificate: { } certificate } refusal } => OfCertificate(refusal.Fault, certificate),
         TlsException { Fault: TlsFault.ClientCertificate } => OfClientCertificate,
@@ -174,16 +174,13 @@ internal sealed class Remedies(Uri server, TlsSettings tls, HttpProxy? proxy, Da
         CertificateFault.IncompleteChain =>
             "Ask the server's operator to configure the full chain, including the intermediate certificates. "
             + $"If {certificate.Issuer} is your own CA, trust it with {CaSetting}.",
-        _ => $"Ask the server's operator to replace the certificate {certificate.Subject}, issued by {certificate.Issuer}.",
+        _ => $"Ask the server's operator to replace the certificate {CertificateName.Of(certificate)}, issued by {certificate.Issuer}.",
     };
 
     private string OfDates(X509Certificate2 certificate)
     {
         DateTimeOffset begin = certificate.NotBefore.ToUniversalTime(), end = certificate.NotAfter.ToUniversalTime();
-        return $"The certificate {certificate.Subject} is valid from {Timestamp.Format(begin)} to {Timestamp.Format(end)}. "
+        return $"The certificate {CertificateName.Of(certificate)} is valid from {Timestamp.Format(begin)} to {Timestamp.Format(end)}. "
             + $"This machine's clock shows {Timestamp.Format(now)}. If that is wrong, set the clock. Otherwise ask the certificate's owner to renew it.";
     }
-
-    private static string NameOf(X509Certificate2 certificate) =>
-        certificate.GetNameInfo(X509NameType.DnsName, forIssuer: false) is [_, ..] name ? name : certificate.Subject;
 }

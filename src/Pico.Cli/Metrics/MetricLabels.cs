@@ -33,6 +33,7 @@ internal static class MetricLabels
         ["pico.workload_cluster.renewal_refused"] = ["workload_cluster"],
         ["pico.expiring_credential.remaining"] = ["holder", "credential"],
         ["pico.certificate.remaining"] = ["port"],
+        ["pico.certificate.warning_period"] = ["port"],
         ["pico.list.broken"] = ["list"],
         ["pico.list.digest"] = ["list"],
         ["pico.events"] = ["kind"],

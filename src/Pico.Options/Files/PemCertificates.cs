@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Pico.Options.Net;
 
 namespace Pico.Options.Files;
 
@@ -64,7 +65,7 @@ public static class PemCertificates
                 throw new FormatException($"the key matches certificate {i + 1} in the chain; put that certificate first, followed by its CAs");
         }
 
-        throw new FormatException($"the key at line {keys[0].Line} does not match the certificate ({chain[0].Subject})");
+        throw new FormatException($"the key at line {keys[0].Line} does not match the certificate ({CertificateName.Of(chain[0])})");
     }
 
     private static X509Certificate2? Join(X509Certificate2 certificate, IReadOnlyList<PemBlock> keys)

@@ -107,7 +107,8 @@ internal sealed class AgentTunnels
 /// <param name="Tunnel">The tunnel, which has the new credential.</param>
 /// <param name="Former">Its previous credential.</param>
 /// <param name="CertificateEnd">The expiry of the server certificate that the agent has seen with the new one, if it has reported any.</param>
-internal sealed record TunnelRenewal(TunnelRecord Tunnel, VerifiedToken Former, DateTimeOffset? CertificateEnd);
+/// <param name="CertificateStart">The start of that certificate's validity, if the agent has reported it.</param>
+internal sealed record TunnelRenewal(TunnelRecord Tunnel, VerifiedToken Former, DateTimeOffset? CertificateEnd, DateTimeOffset? CertificateStart);
 
 /// <summary>What tunnels did so far: payload bytes received and sent, and how often a stream waited for the agent's side to take what was sent before.</summary>
 internal readonly record struct TunnelTotals(long Received, long Sent, long WindowWaits)

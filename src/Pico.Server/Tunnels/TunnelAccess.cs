@@ -168,7 +168,7 @@ internal sealed partial class TunnelAccess(
         // If the former credential was withdrawn since step 3, the gate's review may find the watch on the new one already.
         if (authenticator.FindWithdrawal(former) is { } withdrawal)
             authenticator.Dismiss(tunnel, withdrawal);
-        tunnels.RaiseRenewed(new(tunnel, former, renewal.CertificateEnd));
+        tunnels.RaiseRenewed(new(tunnel, former, renewal.CertificateEnd, renewal.CertificateStart));
         LogRenewed(logger, tunnel.Connection.Remote.Name, tunnel.Connection.Remote.Id, former.Fingerprint, renewed.Fingerprint);
         return tunnel.Connection.End?.Message;
     }

@@ -41,6 +41,27 @@ public sealed class IngressCertificateTests
     }
 
     [Theory]
+    [InlineData(13, "")]
+    [InlineData(7, "certificate ingress warning")]
+    public async Task Certificate_Of45Days_IsAProblem_OnlyInTheLastSixthOfThem(int daysLeft, string problems)
+    {
+        using var folder = new TempFolder();
+        using var certificate = Make(daysLeft, lifetime: 45);
+        await using var server = await ServerProcess.StartAsync();
+        using var ingress = new TcpListener(IPAddress.Loopback, 0);
+        using var stop = new CancellationTokenSource();
+        ingress.Start();
+        _ = ServeAsync(ingress, () => (certificate, server.Upstream.Port), stop.Token);
+        var authority = folder.Write("ca.pem", certificate.ExportCertificatePem());
+        await using var agent = AgentProcess.Launch(new($"wss://{ingress.LocalEndpoint}"), "web/9", "--server-tls.ca-file", authority);
+        await server.Process.WaitForLogAsync("registered web");
+
+        Assert.Equal(problems, await ProblemsAsync(server));
+        Assert.Matches("""warning_period_seconds\{[^}]*port="ingress"\} 64(8000|7999)\s""", await Readiness.GetAsync(new(server.Admin, "/metrics")));
+        await stop.CancelAsync();
+    }
+
+    [Theory]
     [Slow(OnlyWaits = true)]
     [InlineData(false)]
     [InlineData(true)]
@@ -95,8 +116,12 @@ public sealed class IngressCertificateTests
         return string.Concat(problems.Where(p => (string?)p!["kind"] == "certificate").Select(p => $"{p!["kind"]} {p["name"]} {p["state"]}"));
     }
 
-    private static X509Certificate2 Make(int days) =>
-        new TestCertificate($"ingress-{days}") { Hosts = ["127.0.0.1"], NotAfter = TestCertificate.InDays(days) }.Sign();
+    private static X509Certificate2 Make(int days, int lifetime = 91) => new TestCertificate($"ingress-{days}")
+    {
+        Hosts = ["127.0.0.1"],
+        NotBefore = TestCertificate.InDays(days - lifetime),
+        NotAfter = TestCertificate.InDays(days),
+    }.Sign();
 
     private static async Task ServeAsync(TcpListener ingress, Func<(X509Certificate2, int)> route, CancellationToken cancellationToken)
     {

@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pico.TestSupport.Tls;
 
 /// <summary>Describes a certificate that nobody else trusts. It is valid from yesterday until tomorrow unless said otherwise.</summary>
-/// <param name="Name">Its common name.</param>
+/// <param name="Name">Its common name; empty for a certificate without a subject.</param>
 public sealed record TestCertificate(string Name)
 {
     /// <summary>The host names and addresses for which it is valid.</summary>
@@ -42,9 +42,10 @@ public sealed record TestCertificate(string Name)
     {
         using var ownKey = Key is null ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : null;
         var curve = ownKey ?? Key as ECDsa;
+        var subject = Name.Length > 0 ? $"CN={Name}" : "";
         var request = curve is null
-            ? new CertificateRequest($"CN={Name}", (RSA)Key!, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
-            : new CertificateRequest($"CN={Name}", curve, HashAlgorithmName.SHA256);
+            ? new CertificateRequest(subject, (RSA)Key!, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
+            : new CertificateRequest(subject, curve, HashAlgorithmName.SHA256);
         foreach (var extension in ListExtensions(request.PublicKey))
             request.CertificateExtensions.Add(extension);
         if (Issuer is null)

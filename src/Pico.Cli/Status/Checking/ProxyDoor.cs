@@ -96,7 +96,7 @@ internal sealed class ProxyDoor(StatusCheckSettings settings, TimeProvider time)
         try
         {
             await using var tls = await TlsClient.AuthenticateAsync(new NetworkStream(socket), _proxy.IdnHost, settings.Admin.ServerTls, deadline.Token);
-            return Finding.Good(step, $"{tls.SslProtocol}, certificate for {tls.RemoteCertificate?.Subject}");
+            return Finding.Good(step, $"{tls.SslProtocol}, certificate for {CertificateName.Of(tls.RemoteCertificate!)}");
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {

@@ -22,6 +22,8 @@ internal sealed class HealthMetrics
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableGauge("pico.certificate.remaining", MeasureCertificates, "s", "Time until a port's certificate expires; negative once expired.");
         meter.CreateObservableGauge(
+            "pico.certificate.warning_period", MeasureWarningPeriods, "s", "How long before its expiry a port's certificate is reported as expiring.");
+        meter.CreateObservableGauge(
             "pico.list.broken", MeasureBroken, null, "1 if the server cannot fully apply a list of customers, revoked tokens, ports or issuer keys.");
         meter.CreateObservableGauge("pico.list.digest", MeasureDigests, null, "Checksum of a customer or revocation list, for comparing servers; 0 if empty.");
         meter.CreateObservableGauge(
@@ -30,6 +32,8 @@ internal sealed class HealthMetrics
     }
 
     private static KeyValuePair<string, object?> List(string name) => new("list", name);
+
+    private static Measurement<double> OfPort(string port, TimeSpan time) => new(Math.Floor(time.TotalSeconds), new KeyValuePair<string, object?>("port", port));
 
     // Use only 12 hex digits, because Prometheus values have 53 bits of precision.
     private static long NumberOf(string digest) =>
@@ -41,24 +45,27 @@ internal sealed class HealthMetrics
     private IEnumerable<Measurement<long>> MeasureDigests() =>
         _lists.Look().Where(static list => list.Digest is not null).Select(static list => new Measurement<long>(NumberOf(list.Digest!), List(list.Name)));
 
-    private IEnumerable<Measurement<double>> MeasureCertificates()
+    private IEnumerable<Measurement<double>> MeasureCertificates() => ListCertificates().Select(static each => OfPort(each.Port, each.Remaining));
+
+    private IEnumerable<Measurement<double>> MeasureWarningPeriods() => ListCertificates().Select(static each => OfPort(each.Port, each.WarningPeriod));
+
+    private IEnumerable<(string Port, TimeSpan Remaining, TimeSpan WarningPeriod)> ListCertificates()
     {
+        var now = _time.GetUtcNow();
         foreach (var own in _certificates.OfPorts())
         {
-            yield return Remaining(own.Port, own.EndsAt);
+            yield return (own.Port, own.EndsAt - now, CertificateWarning.PeriodOf(own));
             // Alerts take zero for an expired certificate, so a root's series ends before that.
-            if (own.Authority is { } root && Remaining(ClusterHealth.NameAuthority(own.Port), root.EndsAt) is { Value: > 0 } remaining)
-                yield return remaining;
+            if (own.Authority?.EndsAt - now is { TotalSeconds: >= 1 } remaining)
+                yield return (ClusterHealth.NameAuthority(own.Port), remaining, ClusterHealth.TimeToRenew);
         }
 
-        if (ClusterHealth.IngressEnd(_certificates.Seen()) is { } end)
-            yield return Remaining(ClusterHealth.Ingress, end);
+        var seen = _certificates.Seen();
+        if (ClusterHealth.IngressEnd(seen) is { } end)
+            yield return (ClusterHealth.Ingress, end - now, CertificateWarning.PeriodOf(seen, end));
     }
 
     private Measurement<double> Measure(ExpiringCredential credential) => new(
         Math.Floor((credential.ExpiresAt - _time.GetUtcNow()).TotalSeconds),
         new("holder", credential.Holder), new("credential", credential.IsSecret ? "secret" : "token"));
-
-    private Measurement<double> Remaining(string port, DateTimeOffset end) =>
-        new(Math.Floor((end - _time.GetUtcNow()).TotalSeconds), new KeyValuePair<string, object?>("port", port));
 }

@@ -142,7 +142,7 @@ public sealed class PortTlsTests : IDisposable
 
     [Theory]
     [InlineData(-1, "has expired")]
-    [InlineData(3, "expires soon")]
+    [InlineData(1, "expires soon")]
     public void Certificate_AtItsEnd_IsUsedAndWarnedOf(int days, string expected)
     {
         using var certificate = _authority.Issue("server", _time.GetUtcNow().AddDays(days));
@@ -162,9 +162,9 @@ public sealed class PortTlsTests : IDisposable
         using var tls = Start();
         Assert.Empty(Warnings());
 
-        _time.Advance(TimeSpan.FromDays(3));
+        _time.Advance(TimeSpan.FromDays(6)); // a sixth of its 19 days is left
         Assert.Contains("expires soon", Assert.Single(Warnings()), StringComparison.Ordinal);
-        _time.Advance(TimeSpan.FromDays(7));
+        _time.Advance(TimeSpan.FromDays(4));
 
         Assert.Contains("has expired", Warnings()[^1], StringComparison.Ordinal);
         Assert.Equal(2, Warnings().Length);

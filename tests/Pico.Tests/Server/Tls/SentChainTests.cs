@@ -80,7 +80,7 @@ public sealed class SentChainTests : IDisposable
 
         using var port = Start();
 
-        Assert.Contains("CN=stray, issued by CN=old, is not sent", Assert.Single(Warnings()), StringComparison.Ordinal);
+        Assert.Contains("certificate stray, issued by CN=old, is not sent", Assert.Single(Warnings()), StringComparison.Ordinal);
     }
 
     [Theory]

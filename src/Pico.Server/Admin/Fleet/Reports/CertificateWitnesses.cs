@@ -46,7 +46,7 @@ internal sealed class CertificateWitnesses
     }
 
     /// <summary>Records that an agent has seen a certificate that is valid until <paramref name="endsAt"/>; null if it has seen none.</summary>
-    public void Record(VerifiedToken token, string host, DateTimeOffset? endsAt)
+    public void Record(VerifiedToken token, string host, DateTimeOffset? endsAt, DateTimeOffset? startsAt = null)
     {
         // A token's subject can be long, so the key uses its hash.
         var holder = token.Customer.Length > 0 ? token.Customer : $"{host} {token.Principal.GetHashCode(StringComparison.Ordinal):x}";
@@ -60,7 +60,12 @@ internal sealed class CertificateWitnesses
 
             var (known, now) = (_witnesses.Find(token.Fingerprint), _time.GetUtcNow());
             var former = known?.Seen ?? _holders.Find(holder);
-            var seen = new SeenCertificate(end, now, Witnesses: 0) { Replaces = former?.EndsAt == end ? former.Replaces : former?.EndsAt };
+            var same = former?.EndsAt == end ? former : null;
+            var seen = new SeenCertificate(end, now, Witnesses: 0)
+            {
+                StartsAt = startsAt ?? same?.StartsAt, // an older agent can share the credential
+                Replaces = same is null ? former?.EndsAt : same.Replaces,
+            };
             _witnesses.Set(token.Fingerprint, new Witness(seen, known?.Tunnels ?? 0, now));
             _holders.Set(holder, seen);
             if (former?.EndsAt < end)

@@ -16,7 +16,10 @@ namespace Pico.Server.Admin.Fleet.Reports;
 internal sealed class OwnCertificates
 {
     /// <summary>The upgrade request header in which an agent reports the server certificate's expiry, in Unix seconds.</summary>
-    private const string HeaderName = "Pico-Certificate-End";
+    private const string EndHeader = "Pico-Certificate-End";
+
+    /// <summary>The same for the start of its validity. Agents before 0.15.0 omit it.</summary>
+    private const string StartHeader = "Pico-Certificate-Start";
 
     private readonly ConcurrentDictionary<string, PortTls> _ports = new();
     private readonly CertificateWitnesses _witnesses;
@@ -46,14 +49,14 @@ internal sealed class OwnCertificates
     {
         await next(context);
         if (context.Features.Get<HttpPhase>()?.Offer is { } offer)
-            Record(offer.Token, offer.RemoteAddress, ParseEnd(context.Request.Headers[HeaderName]));
+            Record(offer.Token, offer.RemoteAddress, ParseTime(context.Request.Headers[EndHeader]), ParseTime(context.Request.Headers[StartHeader]));
     }
 
     private PortCertificate Describe(string port, TlsMaterial material)
     {
         var now = _time.GetUtcNow();
         var roots = material.Roots.Select(static root => new RootAuthority(PrintableText.Of(root.Subject), root.NotAfter.ToUniversalTime()));
-        return new(port, material.NotAfter) { Authority = roots.FirstOrDefault(root => root.EndsAt > now) };
+        return new(port, material.NotAfter) { WarnsAt = material.WarnsAt, Authority = roots.FirstOrDefault(root => root.EndsAt > now) };
     }
 
     private void OnRenewed(TunnelRenewal renewal)
@@ -63,19 +66,19 @@ internal sealed class OwnCertificates
         // The agent has probably tried the credential at another node, so only this report shows a replaced certificate here.
         // Without an ingress, however, it shows that other node's own certificate.
         if (renewal.CertificateEnd is { } end && !_witnesses.HasSeenOwn(tunnel.Token))
-            Record(tunnel.Token, tunnel.Connection.RemoteAddress, end);
+            Record(tunnel.Token, tunnel.Connection.RemoteAddress, end, renewal.CertificateStart);
     }
 
-    private void Record(VerifiedToken token, string address, DateTimeOffset? reported)
+    private void Record(VerifiedToken token, string address, DateTimeOffset? reported, DateTimeOffset? start)
     {
         var own = _ports.GetValueOrDefault(ServerPort.Upstream.Name)?.Current.NotAfter;
         // Older agents send no header. Assume that they saw the port's own certificate, so that one customer's TLS-inspecting proxy does not form the majority.
         reported ??= own;
         var end = reported is not null && reported == own ? SeenCertificate.Own : reported;
-        _witnesses.Record(token, AgentHistory.HostOf(address), end);
+        _witnesses.Record(token, AgentHistory.HostOf(address), end, start);
     }
 
-    private static DateTimeOffset? ParseEnd(string? text) =>
+    private static DateTimeOffset? ParseTime(string? text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds()
             ? DateTimeOffset.FromUnixTimeSeconds(seconds)
             : null;

@@ -159,7 +159,7 @@ public sealed class AgentRenewalTests : IAsyncDisposable
 
         await RenewAsync(_scene.Mint(hours: 2));
 
-        Assert.Equal(otherCertificate.NotAfter, Sessions[0].Credential.Current.FindCertificateEnd(server: 0));
+        Assert.Equal(otherCertificate.NotAfter, Sessions[0].Credential.Current.FindCertificate(server: 0)?.End);
         Assert.Equal(SeenCertificate.Own, Assert.Single(_scene.Node.Get<OwnCertificates>().Seen()).EndsAt);
     }
 
