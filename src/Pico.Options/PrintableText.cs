@@ -18,6 +18,9 @@ public static class PrintableText
         return shown.ToString();
     }
 
+    /// <summary>Keeps the first <paramref name="length"/> characters, and appends <paramref name="mark"/> if there were more.</summary>
+    public static string Shorten(string text, int length, string mark = "…") => text.Length > length ? text[..length] + mark : text;
+
     // The zero-width joiner and non-joiner are harmless, and Persian text and emoji need them.
     private static bool IsHidden(Rune rune) => rune.Value is not (0x200C or 0x200D) && Rune.GetUnicodeCategory(rune)
         is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;

@@ -1,6 +1,7 @@
-using System.Buffers.Text;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
+using Pico.Options;
 
 namespace Pico.Agent.Dialing;
 
@@ -13,35 +14,25 @@ internal static class UnverifiedClaims
 
     /// <summary>The time of <c>exp</c>; null if the token is no JWT, or says none.</summary>
     public static DateTimeOffset? ReadExpiry(string token) =>
-        TryFind(token, "exp"u8, JsonTokenType.Number, out var json) && json.TryGetDouble(out var seconds) && seconds >= First && seconds <= Last
+        Find(token, "exp") is { ValueKind: JsonValueKind.Number } claim && claim.TryGetDouble(out var seconds) && seconds >= First && seconds <= Last
             ? DateTimeOffset.FromUnixTimeSeconds((long)seconds)
             : null;
 
     /// <summary>The claims <c>iss</c> and <c>sub</c> as they are written. One that is missing is empty.</summary>
-    public static (string Issuer, string Name) ReadSubject(string token) => (ReadText(token, "iss"u8), ReadText(token, "sub"u8));
+    public static (string Issuer, string Name) ReadSubject(string token) => (ReadText(token, "iss"), ReadText(token, "sub"));
 
-    private static string ReadText(string token, ReadOnlySpan<byte> name) =>
-        TryFind(token, name, JsonTokenType.String, out var json) ? Encoding.UTF8.GetString(json.ValueSpan) : "";
+    private static string ReadText(string token, string name) =>
+        Find(token, name) is { ValueKind: JsonValueKind.String } claim ? Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8Value(claim)[1..^1]) : "";
 
-    private static bool TryFind(string token, scoped ReadOnlySpan<byte> name, JsonTokenType type, out Utf8JsonReader json)
+    private static JsonElement? Find(string token, string name)
     {
-        json = default;
-        if (token.Split('.') is not [_, var claims, _])
-            return false;
         try
         {
-            json = new Utf8JsonReader(Base64Url.DecodeFromChars(claims));
-            while (json.Read())
-            {
-                if (json.CurrentDepth == 1 && json.TokenType == JsonTokenType.PropertyName && json.ValueTextEquals(name))
-                    return json.Read() && json.TokenType == type;
-            }
+            return UnverifiedJwt.ReadPayload(token)?.Member(name);
         }
-        catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
+        catch (InvalidOperationException)
         {
-            // The token is not a JWT.
+            return null; // a claim's name is not valid Unicode
         }
-
-        return false;
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Pico.Options;
 using Pico.Options.Files;
 
 namespace Pico.Model.Customers;
@@ -72,11 +73,11 @@ public static class CustomerDocuments
         return IsRecord(document) && names is [{ ValueKind: JsonValueKind.String or JsonValueKind.Number } only] ? $"{only}" : null;
     }
 
-    private static bool IsRecord(JsonElement document) => $"{Member(document, "kind")}" switch
+    private static bool IsRecord(JsonElement document) => $"{document.Member("kind")}" switch
     {
         CustomerRecord.Kind => true,
         "PicoEndpoint" => false,
-        _ => $"{Member(document, "apiVersion")}" == CustomerRecord.ApiVersion,
+        _ => $"{document.Member("apiVersion")}" == CustomerRecord.ApiVersion,
     };
 
     private static string ExplainNameless(YamlDocument document) => document.Mistake ?? (NameOf(document.Value) is { } name
@@ -86,15 +87,15 @@ public static class CustomerDocuments
     // Identifies the customer by its secrets' hashes, so that an edit which revokes access applies even if it breaks the name.
     private static string? FindHolder(JsonElement document, CustomerList known)
     {
-        var spec = Member(document, "spec");
+        var spec = document.Member("spec");
         var holders = CustomerRules.Read("any", spec).Credentials.SelectMany(credential => known.HoldersOf(credential.Sha256));
         return holders.Select(holder => holder.Name).Distinct().ToArray() is [var name] ? name : null;
     }
 
     private static CustomerRecord ReadRecord(string name, JsonElement document)
     {
-        var record = CustomerRules.Read(name, Member(document, "spec")) with { Labels = LabelsOf(document) };
-        if ($"{Member(document, "apiVersion")}" != CustomerRecord.ApiVersion || $"{Member(document, "kind")}" != CustomerRecord.Kind)
+        var record = CustomerRules.Read(name, document.Member("spec")) with { Labels = LabelsOf(document) };
+        if ($"{document.Member("apiVersion")}" != CustomerRecord.ApiVersion || $"{document.Member("kind")}" != CustomerRecord.Kind)
             record = record with { Problems = [.. record.Problems, $"expected a document with {Head}"] };
 
         return FindDoubts(document).Aggregate(record, InDoubt);
@@ -141,7 +142,7 @@ public static class CustomerDocuments
     private static Dictionary<string, string> LabelsOf(JsonElement document)
     {
         var labels = new Dictionary<string, string>(StringComparer.Ordinal);
-        if (Member(Member(document, "metadata"), "labels") is { ValueKind: JsonValueKind.Object } written)
+        if (document.Member("metadata").Member("labels") is { ValueKind: JsonValueKind.Object } written)
         {
             foreach (var label in written.EnumerateObject())
                 labels[label.Name] = label.Value.ValueKind == JsonValueKind.String ? $"{label.Value}" : label.Value.GetRawText();
@@ -149,9 +150,6 @@ public static class CustomerDocuments
 
         return labels;
     }
-
-    private static JsonElement Member(JsonElement value, string name) =>
-        value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var member) ? member : default;
 
     private static IEnumerable<JsonElement> Members(JsonElement value, string name) =>
         value.ValueKind == JsonValueKind.Object ? value.EnumerateObject().Where(field => field.NameEquals(name)).Select(field => field.Value) : [];

@@ -101,7 +101,7 @@ internal readonly struct FieldReader(JsonElement value, string path, List<string
     }
 
     /// <summary>Shortens a text for a message, and keeps a secret out of it: somebody may paste one in the place of its hash.</summary>
-    public static string Hide(string text) => Secrets.Hide(text) is var safe && safe.Length > MaxShown ? safe[..MaxShown] + "…" : safe;
+    public static string Hide(string text) => PrintableText.Shorten(Secrets.Hide(text), MaxShown);
 
     private string? OwnText(Func<string, bool> isRight, string expected)
     {

@@ -1,4 +1,4 @@
-using System.Buffers.Text;
+using System.Runtime.InteropServices;
 
 namespace Pico.Options.Net;
 
@@ -63,10 +63,8 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
 
     // True if the password looks like a token for a door: a JWT with the claim "pico", or a ServiceAccount's token.
     private static bool OpensADoor(string password) =>
-        password.Trim().Split('.') is [_, var payload, _]
-        && Base64Url.IsValid(payload)
-        && Base64Url.DecodeFromChars(payload) is var claims
-        && (claims.AsSpan().IndexOf("\"pico\""u8) >= 0 || claims.AsSpan().IndexOf("\"kubernetes.io\""u8) >= 0);
+        UnverifiedJwt.ReadPayload(password.Trim()) is { } payload && JsonMarshal.GetRawUtf8Value(payload) is var claims
+        && (claims.IndexOf("\"pico\""u8) >= 0 || claims.IndexOf("\"kubernetes.io\""u8) >= 0);
 
     private static HttpProxy Parse(string source, string text) =>
         HttpProxy.TryParse(text, out var proxy, out var error) ? proxy : throw new FormatException($"{source}: {error}");

@@ -1,8 +1,8 @@
-using System.Buffers.Text;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
+using Pico.Options;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Keys;
@@ -194,12 +194,11 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     private TokenResult Read(JsonWebToken token)
     {
         // Read from the payload itself: the handler's typed look-ups pass over a claim of another type, and that must not mean "no limits".
-        if (!TryParse(token.EncodedPayload, out var payload))
+        if (UnverifiedJwt.ReadPart(token.EncodedPayload) is not { } payload)
             return TokenResult.Refused(TokenFailure.Malformed, "the token's claims cannot be read");
-        using var _ = payload;
         if (issuer is { IsOfServiceAccounts: true })
-            return ServiceAccountToken.Read(token, payload.RootElement, issuer);
-        var claims = ClaimReader.Read(payload.RootElement, options.RequireEndpoints);
+            return ServiceAccountToken.Read(token, payload, issuer);
+        var claims = ClaimReader.Read(payload, options.RequireEndpoints);
         if (claims.Refusal is { } wrong)
             return TokenResult.Refused(TokenFailure.Malformed, wrong);
 
@@ -228,12 +227,11 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     /// </summary>
     private static string? Mistyped(string token)
     {
-        if (token.Split('.') is not [_, var encoded, _] || !TryParse(encoded, out var payload))
+        if (UnverifiedJwt.ReadPayload(token) is not { } payload)
             return null;
-        using var _ = payload;
-        if (payload.RootElement.ValueKind != JsonValueKind.Object)
+        if (payload.ValueKind != JsonValueKind.Object)
             return "the token's claims are not a JSON object";
-        foreach (var claim in payload.RootElement.EnumerateObject())
+        foreach (var claim in payload.EnumerateObject())
         {
             var isRight = claim.Name switch
             {
@@ -251,20 +249,6 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         return null;
     }
 
-    private static bool TryParse(string encoded, [NotNullWhen(true)] out JsonDocument? payload)
-    {
-        try
-        {
-            payload = JsonDocument.Parse(Base64Url.DecodeFromChars(encoded));
-            return true;
-        }
-        catch (Exception e) when (e is FormatException or JsonException)
-        {
-            payload = null;
-            return false;
-        }
-    }
-
     private static string Identity(JsonWebToken token)
     {
         if (!string.IsNullOrEmpty(token.Id))
@@ -280,5 +264,5 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     private static DateTimeOffset? DateOf(DateTime claim) => claim == DateTime.MinValue ? null : new DateTimeOffset(claim, TimeSpan.Zero);
 
     /// <summary>What strangers wrote is shown in part only.</summary>
-    internal static string Cut(string text) => text.Length > 80 ? text[..80] + "…" : text;
+    internal static string Cut(string text) => PrintableText.Shorten(text, 80);
 }

@@ -1,5 +1,5 @@
-using System.Buffers.Text;
 using System.Text.Json;
+using Pico.Options;
 using Pico.Server.Auth.Claims;
 
 namespace Pico.Server.Auth.Inspecting;
@@ -18,10 +18,10 @@ internal sealed class DecodedToken
     public string Payload { get; }
 
     /// <summary>The header's <c>alg</c>.</summary>
-    public string? Algorithm => Text(_header, "alg");
+    public string? Algorithm => _header.TextOf("alg");
 
     /// <summary>The header's <c>kid</c>.</summary>
-    public string? KeyId => Text(_header, "kid");
+    public string? KeyId => _header.TextOf("kid");
 
     /// <summary>The names of claims that mean nothing to Pico.</summary>
     public IReadOnlyList<string> OtherClaims => [.. _claims.EnumerateObject().Where(c => !ClaimReader.Obeys(c)).Select(c => c.Name).Except(KnownClaims)];
@@ -44,7 +44,7 @@ internal sealed class DecodedToken
     }
 
     /// <summary>A claim that is text; null if there is none or it is something else.</summary>
-    public string? Claim(string name) => Text(_claims, name);
+    public string? Claim(string name) => _claims.TextOf(name);
 
     /// <summary>A claim that is a time in seconds since 1970; null if there is none or it is something else.</summary>
     public DateTimeOffset? Time(string name) =>
@@ -53,19 +53,5 @@ internal sealed class DecodedToken
             ? DateTimeOffset.FromUnixTimeSeconds((long)seconds)
             : null;
 
-    private static string? Text(JsonElement element, string name) =>
-        element.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
-
-    private static JsonElement? TryParse(string part)
-    {
-        try
-        {
-            using var document = JsonDocument.Parse(Base64Url.DecodeFromChars(part));
-            return document.RootElement.ValueKind == JsonValueKind.Object ? document.RootElement.Clone() : null;
-        }
-        catch (Exception e) when (e is FormatException or JsonException)
-        {
-            return null;
-        }
-    }
+    private static JsonElement? TryParse(string part) => UnverifiedJwt.ReadPart(part) is { ValueKind: JsonValueKind.Object } value ? value : null;
 }

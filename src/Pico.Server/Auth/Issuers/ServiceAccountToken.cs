@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
+using Pico.Options;
 using Pico.Server.Auth.Claims;
 
 namespace Pico.Server.Auth.Issuers;
@@ -15,13 +16,13 @@ internal static class ServiceAccountToken
     /// <summary>What the token permits by the rules of <paramref name="issuer"/>, or why it is refused.</summary>
     public static TokenResult Read(JsonWebToken token, JsonElement claims, IssuerOptions issuer)
     {
-        if (!claims.TryGetProperty(Claim, out var kubernetes) || Text(kubernetes, "namespace") is not { Length: > 0 } @namespace)
+        if (!claims.TryGetProperty(Claim, out var kubernetes) || kubernetes.TextOf("namespace") is not { Length: > 0 } @namespace)
         {
             return TokenResult.Refused(
                 TokenFailure.Malformed, $"the token is not a ServiceAccount token from issuer '{issuer.Name}': it has no '{Claim}' claim with a namespace");
         }
 
-        var account = kubernetes.TryGetProperty("serviceaccount", out var named) ? Text(named, "name") ?? "" : "";
+        var account = kubernetes.Member("serviceaccount").TextOf("name") ?? "";
         var pod = kubernetes.TryGetProperty("pod", out var of) ? of : default;
         var name = $"{(issuer.IsLocal ? "" : issuer.Name + "/")}{@namespace}/{account}";
         return TokenResult.Valid(new VerifiedToken
@@ -29,7 +30,7 @@ internal static class ServiceAccountToken
             Subject = TokenVerifier.Cut(name),
             Names = [name],
             // A token is renewed again and again: what is counted is the pod, else the account.
-            Identity = $"sa:{issuer.Name} {TokenVerifier.Cut(@namespace)}/{TokenVerifier.Cut(account)} {TokenVerifier.Cut(Text(pod, "uid") ?? "")}",
+            Identity = $"sa:{issuer.Name} {TokenVerifier.Cut(@namespace)}/{TokenVerifier.Cut(account)} {TokenVerifier.Cut(pod.TextOf("uid") ?? "")}",
             Expires = TokenVerifier.Expires(token),
             Namespace = issuer.IsLocal ? @namespace : "",
             Account = $"{@namespace}/{account}",
@@ -47,7 +48,4 @@ internal static class ServiceAccountToken
 
     private static EndpointPatterns Parse(IReadOnlyList<string>? endpoints) =>
         endpoints is not null && EndpointPatterns.TryParse([.. endpoints], out var patterns, out _) ? patterns : EndpointPatterns.None;
-
-    private static string? Text(JsonElement element, string name) =>
-        element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics.Tracing;
 using System.Globalization;
+using Pico.Options;
 
 namespace Pico.Server.Observing.Tracing;
 
@@ -39,7 +40,6 @@ internal sealed class ExportEvents : EventListener
         if (text.Contains("see inner exception", StringComparison.Ordinal))
             text = text.Split(" ---> ")[^1];
         var end = text.AsSpan().IndexOfAny('\r', '\n');
-        text = end < 0 ? text : text[..end];
-        return text.Length > MaxText ? text[..MaxText] + "…" : text;
+        return PrintableText.Shorten(end < 0 ? text : text[..end], MaxText);
     }
 }
