@@ -55,6 +55,8 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
             return new(SkipReason.HostNetwork, "it uses the host network, where every process on the node could use its forwarded ports");
         if (IsForWindows(pod.Spec))
             return new(SkipReason.Windows, "it runs on Windows, and the sidecar's image is for Linux");
+        if (SidecarLayout.Forwarder.WasRemovedFrom(pod.Spec))
+            return OfRemoval(SidecarLayout.Forwarder);
         return pod.Spec.Volumes?.FirstOrDefault(v => SidecarLayout.Forwarder.HasVolume(v.Name)) is { } volume
             ? new(SkipReason.NameTaken, $"its volume {volume.Name} has a name reserved for the sidecar: rename the volume")
             : OfMirror(pod);
@@ -69,12 +71,20 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
                 + "expose it through a PicoEndpoint with serviceRef");
         if (IsForWindows(pod.Spec))
             return new(SkipReason.Windows, "it runs on Windows, and the agent's image is for Linux: expose it through a PicoEndpoint with serviceRef");
+        if (SidecarLayout.Agent.WasRemovedFrom(pod.Spec))
+            return OfRemoval(SidecarLayout.Agent);
         if (pod.Spec.Volumes?.FirstOrDefault(v => SidecarLayout.IsAgentVolume(v.Name)) is { } volume)
             return new(SkipReason.NameTaken, $"its volume {volume.Name} has a name reserved for the agent: rename the volume");
         if (Value(pod.Metadata.Annotations, Skipped) is { } shortage)
             return new(SkipReason.NoRoom, shortage);
         return OfMirror(pod);
     }
+
+    // The sidecar's volumes are still there, so their names are taken.
+    private static Obstacle OfRemoval(SidecarLayout sidecar) => new(
+        SkipReason.NameTaken,
+        $"its container {sidecar.Container} was removed after injection, by a later admission webhook or in a copy such as kubectl debug's: "
+        + "make that webhook or command keep the container, and recreate the pod");
 
     private static Obstacle? OfMirror(V1Pod pod) => Value(pod.Metadata.Annotations, "kubernetes.io/config.mirror") is not null
         ? new(SkipReason.MirrorPod, "it is the mirror of a static pod, which the kubelet creates without calling admission webhooks")

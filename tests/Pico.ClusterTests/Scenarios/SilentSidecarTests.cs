@@ -1,4 +1,5 @@
 using Pico.ClusterTests.Fixtures;
+using Pico.ClusterTests.Remote;
 
 namespace Pico.ClusterTests.Scenarios;
 
@@ -33,6 +34,46 @@ public sealed class SilentSidecarTests(PicoRelease pico)
         await scene.Kubectl.RunAsync("delete", "mutatingwebhookconfiguration", $"{release.ClusterName}-injector");
         await UntilToldAsync(scene, "early", "InjectionMissed", $"There is no MutatingWebhookConfiguration {release.ClusterName}-injector");
         Assert.Equal(3, (await scene.Kubectl.ListAsync(scene.Name, "pods -l app=web")).Count);
+    }
+
+    [Fact]
+    public async Task LaterWebhook_ThatRemovesTheAgent_OrAddsTheAnnotation_IsNamed_AndOtherPodsGetNoEvent()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        await using var webhook = new ForeignWebhook(scene);
+        await webhook.StartAsync(script => scene.ApplyAsync(ClientPod.Manifest("webhook", script)));
+
+        await StartAsync("ordinary", "none", $"pico.dev/endpoints: {scene.Endpoint("ordinary")}/8080");
+        await StartAsync("plain", "none", "");
+        await StartAsync("robbed", "replace", "pico.dev/inject: 'true'");
+        await StartAsync("late", "annotate", "");
+        await scene.ApplyAsync(Manifests.Endpoint("robbed", scene.Endpoint("robbed"), "robbed"));
+        await scene.Kubectl.RunAsync(
+            "debug", "ordinary", "--copy-to=copy", $"--image={Images.Service}", "--container=debug", "--env=PORTS=9000", "--profile=general",
+            "--keep-annotations", "--keep-init-containers=false", "--namespace", scene.Name);
+
+        await UntilToldAsync(scene, "robbed", "InjectionSkipped", "its container pico-agent was removed", "a later admission webhook");
+        await UntilToldAsync(scene, "copy", "InjectionSkipped", "its container pico-agent was removed", "kubectl debug");
+        await UntilToldAsync(scene, "late", "InjectionMissed", "was unreachable", "by a later admission webhook");
+        await scene.Kubectl.UntilAsync("its condition names the cause", scene.Name, "pep/robbed", Soon, pep =>
+            $"{Conditions.Find(pep, "Ready")?["message"]}".Contains("Pod robbed: its container pico-agent was removed", StringComparison.Ordinal));
+        await scene.UntilAllServeAsync(scene.Endpoint("ordinary"), Soon);
+        var told = (await scene.Kubectl.ListAsync(scene.Name, "events --field-selector involvedObject.kind=Pod"))
+            .Where(e => $"{e["reportingComponent"]} {e["source"]?["component"]}".Contains("pico", StringComparison.Ordinal));
+        Assert.Equal(["copy", "late", "robbed"], told.Select(e => $"{e["involvedObject"]!["name"]}").Distinct().Order());
+
+        async Task StartAsync(string name, string change, string annotations)
+        {
+            await scene.ApplyAsync($$"""
+                apiVersion: v1
+                kind: Pod
+                metadata: {name: {{name}}, labels: {app: {{name}}, example.com/change: {{change}} }, annotations: { {{annotations}} } }
+                spec:
+                  terminationGracePeriodSeconds: 1
+                  {{Manifests.Container.ReplaceLineEndings("\n  ")}}
+                """);
+            await scene.Kubectl.UntilAsync("the pod is ready", scene.Name, $"pod/{name}", Soon, PicoRelease.IsReady);
+        }
     }
 
     private static string Pod(TestNamespace scene, string name) =>

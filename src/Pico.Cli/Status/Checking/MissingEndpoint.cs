@@ -12,14 +12,18 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
 {
     private const int PageSize = 1000;
     private const string MendRefusal = "Check the agent's log, and fix the cause of the rejection. Replace the token if it has expired.";
+    private const string CheckHealth = " An agent registers an endpoint only while its health check passes and its pod is ready: "
+        + "see the agent's log, and run 'kubectl describe' for the pod or PicoEndpoint.";
     private const string MendOtherRefusal =
-        "If that agent serves this endpoint, fix the cause of the rejection. Otherwise check that the agent is running, and that --endpoints includes this ID.";
-    private const string FindAgent =
-        "The agent disconnected or withdrew the endpoint, possibly after a failed health check. Make sure that the agent is running, and check its log.";
-    private const string StartAgent = "Check that its agent is running and can reach the servers: 'pico-agent check' on its machine shows which step fails.";
-    private const string StartPod = "Check that 'pico status clusters' shows its cluster as connected, and that a ready pod there exposes this ID.";
+        "If that agent serves this endpoint, fix the cause of the rejection. Otherwise check that the agent is running, and that --endpoints includes this ID."
+        + CheckHealth;
+    private const string FindAgent = "The agent disconnected or withdrew the endpoint. Make sure that the agent is running." + CheckHealth;
+    private const string StartAgent =
+        "Check that its agent is running and can reach the servers: 'pico-agent check' on its machine shows which step fails." + CheckHealth;
+    private const string StartPod =
+        "Check that 'pico status clusters' shows its cluster as connected, and that a ready pod there exposes this ID." + CheckHealth;
     private const string CheckName = "Check the spelling ('pico status endpoints' lists all endpoints). Make sure that its agent is running, "
-        + "and that the agent's --endpoints and --server match this endpoint and cluster.";
+        + "and that the agent's --endpoints and --server match this endpoint and cluster." + CheckHealth;
 
     /// <summary><paramref name="offline"/> is what the cluster knows of the endpoint; null if nothing.</summary>
     public async Task<Finding> ExplainAsync(string step, EndpointStatus? offline, CancellationToken cancellationToken)
@@ -63,7 +67,7 @@ internal sealed class MissingEndpoint(AdminClient admin, string id)
 
         var never = $"{state}, and the server has no record of an earlier agent";
         if (await FindNearNameAsync(events, cancellationToken) is { } near) // 4.
-            return Finding.Broken(step, never, $"Check the spelling: did you mean {near}? 'pico status endpoints' lists all endpoints.");
+            return Finding.Broken(step, never, $"Check the spelling: did you mean {near}? 'pico status endpoints' lists all endpoints.{CheckHealth}");
         return other is null ? Finding.Broken(step, never, CheckName) : Finding.Broken(step, $"{state}. {Describe(other)}", MendOtherRefusal); // 5.
     }
 

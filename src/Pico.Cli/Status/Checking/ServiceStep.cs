@@ -23,6 +23,9 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
     public static Finding AddressNotPermitted { get; } = Finding.Doubtful(
         Name, "not tried: the endpoint's access rule does not allow this machine's address", "Run the check where the clients run, with --proxy and --server.");
 
+    private Finding AdmitsNobody => Finding.Doubtful(
+        Name, "not tried: the endpoint's access rule admits nobody", $"Run 'pico status endpoint {_endpoint.Id}' to see where that rule comes from.");
+
     public async Task<Finding> RunAsync(CancellationToken cancellationToken)
     {
         string token;
@@ -45,7 +48,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
             : NeedsForward(token) ? await connection.OpenAsync(request, cancellationToken)
             : await request.SendAsync(cancellationToken);
         if (finding == AddressNotPermitted)
-            return JudgeUntried(finding);
+            return JudgeUntried(SettingValues("access").Contains("nobody") ? AdmitsNobody : finding);
         if (finding is { Verdict: CheckVerdict.Broken, Step: Name })
             return await AddCauseAsync(finding, cancellationToken);
 

@@ -22,13 +22,15 @@ internal readonly record struct KubeConfigPart(YamlNode? Node, string Folder)
     public static KubeConfigPart Read(string file)
     {
         var yaml = new YamlStream();
+        var text = InputFile.Decode(InputFile.ReadBytes(file));
+        var parser = new Parser(new StringReader(text));
         try
         {
-            yaml.Load(new MergingParser(new Parser(new StringReader(InputFile.Decode(InputFile.ReadBytes(file))))));
+            yaml.Load(new MergingParser(parser));
         }
         catch (YamlException e)
         {
-            throw new FormatException($"{file}, line {e.Start.Line}: {e.Message}", e);
+            throw new FormatException($"{file}, {Locate(e, text, parser.Current?.Start.Line ?? 1)}", e);
         }
         catch (Exception e) when (e is InvalidOperationException or ArgumentException or OverflowException or IndexOutOfRangeException)
         {
@@ -44,5 +46,15 @@ internal readonly record struct KubeConfigPart(YamlNode? Node, string Folder)
     {
         var folder = Folder;
         return Node is YamlSequenceNode items ? items.Select(item => new KubeConfigPart(item, folder)) : [];
+    }
+
+    // The library often reports where the enclosing mapping began. The mistake is at or after the last thing that it has read.
+    private static string Locate(YamlException mistake, string text, long lastRead)
+    {
+        var line = (int)Math.Max(lastRead, mistake.Start.Line);
+        var following = text.ReplaceLineEndings("\n").Split('\n').Skip(line - 1).ToList();
+        var tab = following.FindIndex(each => each.TrimStart(' ').StartsWith('\t'));
+        var isOfTab = tab is 0 or 1 || (tab > 1 && mistake.Message.Contains("tab", StringComparison.Ordinal));
+        return isOfTab ? $"line {line + tab}: found a tab; indent with spaces" : $"line {line}: {mistake.Message}";
     }
 }

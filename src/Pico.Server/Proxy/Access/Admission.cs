@@ -71,6 +71,8 @@ internal static class Admission
 
     private static ProblemCase FindCase(in AdmissionFacts facts, ProxyError error)
     {
+        if (error == ProxyError.AddressNotPermitted && facts.Rule.Networks is [])
+            return ProblemCase.AdmitsNobody;
         var lacksToken = error == ProxyError.Unauthorized && !IsForPico(facts.Token);
         if (facts.Rule.TakesBasic)
             return lacksToken && facts.HasOtherAuthorization ? ProblemCase.PasswordReplaced : ProblemCase.AsksForPassword;

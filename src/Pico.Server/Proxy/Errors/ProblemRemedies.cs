@@ -16,7 +16,7 @@ internal static class ProblemRemedies
             + "With `proxy.base-domain`, the host must be exactly one label followed by that domain.",
             "Send the header, or a `Host` whose first label is the endpoint ID. Configure your load balancer to preserve `Host`."),
         ProxyError.InvalidEndpoint => (
-            "The ID is not a valid DNS label, or the `x-pico-endpoint` header appears twice.",
+            "The ID is not a valid DNS label, or the `x-pico-endpoint` header appears twice with different values.",
             "Fix the client, or the proxy that repeats the header."),
         ProxyError.BadRequest => (
             "The request has ambiguous framing, control characters, or an invalid target or HTTP version. "
@@ -36,7 +36,8 @@ internal static class ProblemRemedies
             + "The response does not reveal whether the endpoint exists.",
             "Correct the ID, issue a token for it, or add the ServiceAccount to `clients`."),
         ProxyError.AddressNotPermitted => (
-            "The client is not in the [`access`](endpoints.md#access-control) IP allowlist, or the server sees the load balancer's address instead.",
+            "The client is not in the [`access`](endpoints.md#access-control) IP allowlist, or the server sees the load balancer's address instead. "
+            + "With `access=nobody`, every client gets this error.",
             "Find the address in the access log. Add client addresses to `access`, and load balancer addresses to `proxy.trusted-proxies`."),
         ProxyError.RequestTimeout => (
             "The request's headers took longer than `proxy.request-head-timeout` to arrive, or the body stalled for `proxy.idle-timeout`.",
@@ -53,7 +54,7 @@ internal static class ProblemRemedies
             "Use a client for the endpoint's protocol, or correct the [endpoint's address](endpoints.md#addresses). "
             + "Request `http://` URLs from an HTTP endpoint, even if its service uses TLS."),
         ProxyError.NoAvailableUpstreams => (
-            "The ID is misspelled, the health check fails, or the agent cannot [connect](#an-agent-is-not-connected) or "
+            "The ID is misspelled, the health check fails, the pod is not ready, or the agent cannot [connect](#an-agent-is-not-connected) or "
             + "[register](#an-agent-cannot-register-an-endpoint). "
             + "A [private endpoint](records.md#private-endpoints) also returns this error on the proxy port. "
             + "ServiceAccounts get this error if no agent of the customer or workload cluster itself serves it.",

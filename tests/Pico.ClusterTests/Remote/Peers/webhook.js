@@ -1,5 +1,6 @@
 // Another product's webhook. It puts HTTP_PROXY into every container, as AKS does. Nothing listens at that address.
 // At /before it changes only the pod "before". At /after it changes all others, and drops restartPolicy, as libraries before Kubernetes 1.28 do.
+// At /after, a pod's label example.com/change makes it replace the init containers, or add Pico's annotation.
 const { json } = require('node:stream/consumers');
 
 function change(pod, isAfter) {
@@ -7,6 +8,9 @@ function change(pod, isAfter) {
     container.env = [...(container.env ?? []).filter(variable => variable.name !== 'HTTP_PROXY'), { name: 'HTTP_PROXY', value: 'http://127.0.0.1:9' }];
     if (isAfter) delete container.restartPolicy;
   }
+  const wanted = isAfter && pod.metadata.labels?.['example.com/change'];
+  if (wanted === 'replace') pod.spec.initContainers = [];
+  if (wanted === 'annotate') return [{ op: 'add', path: '/metadata/annotations', value: { 'pico.dev/endpoints': 'late/8080' } }];
   return [{ op: 'replace', path: '/spec', value: pod.spec }];
 }
 

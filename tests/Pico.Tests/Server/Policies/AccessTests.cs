@@ -2,6 +2,7 @@ using System.Text;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -115,6 +116,24 @@ public sealed class AccessTests
         foreach (var client in new[] { "10.2.0.1", "192.0.2.1", "10.1.2.3, 198.51.100.1" })
             Assert.Equal("403 address_not_permitted", (await site.AskAsync("GET web", $"X-Forwarded-For: {client}")).Outcome);
         Assert.Equal(403, (await site.AskAsync(0, "GET web", "X-Forwarded-For: 10.1.2.3")).Status);
+    }
+
+    [Theory]
+    [InlineData("nobody", "admits no client", "admits nobody")]
+    [InlineData("10.0.0.0/8", "proxy.trusted-proxies", "where the clients run")]
+    public async Task Refusal_OfAnAddress_AdvisesOnProxiesOnlyIfSomeAddressIsAllowed(string access, string advice, string adviceOfCheck)
+    {
+        await using var site = await Site.StartAsync();
+        await site.AddAgentAsync($"web?access={access}", await site.AddServiceAsync());
+        var server = site.Cluster[0].Server;
+
+        var answer = await site.AskAsync("GET web");
+        var check = await CommandLine.RunAsync("status", "check", "web", "--server", $"http://{server.AdminAddress}", "--proxy", $"http://{server.ProxyAddress}");
+
+        Assert.Equal("403 address_not_permitted", answer.Outcome);
+        Assert.Contains(advice, answer.Body, StringComparison.Ordinal);
+        Assert.Equal(access != "nobody", answer.Body.Contains("trusted-proxies", StringComparison.Ordinal));
+        Assert.Contains(adviceOfCheck, check.Out, StringComparison.Ordinal);
     }
 
     [Fact]
