@@ -8,5 +8,5 @@ spec:
   protocol: HTTPS
   serviceRef: {name: search, port: 9200}
   tls:
-    # The agents get only the key ca.crt, so this can be the Secret that cert-manager writes for the Service. A ConfigMap works too.
-    caCertificateRefs: [{kind: Secret, name: search-tls}]
+    # The key ca.crt has the CA, and both the old and the new one while you replace it: docs/picoendpoint.md#trust-a-private-ca.
+    caCertificateRefs: [{kind: ConfigMap, name: search-ca}]

@@ -11,7 +11,8 @@ spec:
     spec:
       containers:
         - name: oauth2-proxy
-          image: quay.io/oauth2-proxy/oauth2-proxy:v7.12.0
+          # Use 7.15.3 or later, which fixes the check of email addresses.
+          image: quay.io/oauth2-proxy/oauth2-proxy:v7.15.3
           args:
             - --http-address=0.0.0.0:4180
             - --upstream=http://acme-web.pico

@@ -51,6 +51,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     [
         ("^(make|kind) ", "builds the images again, and loads them: CloneTests of Pico.IntegrationTests"),
         ("pico-upstream-certificate", "needs cert-manager"),
+        ("configmap search-ca", "needs a Service with a private CA: PrivateCaTests"),
     ];
 
     [Fact]

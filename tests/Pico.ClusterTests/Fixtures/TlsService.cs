@@ -19,16 +19,29 @@ internal sealed class TlsService(TestNamespace scene)
     /// <summary>The CA's certificate (PEM).</summary>
     public string Authority { get; private set; } = "";
 
+    /// <summary>Another CA of the same name (PEM). After a request for <c>/renew</c>, the Service presents a certificate from that one.</summary>
+    public string NextAuthority { get; private set; } = "";
+
+    /// <summary>Starts it. At <c>/generation</c> it says whether the connection has the old or the new certificate, and closes the connection.</summary>
     public async Task StartAsync()
     {
-        using var authority = new TestAuthority("search CA");
+        using TestAuthority authority = new("search CA"), next = new("search CA");
+        using var renewed = next.Issue($"search.{scene.Name}.svc");
+        NextAuthority = next.Certificate.ExportCertificatePem();
         using var certificate = authority.Issue($"search.{scene.Name}.svc");
         Authority = authority.Certificate.ExportCertificatePem();
         var (cert, key) = (certificate.ExportCertificatePem(), certificate.ExportKeyPem());
         var options = JsonSerializer.Serialize(new { cert, key, allowHTTP1 = true });
-        await scene.ApplyAsync(ClientPod.Manifest(
-            "search, labels: {app: search}",
-            $"exec node -e 'require(\"http2\").createSecureServer({options}, (request, response) => response.end(request.httpVersion)).listen(9200)'"));
+        var renewal = JsonSerializer.Serialize(new { cert = renewed.ExportCertificatePem(), key = renewed.ExportKeyPem() });
+        await scene.ApplyAsync(ClientPod.Manifest("search, labels: {app: search}", $$"""
+            exec node -e '
+            const server = require("http2").createSecureServer({{options}}, (request, response) => {
+              if (request.url === "/") return response.end(request.httpVersion);
+              if (request.url === "/renew") server.setSecureContext({{renewal}});
+              response.setHeader("connection", "close");
+              response.end(request.socket.getCertificate().serialNumber.endsWith("{{renewed.SerialNumber[^8..]}}") ? "new" : "old");
+            }).listen(9200)'
+            """));
         await scene.Kubectl.RunAsync("create", "service", "clusterip", "search", "--tcp=9200", "--namespace", scene.Name);
         await StoreAuthorityAsync(Authority);
         var data = JsonSerializer.Serialize(new Dictionary<string, string> { ["ca.crt"] = Authority, ["tls.crt"] = cert, ["tls.key"] = key });

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
+using Pico.IntegrationTests.Docs;
 using static Pico.ClusterTests.Fixtures.TlsService;
 
 namespace Pico.ClusterTests.Scenarios;
@@ -67,6 +68,53 @@ public sealed class PrivateCaTests(PicoRelease pico)
         Assert.Equal(container, ContainerOf(Assert.Single(await scene.Kubectl.ListAsync(scene.Name, Agents))));
 
         static string ContainerOf(JsonNode pod) => (string)pod["status"]!["containerStatuses"]![0]!["containerID"]!;
+    }
+
+    [Fact]
+    public async Task Example_LivesThroughAChangeOfItsCa_AsThePageSays_WithoutAFailedRequest()
+    {
+        const string Page = "docs/picoendpoint.md";
+        using var folder = new TempFolder();
+        await using var scene = await pico.CreateNamespaceAsync();
+        var (service, id) = (new TlsService(scene), scene.Endpoint("search"));
+        var store = Assert.Single(DocumentedCommand.Of(Page), command => command.Text.Contains("search-ca", StringComparison.Ordinal));
+        var example = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "manifests/examples/endpoint-with-private-ca.yaml"));
+        Assert.Contains(example.TrimEnd().Split('\n')[^1], await File.ReadAllTextAsync(Path.Combine(Repository.Root, Page)), StringComparison.Ordinal);
+        await service.StartAsync();
+        await scene.Kubectl.RunAsync("delete", "configmap/search-ca", "--namespace", scene.Name);
+        await StoreAsync(service.Authority);
+        await scene.ApplyAsync(example.Replace("endpointId: search", $"endpointId: {id}", StringComparison.Ordinal));
+        await service.UntilReadySaysAsync("search", "True", "2 of 2");
+        await service.UntilServedAsync("search");
+        var servers = await pico.ServersAsync();
+
+        await StoreAsync(service.Authority, service.NextAuthority);
+        await AskForAsync(TimeSpan.FromMinutes(2), "old");
+        Assert.Equal(HttpStatusCode.OK, (await servers[0].GetAsync(id, "/renew")).Status);
+        await AskForAsync(TimeSpan.FromSeconds(20), "old", "new"); // an idle connection still has the old certificate
+        await StoreAsync(service.NextAuthority);
+        await AskForAsync(TimeSpan.FromMinutes(2), "new");
+
+        async Task StoreAsync(params string[] authorities)
+        {
+            folder.Write("ca.crt", string.Join('\n', authorities));
+            var script = $"cd '{folder.Path}'\n{store.Text.Replace("kubectl ", $"kubectl -n {scene.Name} ", StringComparison.Ordinal)}";
+            (await new Command(Tool.Bash, "-o", "pipefail", "-c", script) { Environment = scene.Kubectl.Environment }.RunAsync()).Succeeded();
+        }
+
+        // The Service closes each of these connections, so an agent verifies its certificate for every request.
+        async Task AskForAsync(TimeSpan time, params string[] certificates)
+        {
+            var (start, count) = (TimeProvider.System.GetTimestamp(), 0);
+            for (; TimeProvider.System.GetElapsedTime(start) < time; count++)
+            {
+                var (status, body) = await servers[count % servers.Count].GetAsync(id, "/generation");
+                Assert.True(status == HttpStatusCode.OK && certificates.Contains(body), $"{status}: {body}");
+                await Task.Delay(TimeSpan.FromMilliseconds(100), TimeProvider.System);
+            }
+
+            TestNamespace.Report($"{count} requests succeeded", start);
+        }
     }
 
     [Fact]
