@@ -10,5 +10,6 @@ public static class JsonMembers
         value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var member) ? member : default;
 
     /// <summary>The same for a member that is a string; null if it is missing or of another type.</summary>
-    public static string? TextOf(this JsonElement value, string name) => value.Member(name) is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
+    public static string? TextOf(this JsonElement value, string name) =>
+        value.Member(name) is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
 }

@@ -24,7 +24,8 @@ public sealed class SidecarPlatformTests(PicoRelease pico)
         await scene.StartAsync();
         var (kubectl, jobs) = (scene.Kubectl, scene.Jobs);
         await using var webhook = new ForeignWebhook(jobs);
-        await Task.WhenAll(scene.ConnectAsync("acme"), webhook.StartAsync(script => scene.StartPodAsync("webhook", annotations: "", account: "webhook", script)));
+        await Task.WhenAll(
+            scene.ConnectAsync("acme"), webhook.StartAsync(script => scene.StartPodAsync("webhook", annotations: "", account: "webhook", script)));
 
         await jobs.ApplyAsync("{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 9090}]}}");
         await jobs.ApplyAsync(Manifests.ServiceEndpoint("web", jobs.Endpoint("service"), "web", "9090") + "\n  replicas: 1");

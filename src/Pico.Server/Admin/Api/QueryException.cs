@@ -6,5 +6,6 @@ namespace Pico.Server.Admin.Api;
 internal sealed class QueryException(string message) : Exception(message)
 {
     /// <summary>A value that is not what it should be.</summary>
-    public static QueryException Of(string name, string value, string right) => new($"{name}={PrintableText.Shorten(value, 100)} is not valid: expected {right}.");
+    public static QueryException Of(string name, string value, string right) =>
+        new($"{name}={PrintableText.Shorten(value, 100)} is not valid: expected {right}.");
 }

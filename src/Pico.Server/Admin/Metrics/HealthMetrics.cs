@@ -33,7 +33,8 @@ internal sealed class HealthMetrics
 
     private static KeyValuePair<string, object?> List(string name) => new("list", name);
 
-    private static Measurement<double> OfPort(string port, TimeSpan time) => new(Math.Floor(time.TotalSeconds), new KeyValuePair<string, object?>("port", port));
+    private static Measurement<double> OfPort(string port, TimeSpan time) =>
+        new(Math.Floor(time.TotalSeconds), new KeyValuePair<string, object?>("port", port));
 
     // Use only 12 hex digits, because Prometheus values have 53 bits of precision.
     private static long NumberOf(string digest) =>

@@ -55,7 +55,7 @@ internal static class HopByHop
     }
 
     /// <summary>
-    /// True if a response's <paramref name="field"/> is not passed on. Transfer-Encoding counts: the sender of the next hop writes its own, to fit how it frames the body.
+    /// True if a response's <paramref name="field"/> is not passed on. Transfer-Encoding counts: the next hop's sender writes its own, to fit its framing.
     /// Upgrade and TE count too: who passes an upgrade or <c>TE: trailers</c> on writes them anew. <c>x-pico-authorization</c> is Pico's own.
     /// </summary>
     public static bool IsDropped(in HeaderField field, ConnectionOptions options, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields) => field.Known switch

@@ -47,7 +47,7 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
     [InlineData("reversed.pem", "sec1.key", "the key matches certificate 2 in the chain")]
     [InlineData("chain.pem", "encrypted.key", "at line 1 is encrypted")]
     [InlineData("chain.pem", "encrypted-old.key", "at line 1 is encrypted")]
-    [InlineData("chain.pem", "rsa2.key", "does not match the certificate (CN=server)")]
+    [InlineData("chain.pem", "rsa2.key", "does not match the certificate (server)")]
     [InlineData("ed.pem", "ed.key", "Ed25519")]
     [InlineData("server.pfx", "sec1.key", "openssl pkcs12")]
     public Task Server_WithAWrongFileOfTls_NamesTheCause(string chain, string key, string cause) =>

@@ -128,7 +128,8 @@ public sealed class AccessTests
         var server = site.Cluster[0].Server;
 
         var answer = await site.AskAsync("GET web");
-        var check = await CommandLine.RunAsync("status", "check", "web", "--server", $"http://{server.AdminAddress}", "--proxy", $"http://{server.ProxyAddress}");
+        var check = await CommandLine.RunAsync(
+            "status", "check", "web", "--server", $"http://{server.AdminAddress}", "--proxy", $"http://{server.ProxyAddress}");
 
         Assert.Equal("403 address_not_permitted", answer.Outcome);
         Assert.Contains(advice, answer.Body, StringComparison.Ordinal);

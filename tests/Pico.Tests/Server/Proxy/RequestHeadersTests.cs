@@ -85,7 +85,8 @@ public sealed class RequestHeadersTests
 
     private static SentRequest CreateRequest(Random random)
     {
-        List<(string Name, string Value)> headers = [.. Pick(EndToEnd, 0.3), .. Pick(ForPico, 0.15), .. Pick(OfHttp1Connections, 0.04), .. Pick(FramingLookalikes, 0.02)];
+        List<(string Name, string Value)> headers =
+            [.. Pick(EndToEnd, 0.3), .. Pick(ForPico, 0.15), .. Pick(OfHttp1Connections, 0.04), .. Pick(FramingLookalikes, 0.02)];
         if (random.Next(4) == 0)
         {
             var names = headers.Select(static header => header.Name).Where(static name => name != "Upgrade").Append("keep-alive");
@@ -142,7 +143,8 @@ public sealed class RequestHeadersTests
             actual.Remove("content-length");
 
         // Kestrel reduces a Connection header that has one of its own options to that option, so Pico does not see the other names.
-        var options = request.Headers.Where(static header => header.Name == "Connection").SelectMany(static header => header.Value.ToLowerInvariant().Split(", "));
+        var options = request.Headers.Where(static header => header.Name == "Connection")
+            .SelectMany(static header => header.Value.ToLowerInvariant().Split(", "));
         var isReduced = options.Contains("keep-alive");
         foreach (var name in options.Where(name => isReduced && !expected.ContainsKey(name)))
             actual.Remove(name);
@@ -153,6 +155,6 @@ public sealed class RequestHeadersTests
         .GroupBy(static header => header.Name.ToLowerInvariant(), static header => header.Value.Replace("rpc", "web", StringComparison.Ordinal))
         .ToDictionary(static same => same.Key, static same => same.ToArray());
 
-    private static string Print(Dictionary<string, string[]> headers) =>
-        string.Join('\n', headers.OrderBy(static header => header.Key, StringComparer.Ordinal).Select(static header => $"{header.Key}: {string.Join(" | ", header.Value)}"));
+    private static string Print(Dictionary<string, string[]> headers) => string.Join(
+        '\n', headers.OrderBy(static header => header.Key, StringComparer.Ordinal).Select(static header => $"{header.Key}: {string.Join(" | ", header.Value)}"));
 }

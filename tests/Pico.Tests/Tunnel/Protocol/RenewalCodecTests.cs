@@ -37,7 +37,8 @@ public sealed class RenewalCodecTests
         var largest = new string('a', RenewalCodec.MaxToken);
 
         Assert.Contains("longer than", await agent.Tunnel.Renewals.AskAsync(new(largest + "a")), StringComparison.Ordinal);
-        var answer = agent.Tunnel.Renewals.AskAsync(new(largest) { IsDry = true, CertificateStart = DateTimeOffset.UnixEpoch, CertificateEnd = DateTimeOffset.UnixEpoch });
+        var answer = agent.Tunnel.Renewals.AskAsync(
+            new(largest) { IsDry = true, CertificateStart = DateTimeOffset.UnixEpoch, CertificateEnd = DateTimeOffset.UnixEpoch });
         Assert.Null(await answer.WaitAsync(TestContext.Current.CancellationToken));
     }
 }

@@ -25,8 +25,9 @@ public sealed class KubeConfigPartTests : IDisposable
     [InlineData(14)]
     public void Tab_IsReportedAtItsLine(int line)
     {
+        var withTab = "\t" + Lines[line - 1].TrimStart();
         foreach (var ending in new[] { "\n", "\r\n" })
-            Assert.EndsWith($", line {line}: found a tab; indent with spaces", Refuse(line, "\t" + Lines[line - 1].TrimStart(), ending), StringComparison.Ordinal);
+            Assert.EndsWith($", line {line}: found a tab; indent with spaces", Refuse(line, withTab, ending), StringComparison.Ordinal);
     }
 
     [Fact]
