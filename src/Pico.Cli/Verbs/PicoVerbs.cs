@@ -11,9 +11,19 @@ internal static class PicoVerbs
     public static PicoProgram CreateProgram() => new(
         Name,
         "A reverse tunnel for services that accept no inbound connections: each connects out to a Pico server, where clients reach it by name.",
-        CreateAll());
+        CreateAll())
+    {
+        Sections =
+        [
+            new("Basic Commands", ["demo", "status", "agent", "forward", "server"]),
+            new("Access Commands", ["invite", "token", "check-customers"]),
+            new("Troubleshooting Commands", ["check", "bench", "log-level", "access-log"]),
+            new("Other Commands", ["completion", "version"]),
+            new("Commands That the Helm Chart Runs", ["controller", "cleanup", "drain", "probe"]),
+        ],
+    };
 
-    /// <summary>Its verbs, in the order in which help lists them.</summary>
+    /// <summary>Its verbs, in the order in which the reference lists them.</summary>
     public static List<Verb> CreateAll()
     {
         List<Verb> verbs = [];

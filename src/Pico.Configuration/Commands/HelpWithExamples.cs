@@ -8,7 +8,9 @@ namespace Pico.Configuration.Commands;
 /// <param name="program">The executable's name.</param>
 /// <param name="description">What the executable is.</param>
 /// <param name="verbs">Its verbs, without those below another.</param>
-internal sealed class HelpWithExamples(string program, string description, IReadOnlyList<Verb> verbs) : SynchronousCommandLineAction
+/// <param name="sections">How they are grouped.</param>
+internal sealed class HelpWithExamples(string program, string description, IReadOnlyList<Verb> verbs, IReadOnlyList<HelpSection> sections)
+    : SynchronousCommandLineAction
 {
     // A longer list of choices stands in the description.
     private const int MaxChoicesBesideFlag = 24;
@@ -31,8 +33,10 @@ internal sealed class HelpWithExamples(string program, string description, IRead
     {
         page.WriteSection("Description:", description);
         page.WriteSection("Usage:", $"{program} [command] [options]");
+        foreach (var section in sections)
+            page.WriteSection($"{section.Title}:", List(section.Verbs.Select(name => verbs.Single(verb => verb.Text.Name == name))));
+        page.WriteSection("Commands:", List(verbs.ExceptBy(sections.SelectMany(section => section.Verbs), verb => verb.Text.Name)));
         page.WriteSection("Options:", [HelpRow, ("--version", "Show version information")]);
-        page.WriteSection("Commands:", List(verbs));
         page.WriteText($"Run '{program} <command> --help' for details and examples. Documentation: README.md and docs/.");
     }
 

@@ -43,8 +43,9 @@ internal static class PageSections
                 words.RemoveRange(index, 2);
         }
 
+        // The pages show only this build's figures.
         if (words.IndexOf(CommonOptions.Baseline.Name) is >= 0 and var baseline)
-            (words[baseline + 1], words[baseline + 2]) = ("OLD/server/pico", "OLD/agent/pico-agent");
+            words.RemoveRange(baseline, 3);
         return words.Count == 0 ? $"make {target}" : $"make {target} ARGS=\"{string.Join(' ', words)}\"";
     }
 

@@ -42,6 +42,12 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
         await terminal.RunAsync(new(UpgradePage, 0, "sed -i /open-endpoints/d *.yaml"));
         Assert.True(_expected.Remove("server.config.proxy.open-endpoints"));
         await FollowAsync(terminal, UpgradePage);
+
+        // A reader who has lost the list and its files makes them again.
+        await terminal.RunAsync(new(UpgradePage, 0, "rm servers.args *.yaml"));
+        await terminal.RunAsync(DocumentedCommand.Of(ProductionPage).Single(command => command.Text.Contains("helm get values", StringComparison.Ordinal)));
+        await AddAsync(terminal, PolicyPage, "egress.yaml", "servers.args");
+        await FollowAsync(terminal, UpgradePage);
     });
 
     [Fact]

@@ -14,6 +14,11 @@ public sealed class QuickStartTests(PicoRelease pico)
     /// <summary>The namespaces that the samples create.</summary>
     internal static readonly string[] Namespaces = ["demo-shop", "demo-customer", "demo-vendor"];
 
+    /// <summary>Takes the README's picture, if PICO_TEST_PICTURES names its folder. As root, Chromium starts only without its sandbox.</summary>
+    private static readonly string Screenshot =
+        "chromium-headless-shell --disable-background-networking --hide-scrollbars --window-size=1200,560 --timeout=8000"
+        + (Environment.IsPrivilegedProcess ? " --no-sandbox" : "");
+
     private static readonly List<DocumentedCommand> Readme = DocumentedCommand.Of("README.md");
 
     private static List<DocumentedCommand> Expose => Between("helm install ", "x-pico-endpoint: orders");
@@ -46,6 +51,8 @@ public sealed class QuickStartTests(PicoRelease pico)
             Assert.Contains("Hello from shipping-", shipping, StringComparison.Ordinal);
             var page = await terminal.RunAsync(request with { Text = "curl --fail -H 'Accept: text/html' http://localhost:8003/" });
             Assert.Contains("<title>Pico", page, StringComparison.Ordinal);
+            if (Environment.GetEnvironmentVariable("PICO_TEST_PICTURES") is { } pictures)
+                await terminal.RunAsync(request with { Text = $"{Screenshot} --screenshot='{pictures}/status-quick-start.png' http://localhost:8003/" });
 
             var query = await PasteAsync(terminal, Query);
             Assert.Contains("has no TLS", query, StringComparison.Ordinal);

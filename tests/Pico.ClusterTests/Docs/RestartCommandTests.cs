@@ -4,7 +4,7 @@ using Pico.IntegrationTests.Docs;
 
 namespace Pico.ClusterTests.Docs;
 
-/// <summary>The manual's command that restarts the workloads with sidecars. It acts on all namespaces.</summary>
+/// <summary>The manual's commands that restart the workloads with sidecars. They act on all namespaces.</summary>
 [Collection(nameof(Alone))]
 public sealed class RestartCommandTests(PicoRelease pico)
 {
@@ -12,7 +12,10 @@ public sealed class RestartCommandTests(PicoRelease pico)
     private const string Forwarder = "pico.dev/forward: 5432=acme-db";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
-    internal static IReadOnlyList<DocumentedCommand> Commands => DocumentedCommand.Of("docs/sidecars.md");
+    /// <summary>The script, which needs the variable CLONE.</summary>
+    internal static DocumentedCommand Script => Commands[^1];
+
+    private static List<DocumentedCommand> Commands => DocumentedCommand.Of("docs/sidecars.md");
 
     [Fact]
     public async Task Command_RestartsEachWorkloadWithASidecar_AndNoOther()
@@ -40,14 +43,19 @@ public sealed class RestartCommandTests(PicoRelease pico)
         await scene.Kubectl.UntilAsync("every workload has a pod", scene.Name, "pods", Patience, pods =>
             owners.All(owner => pods.Any(pod => (string?)pod["metadata"]!["labels"]?["app.kubernetes.io/name"] == owner)));
 
-        foreach (var command in Commands)
-            (await new Command(Tool.Bash, "-o", "pipefail", "-c", command.Text) { Environment = scene.Kubectl.Environment }.RunAsync()).Succeeded();
+        Assert.Contains("web-shop-", await RunAsync(Commands[0].Text), StringComparison.Ordinal);
+        await RunAsync(Script.Text);
 
         var all = await scene.Kubectl.RunAsync("get", "deployments,statefulsets,daemonsets", "--namespace", scene.Name, "--output", "json");
         var restarted = JsonNode.Parse(all)!["items"]!.AsArray()
             .Where(item => item!["spec"]!["template"]!["metadata"]!["annotations"]?["kubectl.kubernetes.io/restartedAt"] is not null)
             .Select(item => $"{item!["kind"]}/{item["metadata"]!["name"]}");
         Assert.Equal(["DaemonSet/probe", "Deployment/both", "Deployment/client", "Deployment/web-shop", "StatefulSet/db"], restarted.Order());
+        var plain = Commands[1].Replace("demo-shop", scene.Name).Replace("orders", "plain");
+        Assert.Contains("plain restarted", await RunAsync(plain.Text), StringComparison.Ordinal);
+
+        async Task<string> RunAsync(string text) =>
+            (await new Command(Tool.Bash, "-c", $"CLONE='{Repository.Root}'; {text}") { Environment = scene.Kubectl.Environment }.RunAsync()).Succeeded().Text;
     }
 
     // The pods get their sidecars, but never run.

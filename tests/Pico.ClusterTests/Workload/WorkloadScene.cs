@@ -163,8 +163,8 @@ public sealed class WorkloadScene : IAsyncDisposable
     {
         var kubeConfig = throughTunnel ? "clusters/$WORKLOAD/config" : _folder.File("edge");
         var upgrade = CommandsOf("## Update the agents", RotationPage).Select(command => command.Replace(OwnTunnel, $"--kubeconfig {kubeConfig}"));
-        var restart = RestartCommandTests.Commands.Select(command => command with { Text = $"(export KUBECONFIG={kubeConfig}; {command.Text})" });
-        return FollowAsync(upgrade.Concat(restart));
+        var restart = RestartCommandTests.Script with { Text = $"KUBECONFIG={kubeConfig} {RestartCommandTests.Script.Text}" };
+        return FollowAsync(upgrade.Append(restart));
     }
 
     /// <summary>Runs a command in the reader's shell. It must succeed, or fail if it begins with <c>!</c>.</summary>

@@ -47,6 +47,19 @@ public sealed class HelpTests
     }
 
     [Fact]
+    public async Task Help_OfTheProgram_GroupsEachVerbOnce_FromTheFirstStepsToTheChartsOwn()
+    {
+        var (_, output, _) = await CommandLine.RunAsync("--help");
+
+        var names = PicoVerbs.CreateAll().Where(verb => !verb.IsHidden).Select(verb => verb.Text.Name).ToList();
+        var listed = Regex.Matches(output, "(?m)^  ([a-z-]+)  ").Select(row => row.Groups[1].Value).ToList();
+        Assert.Equal(names.Order(), listed.Order());
+        Assert.Equal(["demo", "status", "agent"], listed[..3]);
+        Assert.Equal(["controller", "cleanup", "drain", "probe"], listed[^4..]);
+        Assert.DoesNotMatch("(?m)^Commands:", output);
+    }
+
+    [Fact]
     public async Task Help_BesideMistakes_IsShownAllTheSame()
     {
         var (exitCode, output, _) = await CommandLine.RunAsync("server", "--no-such-flag", "--help");
