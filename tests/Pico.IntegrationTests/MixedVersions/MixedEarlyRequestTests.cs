@@ -26,7 +26,8 @@ public sealed class MixedEarlyRequestTests
         }));
         Surroundings[] ages = [isTunnelsServerOld ? old : Surroundings.Here, old, Surroundings.Here];
         await using var cluster = await ClusterProcesses.StartAsync([.. ages.Select((age, index) => age with { Host = $"127.0.0.{index + 1}" })]);
-        await using var agent = AgentProcess.Launch(cluster.Nodes[0].Upstream, $"web/{service.Port}", isAgentOld ? old : Surroundings.Here, "--connections", "1");
+        await using var agent = AgentProcess.Launch(
+            cluster.Nodes[0].Upstream, $"web/{service.Port}", isAgentOld ? old : Surroundings.Here, "--connections", "1");
         await ServerProcess.WaitUntilKnownAsync(cluster.Nodes, "web");
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { { "x-pico-endpoint", "web" } } };
         string[] paths = [.. Enumerable.Range(0, 15).Select(number => $"/{number}")];

@@ -142,7 +142,8 @@ public sealed class EarlyRequestTests : IAsyncDisposable
         _version = isHttp2 ? HttpVersion.Version20 : HttpVersion.Version11;
         for (var number = 0; number < agents; number++)
         {
-            var agent = await TestAgent.ConnectAsync(_cluster[0], new TunnelHello { Id = $"agent-{number}" }, stream => _offered.Writer.WriteAsync(stream).AsTask());
+            var hello = new TunnelHello { Id = $"agent-{number}" };
+            var agent = await TestAgent.ConnectAsync(_cluster[0], hello, stream => _offered.Writer.WriteAsync(stream).AsTask());
             agent.Handler.AutoAccept = false;
             _agents.Add(agent);
             Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
