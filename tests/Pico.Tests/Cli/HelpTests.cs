@@ -52,7 +52,7 @@ public sealed class HelpTests
         var (_, output, _) = await CommandLine.RunAsync("--help");
 
         var names = PicoVerbs.CreateAll().Where(verb => !verb.IsHidden).Select(verb => verb.Text.Name).ToList();
-        var listed = Regex.Matches(output, "(?m)^  ([a-z-]+)  ").Select(row => row.Groups[1].Value).ToList();
+        var listed = Regex.Matches(output, "(?m)^  ([a-z][a-z-]+)  ").Select(row => row.Groups[1].Value).ToList();
         Assert.Equal(names.Order(), listed.Order());
         Assert.Equal(["demo", "status", "agent"], listed[..3]);
         Assert.Equal(["controller", "cleanup", "drain", "probe"], listed[^4..]);

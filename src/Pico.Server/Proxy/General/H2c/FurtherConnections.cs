@@ -16,12 +16,6 @@ internal sealed class FurtherConnections(Upstream upstream, ServerMetrics metric
     /// <summary>For how long none is opened after a failure.</summary>
     public static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// The pause doubles up to this while the service refuses relayed connections. The tunnel's server cannot tell them from first connections, and
-    /// ejects the upstream for each refusal.
-    /// </summary>
-    public static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(5);
-
     /// <summary>How long agent and service together may take to answer.</summary>
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(3);
 
@@ -29,20 +23,13 @@ internal sealed class FurtherConnections(Upstream upstream, ServerMetrics metric
     private static readonly TimeSpan MaxUnused = TimeSpan.FromSeconds(1);
 
     private readonly Attempt?[] _attempts = new Attempt?[ClogRules.MaxConnections]; // for each lane: the one that no call has taken yet
+    private readonly RelayedRefusals _refusals = new(time);
     private long _failedAt; // 0 unless the last attempt has failed
-    private int _relayedRefusals; // since the last success
 
     /// <summary>True for a while after a failure.</summary>
-    public bool IsPaused => Volatile.Read(ref _failedAt) is not 0 and var failedAt && time.GetElapsedTime(failedAt) < Pause;
+    public bool IsPaused => HasJustFailed || _refusals.IsPaused;
 
-    private TimeSpan Pause => PauseAfter(Volatile.Read(ref _relayedRefusals));
-
-    /// <summary>The pause after a failure, if the service has refused so many relayed connections in a row.</summary>
-    public static TimeSpan PauseAfter(int relayedRefusals)
-    {
-        var factor = Math.Pow(2, Math.Max(0, relayedRefusals - 1));
-        return PauseAfterFailure * Math.Min(factor, MaxPause / PauseAfterFailure);
-    }
+    private bool HasJustFailed => Volatile.Read(ref _failedAt) is not 0 and var failedAt && time.GetElapsedTime(failedAt) < PauseAfterFailure;
 
     /// <summary>
     /// Returns a connection for a <see cref="GreetedStream"/>, or throws <see cref="StreamNotOpenedException"/>. One caller at a time for each lane.
@@ -90,15 +77,14 @@ internal sealed class FurtherConnections(Upstream upstream, ServerMetrics metric
             if (await GreetedStream.TryGreetAsync(stream, timeout.Token))
             {
                 Volatile.Write(ref _failedAt, 0);
-                Volatile.Write(ref _relayedRefusals, 0);
                 return stream;
             }
         }
         catch (Exception e) when (e is StreamException or OperationCanceledException)
         {
-            // The first connection tells whether the service is there. Attempts that began together count once.
-            if (IsRelayedRefusal(e) && !IsPaused)
-                Interlocked.Increment(ref _relayedRefusals);
+            // The first connection tells whether the service is there.
+            if (IsRelayedRefusal(e))
+                _refusals.Record();
         }
 
         await FailAsync(stream);

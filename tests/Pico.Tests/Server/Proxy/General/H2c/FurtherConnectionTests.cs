@@ -100,6 +100,23 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData(599, true)]
+    [InlineData(600, false)]
+    public void Pause_KeepsDoubling_UntilTheServiceHasRefusedNothingForTenMinutes(int seconds, bool doubles)
+    {
+        var clock = new TestClock();
+        var refusals = new RelayedRefusals(clock);
+        refusals.Record();
+        refusals.Record();
+        clock.Advance(TimeSpan.FromSeconds(seconds));
+
+        refusals.Record();
+        clock.Advance(FurtherConnections.PauseAfterFailure);
+
+        Assert.Equal(doubles, refusals.IsPaused);
+    }
+
     [Fact(Timeout = 120_000)]
     public async Task CancelledCalls_WithoutEnd_OpenSevenConnections()
     {
