@@ -138,7 +138,7 @@ public sealed class InterruptionTests(ITestOutputHelper output)
         await requests.StopAsync();
         output.WriteLine($"{requests.Log}");
         output.WriteLine(await sessions.CloseAsync());
-        Assert.Empty(scene.Web.Repeated);
+        Assert.All(scene.Web.Repeated, number => Assert.True(Requests.MayArriveTwice(number), $"Request {number} arrived twice."));
         if (!requestsMayFail)
             Assert.Empty(requests.Log.Failures);
     });

@@ -50,6 +50,9 @@ internal sealed class Requests : IAsyncDisposable
         Assert.Empty(_load.Failures); // wrong answers
     }
 
+    /// <summary>True for every second GET. It has no query, so its OPEN may carry it into a line that fails.</summary>
+    public static bool MayArriveTwice(int number) => number % 4 == 0;
+
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();
@@ -59,7 +62,8 @@ internal sealed class Requests : IAsyncDisposable
     private async Task AskAsync(int number, CancellationToken cancellationToken)
     {
         var (began, isPost) = (Log.Now, number % 2 == 1);
-        using var request = new HttpRequestMessage(isPost ? HttpMethod.Post : HttpMethod.Get, new Uri(_nodes[number % _nodes.Count].Proxy, $"/{number}"));
+        var target = isPost || MayArriveTwice(number) ? $"/{number}" : $"/{number}?once";
+        using var request = new HttpRequestMessage(isPost ? HttpMethod.Post : HttpMethod.Get, new Uri(_nodes[number % _nodes.Count].Proxy, target));
         request.Content = isPost ? new ByteArrayContent(Body) : null;
         using var response = await _http.SendAsync(request, cancellationToken);
         var text = await response.Content.ReadAsStringAsync(cancellationToken);
