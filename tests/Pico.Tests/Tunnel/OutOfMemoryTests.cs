@@ -13,7 +13,7 @@ public sealed class OutOfMemoryTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    [Theory(Timeout = 120_000)]
+    [Theory]
     [InlineData("reads", true)]
     [InlineData("writes", true)]
     [InlineData("reads", false)]

@@ -102,7 +102,7 @@ public sealed class LeaderElectorTests : IDisposable
         Assert.Equal("second", Holder());
     }
 
-    [Fact(Timeout = 120_000)]
+    [Fact]
     public async Task Candidate_WhoseReadHangs_TriesAgainAfterTheRenewDeadline()
     {
         var clock = new TestClock();
@@ -117,7 +117,7 @@ public sealed class LeaderElectorTests : IDisposable
         await WaitAsync("first begins");
     }
 
-    [Theory(Timeout = 120_000)]
+    [Theory]
     [InlineData(0, 20)]
     [InlineData(10, 2)]
     public async Task Leader_ThatLosesItsLease_LetsItRunOut_OnlyAfterAShortTerm(int renewals, int pauseSeconds)

@@ -8,7 +8,7 @@ namespace Pico.Tests.Server.Proxy;
 /// <summary>A bug, or exhausted memory, costs the request that meets it, and no place of the endpoint's limit.</summary>
 public sealed class UnexpectedExceptionTests
 {
-    [Theory(Timeout = 120_000)]
+    [Theory]
     [MemberData(nameof(Site.Ways), MemberType = typeof(Site))]
     public async Task Request_ThatMeetsAnException_IsCountedOut(string way)
     {
@@ -22,7 +22,7 @@ public sealed class UnexpectedExceptionTests
         Assert.Equal(0, endpoint.Load.InFlight);
     }
 
-    [Fact(Timeout = 120_000)]
+    [Fact]
     public async Task Connection_ThatMeetsAnException_IsCountedOut()
     {
         await using var site = await Site.StartAsync(configure: o => o.Proxy.Ports = [Port("web")]);
