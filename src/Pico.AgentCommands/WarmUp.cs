@@ -18,7 +18,7 @@ public static class WarmUp
     /// <summary>Prepares a server: the socket threads, and the descriptor table while the server starts.</summary>
     public static Task ServerAsync()
     {
-        EventRound.Start(RuntimeDefaults.SocketThreads);
+        EventRound.Start(PicoProgram.DefaultSocketThreads);
         return Task.Run(GrowDescriptorTable);
     }
 
@@ -31,7 +31,7 @@ public static class WarmUp
         // The program's own certificate may need an issuer from there, and nothing would show that.
         if (AgentVerb.OwnsProcess && server is { TrustsSystem: false, CertificateFile: "" } && !hasPublicServices)
             SystemAuthorities.Hide();
-        EventRound.Start(RuntimeDefaults.SocketThreads);
+        EventRound.Start(PicoProgram.DefaultSocketThreads);
         GrowDescriptorTable();
     }
 

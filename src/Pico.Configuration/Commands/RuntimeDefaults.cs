@@ -7,7 +7,7 @@ namespace Pico.Configuration.Commands;
 /// Sets the threads and pages of a process that is Pico's own. The runtime reads these settings once, so call it before the first socket or task.
 /// What the operator has set stays in force.
 /// </summary>
-public static class RuntimeDefaults
+internal static class RuntimeDefaults
 {
     private const string InlineCompletionsVariable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
     private const string SocketThreadsVariable = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
