@@ -101,6 +101,28 @@ public sealed class ThinLineTests
         await Eventually.TrueAsync(() => line.Pair.Client.Sender.Batches > before);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task BurstOfOpens_CarriesFewFirstBytes_UntilTheyAreAnswered(bool isAccepted)
+    {
+        await using var line = await SteppedLine.CreateAsync(downloads: 0);
+        line.Pair.ClientHandler.AutoAccept = false;
+        var open = TunnelPair.Tcp with { FirstBytes = new byte[4096] };
+
+        var burst = Enumerable.Range(0, 20).Select(_ => line.Pair.Server.Streams.BeginOpen(open)).ToList();
+        Assert.Equal(8, burst.Count(stream => stream.SentWithOpen > 0));
+        var (first, _) = await line.Pair.ClientHandler.Opened.Reader.ReadAsync(Cancel);
+        if (isAccepted)
+            first.Accept();
+        else
+            first.Refuse(StreamError.ServiceUnreachable, "");
+        await Record.ExceptionAsync(() => burst[0].Opened!.Task.WaitAsync(Cancel));
+        await burst[0].DisposeAsync();
+
+        Assert.Equal([4096, 0], Enumerable.Range(0, 2).Select(_ => line.Pair.Server.Streams.BeginOpen(open).SentWithOpen).ToList());
+    }
+
     /// <summary>The node's side of a tunnel. Once it is full, each batch waits for <see cref="StepAsync"/>.</summary>
     private sealed class SteppedLine(TunnelTransport inner, int allowance) : TunnelTransport, ILine
     {

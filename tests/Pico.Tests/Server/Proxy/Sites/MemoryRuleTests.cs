@@ -10,16 +10,17 @@ public sealed class MemoryRuleTests
     private static readonly SiteId Store = new(SiteId.Cluster, "store");
 
     [Theory]
-    [InlineData(151, 151, true, true, true)]
-    [InlineData(150, 150, true, false, false)] // something else has filled the heap
-    [InlineData(160, 310, true, true, true)] // two sites have stalled
-    [InlineData(50, 300, true, false, false)] // many have
-    [InlineData(400, 400, false, true, false)] // nobody else needs the memory
-    public void Site_IsSingledOut_OnlyIfItsStreamsFillAQuarterOfTheHeap(long held, long total, bool hasNeighbour, bool isCause, bool dominates)
+    [InlineData(151, 0, "store")]
+    [InlineData(150, 0, null)] // something else has filled the heap
+    [InlineData(400, 100, "store")] // the other has ordinary slow readers
+    [InlineData(160, 101, "other")] // a steady pool does not pay for another's stalls
+    [InlineData(110, 101, "other")]
+    public void Site_IsTheCause_IfItsStalledStreamsFillASixthOfTheHeap_OrAllItsStreamsAQuarter(long held, long stalledAtOther, string? cause)
     {
-        var share = new SiteShare(Store, held, total, hasNeighbour);
+        var largest = new SiteShare(Store, held, held + stalledAtOther, HasNeighbour: true);
+        var mostStalled = stalledAtOther == 0 ? null : new SiteShare(new(SiteId.Cluster, "other"), stalledAtOther, stalledAtOther, HasNeighbour: true);
 
-        Assert.Equal((isCause, dominates), (MemoryRule.IsCause(share, Heap), MemoryRule.Dominates(share, Heap)));
+        Assert.Equal(cause is null ? null : new SiteId(SiteId.Cluster, cause), MemoryRule.FindCause(largest, mostStalled, Heap)?.Site);
     }
 
     [Theory]
