@@ -96,7 +96,7 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
     private static partial Regex Fence();
 
     /// <summary>The programs that a page may tell to run; a block that begins with another word is a picture, or what a program prints.</summary>
-    [GeneratedRegex(@"^([A-Z_]+=\S* )*(\./|tests/)?(pico|pico-agent|curl|kubectl|helm|make|openssl|psql|cat|echo|cut|cp|mv|export|source|open|docker|dotnet|git|promtool|otelcol|date|for)( |$)")]
+    [GeneratedRegex(@"^([A-Z_]+=\S* )*(\./|tests/)?(pico|pico-agent|curl|kubectl|helm|make|openssl|psql|cat|echo|cut|cp|mv|export|source|open|docker|dotnet|git|promtool|otelcol|date|for|test|sh)( |$)")]
     private static partial Regex IsCommand();
 
     [GeneratedRegex(@"^([A-Z_]+=\S* )*pico server( |$)")]
