@@ -22,9 +22,11 @@ public sealed class OutOfMemoryTests
         var (near, far) = MemoryTransport.CreateStreams();
         var (failing, log) = (new FailingStream(far), new RecordingLogger());
         var accepting = TunnelConnection.AcceptAsync(
-            new StreamTransport(failing, "agent"), new TunnelHello { Id = "node" }, _ => null, new TestHandler(), TunnelOptions.Default, new TestClock(), log, Cancel);
+            new StreamTransport(failing, "agent"), new TunnelHello { Id = "node" }, _ => null, new TestHandler(), TunnelOptions.Default,
+            new TestClock(), log, Cancel);
         await using var client = await TunnelConnection.ConnectAsync(
-            new StreamTransport(near, "node"), new TunnelHello { Id = "agent" }, new TestHandler(), TunnelOptions.Default, new TestClock(), NullLogger.Instance, Cancel);
+            new StreamTransport(near, "node"), new TunnelHello { Id = "agent" }, new TestHandler(), TunnelOptions.Default,
+            new TestClock(), NullLogger.Instance, Cancel);
         await using var server = await accepting;
         failing.Failure = (when, isMemory ? new InsufficientMemoryException() : new IOException("reset"));
         client.Start();

@@ -27,7 +27,8 @@ public sealed class MemoryRuleTests
     [InlineData(1, 64 * 1024, true)]
     [InlineData(100, 1000, false)] // the pool of an API
     [InlineData(256, 0, true)] // idle WebSockets
-    public void Endpoint_IsHeavy_ByUnreadBytesOrManyStreams(int streams, long unread, bool isHeavy) => Assert.Equal(isHeavy, MemoryRule.IsHeavy(streams, unread));
+    public void Endpoint_IsHeavy_ByUnreadBytesOrManyStreams(int streams, long unread, bool isHeavy) =>
+        Assert.Equal(isHeavy, MemoryRule.IsHeavy(streams, unread));
 
     [Theory]
     [InlineData("video", false, true)]
