@@ -123,6 +123,9 @@ internal sealed class RemoteView
         return item;
     }
 
+    /// <summary>The numbered ports of the servers that a Service leads to.</summary>
+    public static int[] TargetPortsOf(V1Service? service) => Numbers((service?.Spec?.Ports ?? []).Select(p => p.TargetPort));
+
     private static int[] Numbers(IEnumerable<IntOrString?> ports) =>
         [.. ports.Select(p => int.TryParse(p?.Value, CultureInfo.InvariantCulture, out var number) ? number : 0).Where(p => p > 0)];
 
@@ -134,7 +137,7 @@ internal sealed class RemoteView
 
     private void NoteService(string name, V1Service? service)
     {
-        var ports = Numbers((service?.Spec?.Ports ?? []).Select(p => p.TargetPort));
+        var ports = TargetPortsOf(service);
         var isOfEndpoint = service is not null && (RemoteObjects.OwnerOf(service.Metadata) is not null || RemoteObjects.IsOrphan(service.Metadata));
         NotePorts(name, PortRecord.Service, isOfEndpoint ? ports : []);
         Ports.Note(name, PortRecord.Other, isOfEndpoint ? [] : ports);

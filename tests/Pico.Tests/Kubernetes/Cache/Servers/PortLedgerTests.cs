@@ -38,6 +38,20 @@ public sealed class PortLedgerTests
         Assert.Equal(20001, _ledger.Assign("new", Two, NoneBound));
     }
 
+    [Theory]
+    [InlineData(20000, true)]
+    [InlineData(20001, false)] // it was corrected, which the ledger has not been told yet
+    public void Service_LeadsToAnothersPort_OnlyIfItStillHasThatPort(int port, bool isMisled)
+    {
+        _ledger.Note("new", PortRecord.Service, 20000);
+        _ledger.Note("new", PortRecord.Status, 20000);
+        _ledger.Note("restored", PortRecord.Service, 20000);
+        _ledger.Note("copy", PortRecord.Other, 20000);
+
+        Assert.Equal(isMisled, _ledger.LeadsToAnother("restored", [port]));
+        Assert.Equal(isMisled, _ledger.LeadsPast("copy", [port], original: "restored"));
+    }
+
     [Fact]
     public void Port_InAServiceAndInAnothersStatus_StaysWithTheService()
     {
