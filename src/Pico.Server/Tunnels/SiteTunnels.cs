@@ -86,7 +86,7 @@ internal sealed class SiteTunnels
             if (_bySite.Count == 0)
                 return null;
             var (site, tunnels) = _bySite.MaxBy(static each => each.Value.Count);
-            return new(site, tunnels.Count, _bySite.Sum(static each => each.Value.Count), HasNeighbour: _bySite.Count > 1);
+            return new(site, tunnels.Count, HasNeighbour: _bySite.Count > 1);
         }
     }
 }

@@ -17,8 +17,8 @@ public sealed class MemoryRuleTests
     [InlineData(110, 101, "other")]
     public void Site_IsTheCause_IfItsStalledStreamsFillASixthOfTheHeap_OrAllItsStreamsAQuarter(long held, long stalledAtOther, string? cause)
     {
-        var largest = new SiteShare(Store, held, held + stalledAtOther, HasNeighbour: true);
-        var mostStalled = stalledAtOther == 0 ? null : new SiteShare(new(SiteId.Cluster, "other"), stalledAtOther, stalledAtOther, HasNeighbour: true);
+        var largest = new SiteShare(Store, held, HasNeighbour: true);
+        var mostStalled = stalledAtOther == 0 ? null : new SiteShare(new(SiteId.Cluster, "other"), stalledAtOther, HasNeighbour: true);
 
         Assert.Equal(cause is null ? null : new SiteId(SiteId.Cluster, cause), MemoryRule.FindCause(largest, mostStalled, Heap)?.Site);
     }
@@ -36,7 +36,7 @@ public sealed class MemoryRuleTests
     [InlineData("api", true, true)]
     public void Endpoint_ThatHoldsLittle_IsRefusedOnlyWhenMemoryIsCritical(string endpoint, bool isCritical, bool isRefused)
     {
-        var share = new SiteShare(Store, 400, 400, HasNeighbour: true) { HeavyEndpoints = new HashSet<string> { "video" } };
+        var share = new SiteShare(Store, 400, HasNeighbour: true) { HeavyEndpoints = new HashSet<string> { "video" } };
 
         Assert.Equal(isRefused, MemoryRule.Refuses(share, endpoint, isCritical));
     }
