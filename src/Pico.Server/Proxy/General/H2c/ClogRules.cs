@@ -12,6 +12,15 @@ internal static class ClogRules
     /// <summary>The load of a clogged connection. Kestrel ends a connection that has 100 abandoned calls beside 100 running ones.</summary>
     public const int Clogged = 50;
 
+    /// <summary>
+    /// So many streams that their clients have ended within <see cref="EndedPeriod"/> clog a connection. Cancelling is the only way to end a stream,
+    /// so a moderate rate is normal. But Netty ends a connection at 200 resets in that time, and Kestrel at 200 handlers that still run.
+    /// </summary>
+    public const int MaxEndedStreams = 175;
+
+    /// <summary>How long an ended stream counts.</summary>
+    public static readonly TimeSpan EndedPeriod = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan MinPatience = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxRoundTrip = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxHold = TimeSpan.FromSeconds(10);
@@ -23,7 +32,8 @@ internal static class ClogRules
     public static TimeSpan HoldAfter(TimeSpan wait) => 2 * wait < MaxHold ? 2 * wait : MaxHold;
 
     /// <summary>Each stalled request body clogs a connection. Cancelled calls add up, because the service may still work on them.</summary>
-    public static int Load(int stalledBodies, int cancelledCalls) => (stalledBodies * Clogged) + cancelledCalls;
+    public static int Load(int stalledBodies, int cancelledCalls, int endedStreams) =>
+        (stalledBodies * Clogged) + cancelledCalls + (endedStreams * Clogged / MaxEndedStreams);
 
     /// <summary>Returns the index of the first connection that is not clogged, or else of the least clogged.</summary>
     public static int Choose(ReadOnlySpan<int> loads)

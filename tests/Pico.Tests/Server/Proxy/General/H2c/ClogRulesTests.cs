@@ -70,7 +70,7 @@ public sealed class ClogRulesTests
         await using var pair = await TunnelPair.CreateAsync();
         var load = await OpenAsync(pair);
         for (var call = 0; call < 60; call++)
-            load.CountCancelled();
+            load.CountCancelled(wasAnswered: false);
         _clock.Advance(IdleStreams.MaxTimeInUse);
         Assert.Equal(60, load.Measure());
 
@@ -80,6 +80,24 @@ public sealed class ClogRulesTests
             _clock.Advance(TimeSpan.FromSeconds(1));
 
         Assert.Equal(0, load.Measure());
+    }
+
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(7, true)] // Netty would end the connection
+    public async Task EndedStreams_Clog_OnlyNearTheServicesLimitOfResets(int perSecond, bool clogs)
+    {
+        await using var pair = await TunnelPair.CreateAsync();
+        var load = await OpenAsync(pair);
+
+        for (var second = 0; second < 35; second++)
+        {
+            _clock.Advance(TimeSpan.FromSeconds(1));
+            for (var stream = 0; stream < perSecond; stream++)
+                load.CountCancelled(wasAnswered: true);
+        }
+
+        Assert.Equal(clogs, load.Measure() >= ClogRules.Clogged);
     }
 
     private async Task<ConnectionLoad> OpenAsync(TunnelPair pair) =>

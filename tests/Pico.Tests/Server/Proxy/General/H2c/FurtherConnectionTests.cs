@@ -64,17 +64,19 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
         Assert.Single(_streams);
     }
 
-    [Fact(Timeout = 120_000)]
-    public async Task Streams_ThatTheirClientsEnd_KeepTheirOneConnection()
+    [Theory(Timeout = 120_000)]
+    [InlineData(2 * ClogRules.Clogged, 1)]
+    [InlineData(ClogRules.MaxEndedStreams, 2)]
+    public async Task Streams_ThatTheirClientsEnd_TakeAFurtherConnection_OnlyIfTheyAreMany(int streams, int connections)
     {
-        for (var i = 0; i < 2 * ClogRules.Clogged; i++)
+        for (var i = 0; i < streams; i++)
         {
             (await _client.GetAsync("/stream", HttpCompletionOption.ResponseHeadersRead, Cancel)).Dispose();
             await Eventually.TrueAsync(() => _upstream.Outstanding == 0);
         }
 
-        Assert.Equal("1 call", await CallAsync());
-        Assert.Single(_streams);
+        Assert.Equal($"{connections} call", await CallAsync());
+        Assert.Equal(connections, _streams.Count);
     }
 
     [Theory]
