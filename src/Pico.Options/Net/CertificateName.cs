@@ -16,6 +16,13 @@ public static class CertificateName
         return name.Length > 0 ? PrintableText.Of(name) : $"serial number {certificate.GetSerialNumberString()}";
     }
 
+    /// <summary>As <see cref="Of"/>, but prefers the whole subject. A fleet's clients often share their DNS name or common name.</summary>
+    public static string OfClient(X509Certificate certificate)
+    {
+        ArgumentNullException.ThrowIfNull(certificate);
+        return certificate.Subject.Length > 0 ? PrintableText.Of(certificate.Subject) : Of(certificate);
+    }
+
     private static string FindName(X509Certificate2 certificate)
     {
         try

@@ -89,7 +89,7 @@ public sealed class MutualTlsTests : IDisposable
 
         using var reader = new StreamReader(tls);
         var answer = Assert.Single((await reader.ReadToEndAsync(Cancel)).Split("HTTP/1.1 ", StringSplitOptions.RemoveEmptyEntries));
-        Assert.Contains("the client presented acme, but its certificate has expired", answer, StringComparison.Ordinal);
+        Assert.Contains("the client presented CN=acme, but its certificate has expired", answer, StringComparison.Ordinal);
     }
 
     [Theory]
