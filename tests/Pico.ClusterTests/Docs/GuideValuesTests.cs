@@ -45,7 +45,7 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
 
         // A reader who has lost the list and its files makes them again.
         await terminal.RunAsync(new(UpgradePage, 0, "rm servers.args *.yaml"));
-        await terminal.RunAsync(DocumentedCommand.Of(ProductionPage).Single(command => command.Text.Contains("helm get values", StringComparison.Ordinal)));
+        await terminal.RunAsync(FindRecovery(ProductionPage));
         await AddAsync(terminal, PolicyPage, "egress.yaml", "servers.args");
         await FollowAsync(terminal, UpgradePage);
     });
@@ -67,6 +67,12 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
         }
 
         Assert.Equal("\"system-cluster-critical\"", _expected["injector.agent.priorityClassName"]);
+
+        // A reader who has lost the list and its files makes them again.
+        await terminal.RunAsync(new(RotationPage, 0, "rm $WORKLOAD.args *.yaml ca.pem"));
+        await terminal.RunAsync(FindRecovery(RotationPage));
+        await AddAsync(terminal, WorkloadPage, "proxy.yaml", "$WORKLOAD.args");
+        await FollowAsync(terminal, RotationPage);
     });
 
     [Fact]
@@ -77,6 +83,9 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
         Assert.Equal([IngressPage, ProductionPage, PublicPage, RotationPage, UpgradePage], upgrades.Select(command => command.Page).Distinct());
         Assert.All(upgrades, command => Assert.DoesNotContain("reuse", command.Text, StringComparison.Ordinal));
     }
+
+    private static DocumentedCommand FindRecovery(string page) =>
+        DocumentedCommand.Of(page).Last(command => command.Text.Contains(" get values ", StringComparison.Ordinal));
 
     private static IEnumerable<(string Path, string Value)> Flatten(JsonNode? node, string path = "") => node is JsonObject values
         ? values.SelectMany(member => Flatten(member.Value, $"{path}.{member.Key}"))
