@@ -3,7 +3,7 @@ using System.Net;
 namespace Pico.Agent.Net;
 
 /// <summary>
-/// Lets all callers share the running look-up of a name. .NET would queue them, so each further endpoint on a host would wait for a slow resolver again.
+/// Lets all callers share the running look-up of a name. Otherwise each endpoint on a host would keep a thread waiting for a slow resolver.
 /// </summary>
 internal static class SharedLookUps
 {

@@ -27,9 +27,13 @@ internal static class TcpConnector
             return [literal];
         if (host.TrimEnd('.').Equals(Localhost, StringComparison.OrdinalIgnoreCase))
             return await ResolveLocalhostAsync(cancellationToken);
-        var addresses = await Dns.GetHostAddressesAsync(HostName.ToAscii(host), cancellationToken);
+        var addresses = await LookUpAsync(HostName.ToAscii(host), Dns.GetHostAddresses).WaitAsync(cancellationToken);
         return addresses.Length > 0 ? addresses : throw new SocketException((int)SocketError.HostNotFound);
     }
+
+    /// <summary>Calls the blocking <paramref name="resolve"/> on a dedicated thread. On the thread pool, slow look-ups would hold up the streams of all endpoints.</summary>
+    public static Task<IPAddress[]> LookUpAsync(string name, Func<string, IPAddress[]> resolve) =>
+        Task.Factory.StartNew(() => resolve(name), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     /// <summary>Connects as <see cref="RaceAsync"/> does, in the <see cref="AddressOrder"/> that begins at <paramref name="first"/>.</summary>
     public static Task<Socket> ConnectAsync(

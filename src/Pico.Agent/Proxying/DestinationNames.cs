@@ -80,8 +80,7 @@ internal sealed class DestinationNames(TimeProvider time, Func<string, IPAddress
             throw new SocketException((int)SocketError.TryAgain);
         try
         {
-            // Use a dedicated thread. On the thread pool, slow look-ups would hold up the streams of all endpoints.
-            var found = await Task.Factory.StartNew(() => resolve(name), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            var found = await TcpConnector.LookUpAsync(name, resolve);
             return found.Length > 0 ? Array.ConvertAll(found, Destination.Unmap) : throw new SocketException((int)SocketError.HostNotFound);
         }
         finally

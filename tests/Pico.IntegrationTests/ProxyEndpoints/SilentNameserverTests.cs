@@ -3,7 +3,7 @@ using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.ProxyEndpoints;
 
-/// <summary>The first of two nameservers is silent, so each look-up takes glibc's 5 s.</summary>
+/// <summary>A nameserver is silent, so each look-up takes glibc's 5 s or more.</summary>
 public sealed class SilentNameserverTests
 {
     [Slow(OnlyWaits = true)]
@@ -35,5 +35,29 @@ public sealed class SilentNameserverTests
         (await site.RunAsync("curl -sS 127.0.0.1:1080/ready && curl -sS -x socks5h://127.0.0.1:1081 app.test:8003/ready")).Succeeded();
         await agent.WaitForLogAsync("acme-checked");
         Assert.DoesNotContain("cannot be resolved", agent.Log, StringComparison.Ordinal);
+    }
+
+    [Slow(OnlyWaits = true)]
+    [Fact(Timeout = 240_000)]
+    public async Task ManyHungLookUps_DoNotHoldUpAServiceAtAnAddress()
+    {
+        var dnsmasq = new Tool("dnsmasq", "dnsmasq-base").Require();
+        await using var site = await Site.CreateAsync();
+        await (await site.StartAsync("started", [dnsmasq, "-d", "-C", "/dev/null", "--no-resolv", "--bind-interfaces", "--listen-address=127.0.0.2"])).FreezeAsync();
+        var secret = CustomerSecret.Create();
+        var names = Enumerable.Range(0, 100).Select(number => $"app{number}").ToArray();
+        await site.StartServerAsync(Fixtures.Customers.Record("acme", secret, ["near", .. names]), ("acme-near", 1080));
+        var nameservers = site.Folder.Write("resolv.conf", "nameserver 127.0.0.2\noptions timeout:30 attempts:5\n");
+        (await site.RunAsync($"mount --bind {nameservers} /etc/resolv.conf")).Succeeded();
+
+        // The health checks look each name up at the start.
+        await site.StartAgentAsync($"""
+            server: ws://127.0.0.1:8001
+            token: {secret}
+            connections: 1
+            endpoints: [acme-near/tcp://127.0.0.1:8003, {string.Join(", ", names.Select(name => $"'acme-{name}/tcp://{name}.test:1?health=tcp'"))}]
+            """);
+
+        (await site.RunAsync("for request in 1 2 3 4 5; do curl -fsS 127.0.0.1:1080/ready || exit; sleep 1; done")).Succeeded();
     }
 }
