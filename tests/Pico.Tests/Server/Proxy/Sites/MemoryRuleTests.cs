@@ -24,6 +24,20 @@ public sealed class MemoryRuleTests
     }
 
     [Theory]
+    [InlineData(100, false)]
+    [InlineData(101, true)]
+    public void HealthyEndpoint_WithManyStreams_PaysForItsSitesStalls_OnlyIfIdleStreamsFillASixthToo(long idle, bool isRefused)
+    {
+        var stalled = new SiteShare(Store, 200, HasNeighbour: true) { HeavyEndpoints = new HashSet<string> { "video" } };
+        var all = new SiteShare(Store, 200 + idle, HasNeighbour: true) { HeavyEndpoints = new HashSet<string> { "video", "chat" } };
+
+        var cause = MemoryRule.FindCause(all, stalled, Heap)!;
+
+        Assert.True(MemoryRule.Refuses(cause, "video", isCritical: false));
+        Assert.Equal(isRefused, MemoryRule.Refuses(cause, "chat", isCritical: false));
+    }
+
+    [Theory]
     [InlineData(1, 64 * 1024, true)]
     [InlineData(100, 1000, false)] // the pool of an API
     [InlineData(256, 0, true)] // idle WebSockets
