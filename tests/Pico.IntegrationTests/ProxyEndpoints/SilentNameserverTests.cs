@@ -46,18 +46,20 @@ public sealed class SilentNameserverTests
         await (await site.StartAsync("started", [dnsmasq, "-d", "-C", "/dev/null", "--no-resolv", "--bind-interfaces", "--listen-address=127.0.0.2"])).FreezeAsync();
         var secret = CustomerSecret.Create();
         var names = Enumerable.Range(0, 100).Select(number => $"app{number}").ToArray();
-        await site.StartServerAsync(Fixtures.Customers.Record("acme", secret, ["near", .. names]), ("acme-near", 1080));
+        var ports = names.Select((name, number) => ($"acme-{name}", 2000 + number));
+        await site.StartServerAsync(Fixtures.Customers.Record("acme", secret, ["near", .. names]), [("acme-near", 1080), .. ports]);
         var nameservers = site.Folder.Write("resolv.conf", "nameserver 127.0.0.2\noptions timeout:30 attempts:5\n");
         (await site.RunAsync($"mount --bind {nameservers} /etc/resolv.conf")).Succeeded();
-
-        // The health checks look each name up at the start.
         await site.StartAgentAsync($"""
             server: ws://127.0.0.1:8001
             token: {secret}
             connections: 1
-            endpoints: [acme-near/tcp://127.0.0.1:8003, {string.Join(", ", names.Select(name => $"'acme-{name}/tcp://{name}.test:1?health=tcp'"))}]
+            endpoints: [acme-near/tcp://127.0.0.1:8003, {string.Join(", ", names.Select(name => $"acme-{name}/tcp://{name}.test:1"))}]
             """);
 
-        (await site.RunAsync("for request in 1 2 3 4 5; do curl -fsS 127.0.0.1:1080/ready || exit; sleep 1; done")).Succeeded();
+        // These clients give up, but their look-ups go on.
+        await site.RunAsync("curl -s --max-time 3 --parallel --parallel-immediate --parallel-max 100 '127.0.0.1:[2000-2099]'");
+
+        (await site.RunAsync("curl -fsS 127.0.0.1:1080/ready")).Succeeded();
     }
 }
