@@ -35,8 +35,8 @@ public sealed class CertificateCheckTests : IAsyncDisposable
         foreach (var (shown, reason) in new (CertificateFiles?, string)[]
         {
             (null, "requires a client certificate, but the client did not present one"),
-            (forServers, "presented acme, but its certificate is not valid for this use: the certificate or its issuer lacks the clientAuth usage"),
-            (stranger, "presented globex, but its certificate is not trusted"),
+            (forServers, "presented CN=acme, but its certificate is not valid for this use: the certificate or its issuer lacks the clientAuth usage"),
+            (stranger, "presented CN=globex, but its certificate is not trusted"),
         })
         {
             string[] flags = shown is null ? [] : ["--server-tls.certificate-file", shown.Certificate, "--server-tls.key-file", shown.Key];
