@@ -254,7 +254,8 @@ public sealed class WorkloadScene : IAsyncDisposable
         await Pico.Kubectl.TryAsync("create", "namespace", PicoRelease.Namespace);
         await _terminal!.SaveFilesAsync(ProductionPage);
         await _terminal.SaveFilesAsync("docs/network-policies.md");
-        foreach (var command in DocumentedCommand.Of(ProductionPage).TakeWhile(c => !c.Text.StartsWith("helm ", StringComparison.Ordinal)))
+        // The page's commands with Helm need an installed release.
+        foreach (var command in DocumentedCommand.Of(ProductionPage).TakeWhile(c => !c.Text.Contains("helm ", StringComparison.Ordinal)))
             await _terminal.RunAsync(command);
         if (EarlierRelease is { } commit)
         {
