@@ -4,6 +4,7 @@ using Pico.Server.Cluster.Members;
 using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Pooling;
 using Pico.Tests.Fixtures.Server;
@@ -36,6 +37,10 @@ public sealed class EarlyRequestAccessTests
     [MemberData(nameof(Rows))]
     public async Task Access_ThatEndsJustBeforeTheOpen_LetsNoByteLeave(string node, string change, string way) =>
         Assert.Equal((false, 0), await RequestAsync(node, change, way));
+
+    [Fact(Timeout = 180_000)]
+    public async Task Access_ThatEndsJustBeforeTheOpen_LetsNoByteLeave_AlsoBeforeOpenStreamsAreReviewed() =>
+        Assert.Equal((false, 0), await RequestAsync(Local, Narrower, "CONNECT HTTP/1.1", holdsReviews: true));
 
     [Theory(Timeout = 180_000)]
     [InlineData(Local)]
@@ -100,7 +105,7 @@ public sealed class EarlyRequestAccessTests
         select (node, change, way);
 
     /// <summary>Makes the change at one node, just before that node's OPEN. Returns how many bytes have left that node toward the service.</summary>
-    private static async Task<(bool IsServed, long Sent)> RequestAsync(string node, string change, string way)
+    private static async Task<(bool IsServed, long Sent)> RequestAsync(string node, string change, string way, bool holdsReviews = false)
     {
         await using var scene = await AccessScene.StartAsync(isRelayed: node != Local, Configure);
         await using var client = new WayIn(scene, way, scene.Token("jobs/sync"));
@@ -111,6 +116,7 @@ public sealed class EarlyRequestAccessTests
         TunnelConnection[] onward = node == ClientsNode
             ? [.. scene.Door.Server.Get<PeerDirectory>().All.Select(peer => peer.Link.Current!)]
             : [.. scene.Door.TunnelNode.Get<AgentTunnels>().All.Where(tunnel => tunnel.Token.Customer == "wiki").Select(tunnel => tunnel.Connection)];
+        using var held = holdsReviews ? await HeldReviews.BeginAsync(scene) : null;
         var (before, changes) = (Assert.Single(onward).Bytes.Sent, 0);
         scene.Door.Date.CreatingTimer += dueTime =>
         {
@@ -147,4 +153,25 @@ public sealed class EarlyRequestAccessTests
         NoEntry => record => record with { Endpoints = [] },
         _ => AccessScene.Listing("jobs/sync", "jobs/other", "reports/*"),
     };
+
+    /// <summary>Keeps the node from reviewing its open streams after a change, as a busy thread pool does.</summary>
+    private sealed class HeldReviews : IDisposable
+    {
+        private readonly TaskCompletionSource _released = new();
+
+        public static async Task<HeldReviews> BeginAsync(AccessScene scene)
+        {
+            var (hold, begun) = (new HeldReviews(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            scene.Door.Server.Get<OpenStreams>().Reviewed += (_, _) =>
+            {
+                begun.TrySetResult();
+                hold._released.Task.Wait(DoorScene.Patience);
+            };
+            scene.Change(ChangeOf(Harmless));
+            await begun.Task.WaitAsync(Stop);
+            return hold;
+        }
+
+        public void Dispose() => _released.TrySetResult();
+    }
 }
