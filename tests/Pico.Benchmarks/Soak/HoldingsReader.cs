@@ -6,7 +6,7 @@ namespace Pico.Benchmarks.Soak;
 
 /// <summary>What a process holds at rest.</summary>
 /// <param name="Name">The program.</param>
-/// <param name="Memory">In MiB: a node's live heap, or the anonymous resident memory of an agent or the sidecar. Both follow a full collection.</param>
+/// <param name="Memory">In MiB: a node's live heap, or the anonymous resident memory of an agent or the sidecar, less <c>Native</c>. Both follow a full collection.</param>
 /// <param name="Native">In MiB: what it has from <c>malloc</c>, such as the state of TLS.</param>
 /// <param name="Peak">Its highest resident memory so far, in MiB.</param>
 /// <param name="Descriptors">Its open descriptors.</param>
@@ -108,7 +108,9 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
             throw new BenchmarkException($"{program.Name} has had {usage.PeakResidentBytes >> 20} MiB, and its limit is {program.MemoryLimit >> 20} MiB.");
         var series = metrics.Split('\n').Count(line => line is [not '#', ..] && TrialCustomers.FindNumber(line) is null);
         var native = ReadMallocBytes(program.ProcessId) / Mebibyte;
-        return new(program.Name, usage.AnonymousBytes / Mebibyte, native, usage.PeakResidentBytes / Mebibyte, Count("fd"), Count("task"), series);
+        // Native memory swings by several MiB as malloc's arenas fragment, and has its own margin for that.
+        var retained = (usage.AnonymousBytes / Mebibyte) - native;
+        return new(program.Name, retained, native, usage.PeakResidentBytes / Mebibyte, Count("fd"), Count("task"), series);
 
         int Count(string folder) => Directory.GetFileSystemEntries($"/proc/{program.ProcessId}/{folder}").Length;
     }
