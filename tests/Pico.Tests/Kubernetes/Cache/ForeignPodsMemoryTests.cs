@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Web;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes;
@@ -25,11 +26,13 @@ public sealed class ForeignPodsMemoryTests(ITestOutputHelper output)
         Assert.InRange(many.Afterwards, long.MinValue, few.Afterwards + Margin);
     }
 
+    // string.Join or an interpolation would leave 1 MiB in the shared array pool for each thread, which would count as retained.
     private static HttpResponseMessage Page(int first, int end, bool isLast)
     {
-        var pods = string.Join(',', Enumerable.Range(first, end - first).Select(Pod));
         var next = isLast ? "" : $"{end}";
-        return new() { Content = new StringContent($$"""{"metadata": {"resourceVersion": "100", "continue": "{{next}}"}, "items": [{{pods}}]}""") };
+        var page = new StringBuilder($$"""{"metadata": {"resourceVersion": "100", "continue": "{{next}}"}, "items": [""");
+        page.AppendJoin(',', Enumerable.Range(first, end - first).Select(Pod)).Append("]}");
+        return new() { Content = new StringContent(page.ToString()) };
     }
 
     // Only the first pod has an agent.
