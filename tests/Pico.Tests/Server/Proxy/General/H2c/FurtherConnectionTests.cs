@@ -69,9 +69,13 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
     [InlineData(ClogRules.MaxEndedStreams, 2)]
     public async Task Streams_ThatTheirClientsEnd_TakeAFurtherConnection_OnlyIfTheyAreMany(int streams, int connections)
     {
-        for (var i = 0; i < streams; i++)
+        // A poll after each stream is slow on a busy machine. The service allows 100 at once.
+        foreach (var batch in Enumerable.Range(0, streams).Chunk(50))
         {
-            (await _client.GetAsync("/stream", HttpCompletionOption.ResponseHeadersRead, Cancel)).Dispose();
+            List<HttpResponseMessage> responses = [];
+            while (responses.Count < batch.Length)
+                responses.Add(await _client.GetAsync("/stream", HttpCompletionOption.ResponseHeadersRead, Cancel));
+            responses.ForEach(response => response.Dispose());
             await Eventually.TrueAsync(() => _upstream.Outstanding == 0);
         }
 
@@ -128,7 +132,8 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
             await CancelCallsAsync(ClogRules.Clogged);
         }
 
-        await CancelCallsAsync(2);
+        await CancelCallsAsync(1);
+        await CancelCallsAsync(1);
 
         Assert.Equal("3 call", await CallAsync());
         Assert.Equal(ClogRules.MaxConnections, _streams.Count);
@@ -270,17 +275,20 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
         return await response.Content.ReadAsStringAsync(Cancel);
     }
 
-    /// <summary>Cancels calls that have reached the service, one after the other.</summary>
+    /// <summary>Cancels calls once all have reached the service.</summary>
     private async Task CancelCallsAsync(int count)
     {
-        for (var i = 0; i < count; i++)
+        using var leave = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        List<Task> calls = [];
+        while (calls.Count < count)
         {
-            using var leave = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-            var call = _client.GetAsync("/hang", leave.Token);
-            await _hanging.WaitAsync(Cancel);
-            await leave.CancelAsync();
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
-            await Eventually.TrueAsync(() => _upstream.Outstanding == 0);
+            calls.Add(_client.GetAsync("/hang", leave.Token));
+            await _hanging.WaitAsync(Cancel); // in a burst, .NET's client can open a spare connection
         }
+
+        await leave.CancelAsync();
+        foreach (var call in calls)
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
+        await Eventually.TrueAsync(() => _upstream.Outstanding == 0);
     }
 }
