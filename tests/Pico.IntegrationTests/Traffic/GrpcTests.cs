@@ -119,13 +119,14 @@ public sealed class GrpcTests(SharedServer shared) : IAsyncLifetime
     {
         using var call = _client.Repeat(new() { Value = "again" }, new(deadline: TimeProvider.System.GetUtcNow().UtcDateTime.AddSeconds(5)));
         Assert.True(await call.ResponseStream.MoveNext(TestContext.Current.CancellationToken));
-        var failure = await Assert.ThrowsAsync<RpcException>(async () =>
+        await Assert.ThrowsAsync<RpcException>(async () =>
         {
             while (await call.ResponseStream.MoveNext(TestContext.Current.CancellationToken))
                 Assert.Equal("again", call.ResponseStream.Current.Value);
         });
 
-        Assert.Equal(StatusCode.DeadlineExceeded, failure.StatusCode);
+        // A read that races with the client's own timer can throw Unavailable, also without a proxy. The call's status has no such race.
+        Assert.Equal(StatusCode.DeadlineExceeded, call.GetStatus().StatusCode);
         await _service.Cancelled.WaitAsync(Patience, TimeProvider.System, TestContext.Current.CancellationToken);
     }
 
