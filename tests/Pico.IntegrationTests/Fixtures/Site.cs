@@ -59,20 +59,27 @@ internal sealed class Site : IAsyncDisposable
         return program;
     }
 
-    /// <summary>Starts a server with the records <paramref name="customers"/>, and waits until its endpoints' <paramref name="ports"/> listen.</summary>
+    /// <summary>Starts a server with the records <paramref name="customers"/>, and waits until its endpoints' <paramref name="ports"/> are open.</summary>
     public async Task StartServerAsync(string customers, params (string Endpoint, int Port)[] ports)
     {
         var own = string.Join(',', ports.Select(port => $"{port.Endpoint}=127.0.0.1:{port.Port}"));
         var file = Folder.Write("customers.yaml", customers);
         var server = await StartAsync(
             "", [.. PicoProgram.Pico, "server", "--cluster.bind-addr", "127.0.0.1:0", "--upstream.auth.customers-file", file, "--proxy.ports", own]);
-        var isReady = "curl --silent --fail --noproxy '*' localhost:8003/ready" + string.Concat(ports.Select(port => $" && ss -ltn | grep :{port.Port}"));
-        await server.WaitUntilAsync("the server is ready", async _ => (await RunAsync(isReady)).ExitCode == 0, BackgroundProcess.StartPatience);
+        const string IsReady = "curl --silent --fail --noproxy '*' localhost:8003/ready";
+        await server.WaitUntilAsync("the server is ready", async _ => (await RunAsync(IsReady)).ExitCode == 0, BackgroundProcess.StartPatience);
+
+        // A port without an agent listens only for a moment, which a poll could miss.
+        foreach (var port in ports)
+            await server.WaitForLogAsync($"Opened port {port.Port} ");
     }
 
-    /// <summary>Starts an agent with the configuration <paramref name="yaml"/>, and waits until it is registered. Its log has the connection log.</summary>
-    public Task<BackgroundProcess> StartAgentAsync(string yaml) => StartAsync(
-        "Registered ", [.. PicoProgram.NativeAgent is { } native ? [native] : PicoProgram.Pico, "agent", "--config", Folder.Write("agent.yaml", yaml)]);
+    /// <summary>Starts an agent, and waits until it is registered. Its log has the connection log.</summary>
+    /// <param name="yaml">The configuration file.</param>
+    /// <param name="variables">Environment variables, each as NAME=VALUE.</param>
+    public Task<BackgroundProcess> StartAgentAsync(string yaml, params string[] variables) => StartAsync(
+        "Registered ",
+        [.. variables, .. PicoProgram.NativeAgent is { } native ? [native] : PicoProgram.Pico, "agent", "--config", Folder.Write("agent.yaml", yaml)]);
 
     /// <summary>Runs shell commands to their end.</summary>
     public Task<CommandResult> RunAsync(string commands) =>
