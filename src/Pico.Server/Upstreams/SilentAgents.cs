@@ -6,16 +6,20 @@ namespace Pico.Server.Upstreams;
 /// </summary>
 internal sealed class SilentAgents(EndpointUpstreams endpoint)
 {
-    /// <summary>
-    /// Agents on one line fall silent, and return, up to 3 s apart. It takes up to 5 s to find all tunnels of an agent silent,
-    /// so with more patience a dead agent's first request would time out.
-    /// </summary>
+    /// <summary>Agents on one line fall silent, and return, up to 3 s apart.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+
+    /// <summary>An agent's further tunnels are probed when its first falls silent. If they take longer than this to follow, they have answered meanwhile.</summary>
+    public static readonly TimeSpan ProbeTime = TimeSpan.FromSeconds(3);
 
     private readonly Lock _updating = new();
 
     // For each silent agent: a task that completes when its sessions move, or null while no agent is heard. Replaced, never changed.
     private volatile Dictionary<ulong, Task?> _waits = [];
+
+    // The only agent with a silent tunnel, and when that fell silent. Under _updating, as is _wasCalm.
+    private (ulong Agent, long Since)? _first;
+    private bool _wasCalm = true;
 
     /// <summary>True if the sessions of <paramref name="agent"/> wait for it.</summary>
     public bool IsAwaited(ulong agent)
@@ -45,11 +49,14 @@ internal sealed class SilentAgents(EndpointUpstreams endpoint)
             var upstreams = endpoint.Upstreams;
             if (FindSilent(upstreams) is not { } silent)
             {
+                _wasCalm = true;
                 if (_waits.Count > 0)
                     _waits = [];
                 return;
             }
 
+            var time = upstreams[0].Time;
+            RecordFirst(silent, time);
             var isAnyHeard = false;
             foreach (var upstream in upstreams)
             {
@@ -61,7 +68,6 @@ internal sealed class SilentAgents(EndpointUpstreams endpoint)
                 (upstream as LocalUpstream)?.Tunnel.WatchForSilence();
             }
 
-            var time = upstreams[0].Time;
             _waits = silent.ToDictionary(static agent => agent, agent => FindWait(agent, isAnyHeard, time));
         }
     }
@@ -81,6 +87,26 @@ internal sealed class SilentAgents(EndpointUpstreams endpoint)
         return silent;
     }
 
+    private void RecordFirst(HashSet<ulong> silent, TimeProvider time)
+    {
+        if (silent.Count > 1 || _waits.Count > 0)
+            _first = null;
+        else if (_wasCalm)
+            _first = (silent.Single(), time.GetTimestamp());
+        _wasCalm = false;
+    }
+
+    /// <summary>For how long <paramref name="agent"/> has left the probes of its further tunnels unanswered, while no other agent missed one.</summary>
+    private TimeSpan MeasureSilenceSoFar(ulong agent, TimeProvider time)
+    {
+        if (_first is not var (first, since) || first != agent)
+            return TimeSpan.Zero;
+        var elapsed = time.GetElapsedTime(since);
+        if (elapsed > ProbeTime)
+            return TimeSpan.Zero;
+        return elapsed < Upstream.SilentAfter ? elapsed : Upstream.SilentAfter;
+    }
+
     private Task? FindWait(ulong agent, bool isAnotherHeard, TimeProvider time)
     {
         var wait = _waits.GetValueOrDefault(agent);
@@ -89,7 +115,7 @@ internal sealed class SilentAgents(EndpointUpstreams endpoint)
         if (wait is not null)
             return wait;
 
-        wait = Task.Delay(Patience, time);
+        wait = Task.Delay(Patience - MeasureSilenceSoFar(agent, time), time);
         wait.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(endpoint.NoteChanged);
         return wait;
     }
