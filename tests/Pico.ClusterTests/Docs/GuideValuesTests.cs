@@ -84,6 +84,17 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
         Assert.All(upgrades, command => Assert.DoesNotContain("reuse", command.Text, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(ProductionPage)]
+    [InlineData(IngressPage)]
+    [InlineData(PublicPage)]
+    public void Page_ThatAddsToTheListOfValues_FirstRestoresALostOne(string page)
+    {
+        var first = DocumentedCommand.Of(page).First(command => command.Text.Contains("servers.args", StringComparison.Ordinal));
+
+        Assert.Equal(FindRecovery(ProductionPage).Text, first.Text);
+    }
+
     private static DocumentedCommand FindRecovery(string page) =>
         DocumentedCommand.Of(page).Last(command => command.Text.Contains(" get values ", StringComparison.Ordinal));
 
