@@ -1,3 +1,5 @@
+using Pico.Tunnel.Protocol;
+
 namespace Pico.Server.Upstreams;
 
 /// <summary>
@@ -6,10 +8,13 @@ namespace Pico.Server.Upstreams;
 /// </summary>
 internal sealed class SilentAgents(EndpointUpstreams endpoint)
 {
-    /// <summary>Agents on one line fall silent, and return, up to 3 s apart.</summary>
+    /// <summary>
+    /// Agents on one line fall silent, and return, up to 3 s apart. It takes up to 5 s to find all tunnels of an agent silent,
+    /// so with more patience a dead agent's first request would time out.
+    /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
 
-    /// <summary>An agent's further tunnels are probed when its first falls silent. If they take longer than this to follow, they have answered meanwhile.</summary>
+    /// <summary>An agent's further tunnels are probed when its first falls silent. If they follow later than this, they have answered meanwhile.</summary>
     public static readonly TimeSpan ProbeTime = TimeSpan.FromSeconds(3);
 
     private readonly Lock _updating = new();
@@ -17,7 +22,7 @@ internal sealed class SilentAgents(EndpointUpstreams endpoint)
     // For each silent agent: a task that completes when its sessions move, or null while no agent is heard. Replaced, never changed.
     private volatile Dictionary<ulong, Task?> _waits = [];
 
-    // The only agent with a silent tunnel, and when that fell silent. Under _updating, as is _wasCalm.
+    // For HTTP/2: the only agent with a silent tunnel, and when that fell silent. Under _updating, as is _wasCalm.
     private (ulong Agent, long Since)? _first;
     private bool _wasCalm = true;
 
@@ -56,7 +61,9 @@ internal sealed class SilentAgents(EndpointUpstreams endpoint)
             }
 
             var time = upstreams[0].Time;
-            RecordFirst(silent, time);
+            // gRPC calls have deadlines, so they wait less. In return, a dropout of a very long line moves a few more of their sessions.
+            if (upstreams[0].Protocol == EndpointProtocol.H2C)
+                RecordFirst(silent, time);
             var isAnyHeard = false;
             foreach (var upstream in upstreams)
             {
