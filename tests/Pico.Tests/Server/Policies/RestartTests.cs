@@ -112,7 +112,8 @@ public sealed class RestartTests
     public async Task Agents_ThatComeAndGoBesideAnother_CostNoRequest(string way)
     {
         await using var site = await Site.StartAsync(way, nodes: 2);
-        var port = await site.AddServiceAsync();
+        // Kestrel tracks each HTTP/2 stream that it has answered before the body's end. Beyond 200, it resets new ones.
+        var port = await site.AddServiceAsync(before: static context => context.Request.Body.CopyToAsync(Stream.Null));
         await site.AddAgentAsync("web?session=cookie", port);
         var changing = Task.Run(async () =>
         {

@@ -103,7 +103,7 @@ public sealed class WebhookTests : IAsyncDisposable
         _api.Put(Configuration, Webhooks); // spares the wait for the next periodic check
 
         await _api.WaitAsync(_ => IsValidAt(corrected), "the certificate is valid by the corrected clock");
-        Assert.Equal((string?)_api.Get(Secret)!["data"]!["ca.crt"], Authority(_api));
+        await _api.WaitAsync(a => Authority(a) == (string?)a.Get(Secret)!["data"]!["ca.crt"], "the API server is told its authority");
 
         bool IsValidAt(DateTime time)
         {
