@@ -122,6 +122,7 @@ public sealed class ClusterWatchTests : IAsyncDisposable
             await FailAsync(HttpStatusCode.Forbidden);
 
         var failing = _access.WhenWatchFailsAsync(_scene.Clock, TestContext.Current.CancellationToken);
+        await _scene.Clock.WhenTimerAsync(typeof(WatchGuard)); // set on another thread, which the clock must not overtake
         for (var end = _scene.Now + (2 * WatchGuard.Limit); _scene.Now < end;)
             await RetryAsync(1);
 
