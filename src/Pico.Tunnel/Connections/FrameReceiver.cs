@@ -76,7 +76,7 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
         return false;
     }
 
-    /// <summary>Throws away what comes, until the peer closes or the transport fails.</summary>
+    /// <summary>Throws away what comes, until the peer closes or the transport fails in any way. The caller already knows why the connection ends.</summary>
     public async Task DrainAsync()
     {
         try
@@ -89,7 +89,7 @@ internal sealed class FrameReceiver(TunnelTransport transport, bool keepsBlock)
             }
             while (await ReceiveAsync());
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException or InvalidOperationException or TunnelException)
+        catch (Exception)
         {
             transport.EndReceiving();
         }
