@@ -13,8 +13,15 @@ public static partial class BackgroundWork
     {
         ArgumentNullException.ThrowIfNull(work);
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (work.Exception is { } fault)
-            LogStopped(logger, fault.GetBaseException(), job);
+        try
+        {
+            if (work.Exception is { } fault)
+                LogStopped(logger, fault.GetBaseException(), job);
+        }
+        catch (OutOfMemoryException)
+        {
+            // The caller's next steps may free memory.
+        }
     }
 
     [LoggerMessage(1010, LogLevel.Error, "Internal error while {Job}; this background task has stopped. Restart the process, and report the error.")]

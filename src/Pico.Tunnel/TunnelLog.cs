@@ -7,16 +7,33 @@ namespace Pico.Tunnel;
 internal static partial class TunnelLog
 {
     [LoggerMessage(1000, LogLevel.Debug, "Tunnel with {Peer} ({Address}) ended (code {Error}): {Reason}")]
-    public static partial void TunnelEnded(ILogger logger, string peer, string address, TunnelError error, string reason);
+    private static partial void TunnelEnded(ILogger logger, string peer, string address, TunnelError error, string reason);
 
     [LoggerMessage(1001, LogLevel.Warning, "Tunnel with {Peer} ({Address}) is broken (code {Error}); closing it: {Reason}")]
-    public static partial void TunnelBroken(ILogger logger, string peer, string address, TunnelError error, string reason);
+    private static partial void TunnelBroken(ILogger logger, string peer, string address, TunnelError error, string reason);
 
     [LoggerMessage(1002, LogLevel.Error, "Tunnel with {Peer} ({Address}): a handler failed; closing the tunnel")]
     public static partial void HandlerFailed(ILogger logger, string peer, string address, Exception exception);
 
     [LoggerMessage(1003, LogLevel.Debug, "Tunnel with {Peer} ({Address}): stream {Stream} exceeded its window and was reset")]
     public static partial void WindowExceeded(ILogger logger, string peer, string address, uint stream);
+
+    /// <summary>Logs a tunnel's end, as a warning if nothing else explains it. A lack of memory only costs the line.</summary>
+    public static void ReportEnd(ILogger logger, string peer, string address, TunnelEnd end, bool isOrderly)
+    {
+        var isDismissed = end.Error.IsRejection() || end.Error == TunnelError.TooManyTunnels; // the owner logs why
+        try
+        {
+            if (isOrderly || isDismissed || end.Error == TunnelError.TransportLost)
+                TunnelEnded(logger, peer, address, end.Error, end.Message);
+            else
+                TunnelBroken(logger, peer, address, end.Error, end.Message);
+        }
+        catch (OutOfMemoryException)
+        {
+            // The tunnel's streams must still end, since that frees memory.
+        }
+    }
 
     /// <summary>Logs <paramref name="failure"/> if it is exhausted memory, which would otherwise pass for a broken connection. Never throws.</summary>
     public static void ReportIfOutOfMemory(ILogger logger, string peer, string address, Exception? failure)

@@ -81,11 +81,13 @@ internal sealed partial class StreamForwarder(
         }
         finally
         {
-            if (accepted is Session session)
-                await Sessions.EndAsync(session);
-            if (entry is not null)
-                log!.End(entry, lease.HasEnded && outcome is { Result: ConnectionResult.Reset } ? new(ConnectionResult.Expired) : outcome);
-            running.Dispose();
+            using (running) // a replaced tunnel waits for its running streams
+            {
+                if (accepted is Session session)
+                    await Sessions.EndAsync(session);
+                if (entry is not null)
+                    log!.End(entry, lease.HasEnded && outcome is { Result: ConnectionResult.Reset } ? new(ConnectionResult.Expired) : outcome);
+            }
         }
     }
 

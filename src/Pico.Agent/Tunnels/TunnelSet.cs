@@ -256,7 +256,7 @@ internal sealed partial class TunnelSet(
         var end = await session.Tunnel.Completion;
         lock (_lock)
             _sessions.Remove(session);
-        await session.Credential.Settled;
+        await session.Credential.Settled.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // the renewal logs its own fault
         // A newer credential may still be accepted. While another tunnel works, this node may only have outdated records.
         if (end.Error == TunnelError.Unauthorized && !session.IsOutdated && !Array.Exists(Sessions, static other => other.ProvesAccess))
             SessionTable.WithdrawWaiting();

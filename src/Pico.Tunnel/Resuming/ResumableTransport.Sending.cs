@@ -238,10 +238,28 @@ internal sealed partial class ResumableTransport
 
     private async Task PumpAsync() // 2
     {
-        var block = BlockPool.Medium.Rent();
+        if (TryRentForPump() is not { } block)
+            return;
         while (TryBeginPumping(block, out var end) is { } connection)
             await WriteAsync(connection, block, end, isKept: false);
         block.Dispose();
+    }
+
+    /// <summary>Without memory, the connection is dropped as after a failed write. The next connection starts the pump again.</summary>
+    private Block? TryRentForPump()
+    {
+        try
+        {
+            return BlockPool.Medium.Rent();
+        }
+        catch (OutOfMemoryException failure)
+        {
+            TunnelTransport? connection;
+            lock (_lock)
+                (connection, _isPumping) = (_current, false);
+            Drop(connection, failure);
+            return null;
+        }
     }
 
     private TunnelTransport? TryBeginPumping(Block block, out int end)

@@ -16,15 +16,20 @@ internal sealed class SessionReplay(TunnelStream leg, SessionLegs legs, SessionS
         long left;
         lock (sessionLock)
             left = sender.LeftToReplay;
-        using var block = left >= BlockPool.Medium.MaxBufferSize ? BlockPool.Medium.Rent() : BlockPool.Small.Rent();
         try
         {
+            using var block = left >= BlockPool.Medium.MaxBufferSize ? BlockPool.Medium.Rent() : BlockPool.Small.Rent();
             while (Read(block.Bytes) is > 0 and var count)
                 await leg.WriteAsync(block.Memory[..count]);
         }
         catch (StreamException)
         {
             legs.OnLegBroken(leg);
+        }
+        catch (OutOfMemoryException)
+        {
+            // Later writes wait for this replay, and the leg looks healthy, so nothing else would end the session.
+            legs.GiveUp("there is insufficient memory to send its data again");
         }
     }
 

@@ -41,13 +41,25 @@ public sealed class SocketWatcher(TimeProvider time)
         do
         {
             await Task.Delay(Interval, time);
+            PollAll(start);
+        }
+        while (KeepsPolling());
+    }
+
+    private void PollAll(long start)
+    {
+        try
+        {
             foreach (var watch in ListWatches())
             {
                 if (!watch.Poll(time.GetElapsedTime(start)))
                     RemoveIfIdle(watch);
             }
         }
-        while (KeepsPolling());
+        catch (OutOfMemoryException)
+        {
+            // Ending dead connections frees memory, so the next poll tries again.
+        }
     }
 
     private SocketWatch[] ListWatches()

@@ -10,8 +10,6 @@ namespace Pico.Tests.Tunnel;
 /// <summary>Owners wait for a tunnel's end without a time-out, so it must come whatever the connection throws while it closes.</summary>
 public sealed class ClosingFaultTests
 {
-    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
-
     [Theory(Timeout = 60_000)]
     [InlineData(typeof(IOException))]
     [InlineData(typeof(WebSocketException))]
@@ -23,7 +21,7 @@ public sealed class ClosingFaultTests
         var transport = new FailingTransport(script, nameof(TunnelTransport.ReceiveAsync), (Exception)Activator.CreateInstance(failure)!);
         var tunnel = await AcceptAsync(transport, log);
 
-        var end = await tunnel.Completion.WaitAsync(Cancel);
+        var end = await tunnel.Completion.WaitAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal(TunnelError.ProtocolError, end.Error);
         Assert.True(transport.HasFailed);
@@ -32,25 +30,26 @@ public sealed class ClosingFaultTests
     }
 
     [Theory(Timeout = 60_000)]
-    [InlineData(nameof(TunnelTransport.CloseAsync))]
-    [InlineData(nameof(TunnelTransport.Abort))]
-    [InlineData(nameof(TunnelTransport.DisposeAsync))]
-    public async Task Tunnel_WhoseConnectionThrowsWhileItCloses_Ends_AndLogsAnError(string method)
+    [InlineData(nameof(TunnelTransport.CloseAsync), true)]
+    [InlineData(nameof(TunnelTransport.Abort), false)] // the connection may still use its buffers
+    [InlineData(nameof(TunnelTransport.DisposeAsync), true)]
+    public async Task Tunnel_WhoseConnectionThrowsWhileItCloses_Ends_AndLogsAnError(string method, bool isDisposed)
     {
         using var log = new RecordingLogger();
         var transport = new FailingTransport(new ScriptedTransport(Frames.Hello("agent"), piece: 1024), method, new InsufficientMemoryException());
         var tunnel = await AcceptAsync(transport, log);
 
-        await tunnel.Completion.WaitAsync(Cancel);
+        await tunnel.Completion.WaitAsync(TestContext.Current.CancellationToken);
 
-        Assert.True(transport.IsDisposed);
+        Assert.Equal(isDisposed, transport.IsDisposed);
         await log.WaitForAsync("Internal error while closing a tunnel", TimeSpan.FromSeconds(30));
     }
 
     private static async Task<TunnelConnection> AcceptAsync(TunnelTransport transport, ILogger log)
     {
         var tunnel = await TunnelConnection.AcceptAsync(
-            transport, new TunnelHello { Id = "node" }, _ => null, new TestHandler(), TunnelOptions.Default, new TestClock(), log, Cancel);
+            transport, new TunnelHello { Id = "node" }, _ => null, new TestHandler(), TunnelOptions.Default, new TestClock(), log,
+            TestContext.Current.CancellationToken);
         tunnel.Start();
         return tunnel;
     }

@@ -87,6 +87,19 @@ public sealed class SocketWatchTests : IDisposable
     }
 
     [Fact]
+    public async Task Reset_AfterPollsThatLackedMemory_IsReported()
+    {
+        _watch.OnStandstill = static () => throw new InsufficientMemoryException();
+        using var wait = _watch.BeginWait();
+        await PollAsync(3);
+        await ResetAsync();
+
+        await PollAsync(1);
+
+        Assert.True(_watch.IsEnded);
+    }
+
+    [Fact]
     public async Task Reset_WhileEarlierBytesStillFlow_IsLeftToTheReader()
     {
         await ResetAsync();
