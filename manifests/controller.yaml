@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 automountServiceAccountToken: false
@@ -22,7 +22,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 rules:
@@ -156,7 +156,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 rules:
@@ -196,7 +196,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 rules:
@@ -220,7 +220,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-controller}
@@ -235,7 +235,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-cluster-view}
@@ -250,7 +250,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-injector}
@@ -267,7 +267,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 rules:
@@ -292,7 +292,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pico-controller-own}
@@ -308,7 +308,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 spec:
@@ -358,7 +358,7 @@ spec:
         kubernetes.io/os: linux
       containers:
         - name: controller
-          image: pico-server:0.15.0
+          image: pico-server:0.16.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           args:
@@ -379,7 +379,7 @@ spec:
             - --remote.network-policy=pico-server
             - --remote.token-file=/var/run/secrets/pico/admin/token
             - --touch-pods=true
-            - --agent.image=pico-agent:0.15.0
+            - --agent.image=pico-agent:0.16.0
             - --agent.image-pull-policy=IfNotPresent
             - --agent.server=ws://pico-upstream.pico.svc.cluster.local:8001
             - --agent.client-audience=pico-clients.pico.pico
@@ -450,7 +450,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 spec:
@@ -470,7 +470,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 spec:
@@ -489,7 +489,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 webhooks:

@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 automountServiceAccountToken: false
@@ -22,7 +22,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -41,7 +41,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -61,7 +61,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -78,7 +78,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-server-zones}
@@ -93,7 +93,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-server-claims}
@@ -108,7 +108,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-server-keys}
@@ -125,7 +125,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -141,7 +141,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -178,7 +178,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pico-server-pods}
@@ -194,7 +194,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pico-server-access}
@@ -210,7 +210,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 data:
@@ -255,7 +255,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 data:
@@ -272,7 +272,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:
@@ -295,7 +295,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:
@@ -318,7 +318,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:
@@ -339,7 +339,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:
@@ -362,7 +362,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
   annotations:
@@ -438,7 +438,7 @@ spec:
           tolerationSeconds: 30
       containers:
         - name: server
-          image: pico-server:0.15.0
+          image: pico-server:0.16.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           args: [server, --config, /etc/pico/server.yaml]
@@ -509,7 +509,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.15.0"
+    app.kubernetes.io/version: "0.16.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:
