@@ -388,7 +388,7 @@ spec:
                 forwarded:
                   description: >-
                     If set to "address", the service gets X-Forwarded-For, but no forwarded host, port or protocol.
-                    Use it if the application compares those values with an overridden Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
+                    Use it if the application compares those values with an overridden Host or Origin.
                   type: string
                   enum: [address]
                 sessionPersistence:
@@ -644,8 +644,7 @@ spec:
                   a pod connects using the annotation pico.dev/forward, and reaches
                   only agents that have authenticated with this customer's secret.
                   Removing an item closes its connections. Invalid items grant no
-                  access. Servers before 0.4.0 suspend any PicoCustomer that has this
-                  field.
+                  access.
                 items:
                   maxLength: 317
                   type: string
@@ -724,8 +723,7 @@ spec:
                     forwarded:
                       description: If set to "address", the service gets X-Forwarded-For,
                         but no forwarded host, port or protocol. Use it if the application
-                        compares those values with an overridden Host or Origin. Sidecars
-                        before 0.7.0 do not serve such an endpoint.
+                        compares those values with an overridden Host or Origin.
                       enum:
                       - address
                       type: string
@@ -1169,8 +1167,7 @@ spec:
               endpoints:
                 description: The cluster's own endpoints. Each has the ID CLUSTER-NAME,
                   which is reserved for the cluster, and is private by default. Removing
-                  an item closes its connections. Servers before 0.11.0 disconnect
-                  a cluster that has this field.
+                  an item closes its connections.
                 items:
                   properties:
                     clients:

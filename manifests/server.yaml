@@ -385,7 +385,7 @@ spec:
         app.kubernetes.io/instance: pico
         app.kubernetes.io/component: server
         pico.dev/component: server
-        # Services of remote endpoints select this, so servers of an older version get none of their traffic.
+        # Services of remote endpoints select this.
         pico.dev/service-ports: "true"
       annotations:
         # Another configuration is taken up by new servers, one at a time.
@@ -447,7 +447,6 @@ spec:
             - {name: POD_IP, valueFrom: {fieldRef: {apiVersion: v1, fieldPath: status.podIP}}}
             - {name: PICO_CLUSTER_ADVERTISE_ADDR, value: "$(POD_IP)"}
             - {name: PICO_CLUSTER_KUBERNETES_POD_UID, valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.uid}}}
-            # Not in the ConfigMap: an older server that restarts during an upgrade would refuse these options.
             - {name: PICO_PROXY_SERVICE_PORTS, value: "20000-29999"}
             - {name: PICO_ADMIN_CONTROLLER_ACCOUNT, value: "pico/pico-controller"}
             - {name: PICO_PROXY_CLIENT_AUDIENCE, value: "pico-clients.pico.pico"}

@@ -13,9 +13,6 @@ public enum JoinObstacle
     /// <summary>Their keys fit.</summary>
     None,
 
-    /// <summary>The other is of a version that does not say.</summary>
-    Unknown,
-
     /// <summary>The other has a key, and one of the two does not have the key that the other seals with.</summary>
     OtherKey,
 

@@ -106,12 +106,11 @@ public sealed class BalancerOutage
 
     private static string Counted(int count, string noun) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
 
-    // A server before 0.12.0 reports no silent sites, so there a site counts as heard until it is unresponsive.
     private static IEnumerable<SiteId> ListHeard(NodeReport report)
     {
         var customers = report.Customers.Where(static customer => customer.Agents.Any(static agent => !agent.IsUnresponsive))
             .Select(static customer => new SiteId(SiteId.Customer, customer.Name));
-        var clusters = (report.WorkloadAgents ?? []).Where(static cluster => cluster.Agents.Count > 0)
+        var clusters = report.WorkloadAgents.Where(static cluster => cluster.Agents.Count > 0)
             .Select(static cluster => new SiteId(SiteId.Cluster, cluster.Name));
         return customers.Concat(clusters).Except((report.Contact?.Silent ?? []).Select(static silent => silent.Site));
     }
@@ -121,7 +120,7 @@ public sealed class BalancerOutage
         var customers = from customer in report.Customers
                         from agent in customer.Agents
                         select (new SiteId(SiteId.Customer, customer.Name), agent.ConnectedAt);
-        var clusters = from cluster in report.WorkloadClusters ?? []
+        var clusters = from cluster in report.WorkloadClusters
                        where cluster.ConnectedSince is not null
                        select (new SiteId(SiteId.Cluster, cluster.Setup.Name), cluster.ConnectedSince!.Value);
         return customers.Concat(clusters);

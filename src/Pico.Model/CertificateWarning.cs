@@ -26,6 +26,6 @@ public static class CertificateWarning
     public static TimeSpan PeriodOf(PortCertificate certificate)
     {
         ArgumentNullException.ThrowIfNull(certificate);
-        return certificate.EndsAt - certificate.WarnsAt ?? ClusterHealth.TimeToRenew;
+        return certificate.EndsAt - certificate.WarnsAt;
     }
 }

@@ -20,11 +20,11 @@ public static class ClusterHealth
     /// <summary>At most one finding for each cause and name.</summary>
     public static IEnumerable<HealthFinding> Assess(FleetSnapshot fleet, DateTimeOffset now)
     {
-        var lists = fleet.Reports.SelectMany(static report => report.Lists ?? [], static (report, list) => (report.Node, List: list))
+        var lists = fleet.Reports.SelectMany(static report => report.Lists, static (report, list) => (report.Node, List: list))
             .GroupBy(static each => each.List.Name).ToList();
-        var certificates = fleet.Reports.SelectMany(static report => report.Certificates ?? [], static (report, own) => (report.Node, Own: own))
+        var certificates = fleet.Reports.SelectMany(static report => report.Certificates, static (report, own) => (report.Node, Own: own))
             .GroupBy(static each => each.Own.Port);
-        var seen = fleet.Reports.SelectMany(static report => report.SeenCertificates ?? []).ToList();
+        var seen = fleet.Reports.SelectMany(static report => report.SeenCertificates).ToList();
         HealthFinding?[] findings =
         [
             .. certificates.Select(port => JudgePort(port, now)),
@@ -75,7 +75,7 @@ public static class ClusterHealth
 
     private static IEnumerable<HealthFinding> FindEmptyKeys(FleetSnapshot fleet) =>
         from report in fleet.Reports
-        from option in report.EmptyKeys ?? []
+        from option in report.EmptyKeys
         group report.Node by option into nodes
         select new HealthFinding(HealthCause.EmptyKey, $"At {Names(nodes)}: {EmptyKey.Explain(nodes.Key)}") { Name = nodes.Key };
 
@@ -84,7 +84,7 @@ public static class ClusterHealth
     {
         var ending =
             from report in fleet.Reports
-            from own in report.Certificates ?? []
+            from own in report.Certificates
             where own.Authority?.EndsAt > now && own.Authority.EndsAt - now < TimeToRenew
             group (report.Node, Root: own.Authority!) by own.Port;
         foreach (var port in ending)

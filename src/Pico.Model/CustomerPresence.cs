@@ -83,10 +83,10 @@ public sealed record PresentAgent(
     /// <summary>True if none of its tunnels answers. The agent may be gone, but the nodes still keep its tunnels.</summary>
     public bool IsSilent { get; init; }
 
-    /// <summary>True if each of its tunnels has been silent for <see cref="UnresponsiveAfter"/>. Nodes before 0.7.0 do not report that.</summary>
+    /// <summary>True if each of its tunnels has been silent for <see cref="UnresponsiveAfter"/>.</summary>
     public bool IsUnresponsive { get; init; }
 
-    /// <summary>When its long-lived token expires; null for a secret or a short-lived token, and from nodes before 0.10.0.</summary>
+    /// <summary>When its long-lived token expires; null for a secret or a short-lived token.</summary>
     public DateTimeOffset? TokenExpiresAt { get; init; }
 
     /// <summary>Merges per-tunnel entries into one per agent. The address and credential come from the newest tunnel.</summary>
@@ -157,13 +157,13 @@ public sealed record ServiceChange(DateTimeOffset At, string? Error)
 /// <param name="Address">The IP address that it connected from.</param>
 public sealed record Departure(DateTimeOffset At, string Reason, string Agent, string Software, string Address)
 {
-    /// <summary>True if the agent closed its tunnel gracefully. Null in the report of a node before 0.7.0.</summary>
-    public bool? IsOrderly { get; init; }
+    /// <summary>True if the agent closed its tunnel gracefully.</summary>
+    public bool IsOrderly { get; init; }
 
-    /// <summary>The Kubernetes cluster of the agent's ServiceAccount; null for other agents, and from nodes before 0.10.0.</summary>
+    /// <summary>The Kubernetes cluster of the agent's ServiceAccount; null for other agents.</summary>
     public string? Cluster { get; init; }
 
-    /// <summary>When the agent was last heard, if its connection was lost or fell silent. Otherwise null, and from servers before 0.12.0.</summary>
+    /// <summary>When the agent was last heard, if its connection was lost or fell silent. Otherwise null.</summary>
     public DateTimeOffset? SilentSince { get; init; }
 
     /// <summary>True if a workload cluster's tunnel expired after a <see cref="RefusedRenewal"/>. Otherwise null.</summary>

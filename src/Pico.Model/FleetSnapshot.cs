@@ -15,8 +15,8 @@ public sealed class FleetSnapshot
         Reports = reports;
         NodeWithoutRecords = reports.FirstOrDefault(static report => report is { IsReady: true, AwaitsCustomers: true })?.Node;
         _presence = reports.SelectMany(static report => report.Customers).ToLookup(static part => part.Name);
-        _traffic = reports.SelectMany(static report => report.Traffic ?? []).ToLookup(static part => part.Name);
-        _troubles = reports.SelectMany(static report => report.Troubles ?? []).ToLookup(static trouble => trouble.EndpointId);
+        _traffic = reports.SelectMany(static report => report.Traffic).ToLookup(static part => part.Name);
+        _troubles = reports.SelectMany(static report => report.Troubles).ToLookup(static trouble => trouble.EndpointId);
         _ports = reports.SelectMany(static report => report.Ports ?? [], static (report, port) => (report, port)).ToLookup(static each => each.port.Endpoint);
         _failedServices =
         [
@@ -88,8 +88,7 @@ public sealed class FleetSnapshot
         var isOpenAtAll = ready.Count > 0 && ready.Count == Reports.Count(static report => report.IsReady)
             && ready.TrueForAll(each => each.Port.State == "listening" && each.Port.Port == ready[0].Port.Port);
         var openPort = isOpenAtAll && error.Length == 0 ? ready[0].Port.Port : 0;
-        // Nodes before 0.3.0 report the service's state per port instead of per agent, so fall back to the port's state.
-        var agents = all.SelectMany(static port => port.Agents ?? [], static (port, agent) => agent with { Service = agent.Service ?? port.Service }).ToList();
+        var agents = all.SelectMany(static port => port.Agents).ToList();
         if (agents.Count == 0)
             return new(Math.Max(before.Agents, 1), before.TokenExpires, openPort, error);
 

@@ -13,53 +13,53 @@ public sealed record NodeReport(
     string Node, int ClientConnections, long RequestsInFlight, IReadOnlyList<EndpointAtNode> Endpoints, IReadOnlyList<Outage> Outages,
     IReadOnlyList<CustomerPresence> Customers)
 {
-    /// <summary>True if the node accepts clients. Nodes before 0.3.0 report neither this nor the members below.</summary>
+    /// <summary>True if the node accepts clients.</summary>
     public bool IsReady { get; init; }
 
     /// <summary>True while the node has not read the customers' records, and so admits no customer.</summary>
     public bool AwaitsCustomers { get; init; }
 
     /// <summary>The byte and connection counts of each customer's tunnels at this node.</summary>
-    public IReadOnlyList<CustomerTraffic>? Traffic { get; init; }
+    public IReadOnlyList<CustomerTraffic> Traffic { get; init; } = [];
 
     /// <summary>The state of the node's lists of customers, revoked tokens and ports.</summary>
-    public IReadOnlyList<ListState>? Lists { get; init; }
+    public IReadOnlyList<ListState> Lists { get; init; } = [];
 
     /// <summary>The certificates of its ports.</summary>
-    public IReadOnlyList<PortCertificate>? Certificates { get; init; }
+    public IReadOnlyList<PortCertificate> Certificates { get; init; } = [];
 
     /// <summary>The certificates that agents saw in front of the node, such as at an ingress.</summary>
-    public IReadOnlyList<SeenCertificate>? SeenCertificates { get; init; }
+    public IReadOnlyList<SeenCertificate> SeenCertificates { get; init; } = [];
 
-    /// <summary>The TCP connections that it has lately refused, or knows to be cut. Nodes before 0.6.0 leave that out.</summary>
-    public IReadOnlyList<TcpTrouble>? Troubles { get; init; }
+    /// <summary>The TCP connections that it has lately refused, or knows to be cut.</summary>
+    public IReadOnlyList<TcpTrouble> Troubles { get; init; } = [];
 
-    /// <summary>The clients that it has lately refused because their endpoints do not exist. Nodes before 0.7.0 leave that out.</summary>
-    public IReadOnlyList<UnknownEndpointRefusals>? UnknownEndpoints { get; init; }
+    /// <summary>The clients that it has lately refused because their endpoints do not exist.</summary>
+    public IReadOnlyList<UnknownEndpointRefusals> UnknownEndpoints { get; init; } = [];
 
-    /// <summary>The key options that were set but empty, which leaves ports unauthenticated. Nodes before 0.7.0 omit this.</summary>
-    public IReadOnlyList<string>? EmptyKeys { get; init; }
+    /// <summary>The key options that were set but empty, which leaves ports unauthenticated.</summary>
+    public IReadOnlyList<string> EmptyKeys { get; init; } = [];
 
-    /// <summary>The services that fail through all of this node's tunnels. Nodes before 0.8.0 omit this.</summary>
-    public IReadOnlyList<UnreachableService>? UnreachableServices { get; init; }
+    /// <summary>The services that fail through all of this node's tunnels.</summary>
+    public IReadOnlyList<UnreachableService> UnreachableServices { get; init; } = [];
 
-    /// <summary>Its workload clusters. Nodes before 0.10.0 omit this, and the next two members.</summary>
-    public IReadOnlyList<WorkloadClusterReport>? WorkloadClusters { get; init; }
+    /// <summary>Its workload clusters.</summary>
+    public IReadOnlyList<WorkloadClusterReport> WorkloadClusters { get; init; } = [];
 
     /// <summary>The agents of each workload cluster that has a tunnel to this node.</summary>
-    public IReadOnlyList<WorkloadClusterAgents>? WorkloadAgents { get; init; }
+    public IReadOnlyList<WorkloadClusterAgents> WorkloadAgents { get; init; } = [];
 
     /// <summary>The long-lived tokens of its tunnels that are in their last day.</summary>
-    public IReadOnlyList<ExpiringCredential>? ExpiringTokens { get; init; }
+    public IReadOnlyList<ExpiringCredential> ExpiringTokens { get; init; } = [];
 
-    /// <summary>Which agents it hears. Servers before 0.12.0 omit this.</summary>
+    /// <summary>Which agents it hears.</summary>
     public AgentContact? Contact { get; init; }
 
-    /// <summary>The routes that it has no room to announce; null if there are none. Servers before 0.13.0 omit this, and the next member.</summary>
+    /// <summary>The routes that it has no room to announce; null if there are none.</summary>
     public UnannouncedRoutes? UnannouncedRoutes { get; init; }
 
     /// <summary>The access rules of its agents that other sites' agents of the same endpoint do not have.</summary>
-    public IReadOnlyList<AccessConflict>? AccessConflicts { get; init; }
+    public IReadOnlyList<AccessConflict> AccessConflicts { get; init; } = [];
 
     /// <summary>Its ports for remote endpoints. Only the controller asks for them, by <see cref="PortChanges"/>.</summary>
     [JsonIgnore]
@@ -78,11 +78,11 @@ public sealed record ListState(string Name, string? Error, string? Digest = null
 /// <param name="EndsAt">The end of its validity.</param>
 public sealed record PortCertificate(string Port, DateTimeOffset EndsAt)
 {
-    /// <summary>Of the unexpired roots in the certificate's file that have signed its chain, the first to expire. Servers before 0.13.0 omit this.</summary>
+    /// <summary>Of the unexpired roots in the certificate's file that have signed its chain, the first to expire.</summary>
     public RootAuthority? Authority { get; init; }
 
-    /// <summary>When it, or an intermediate certificate that clients need, is first reported as expiring. Servers before 0.15.0 omit this.</summary>
-    public DateTimeOffset? WarnsAt { get; init; }
+    /// <summary>When it, or an intermediate certificate that clients need, is first reported as expiring.</summary>
+    public DateTimeOffset WarnsAt { get; init; } = EndsAt - ClusterHealth.TimeToRenew;
 }
 
 /// <summary>A root CA's certificate.</summary>
@@ -101,7 +101,7 @@ public sealed record SeenCertificate(DateTimeOffset EndsAt, DateTimeOffset SeenA
     /// </summary>
     public static readonly DateTimeOffset Own = DateTimeOffset.MaxValue;
 
-    /// <summary>The start of its validity; null if only agents or servers before 0.15.0 have reported it.</summary>
+    /// <summary>The start of its validity; null if no agent has reported it.</summary>
     public DateTimeOffset? StartsAt { get; init; }
 
     /// <summary>The expiry of the certificate that an agent saw before this one; null if no agent saw another.</summary>
@@ -135,7 +135,7 @@ public sealed record EndpointAtNode
     /// <summary>Why it is not healthy; else null.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>What the agent said if <see cref="Reason"/> is <c>overloaded</c>; else null. Servers before 0.11.0 omit this.</summary>
+    /// <summary>What the agent said if <see cref="Reason"/> is <c>overloaded</c>; else null.</summary>
     public string? OverloadReason { get; init; }
 
     /// <summary>When the current run of failed requests began; null if the last request succeeded.</summary>

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -6,17 +5,14 @@ namespace Pico.Model;
 
 /// <summary>
 /// A node's ports and customers as streamed to the controller, either the full state or a delta.
-/// It has no traffic statistics, so an idle cluster sends no changes. Nodes before 0.2.0 send a <see cref="PortPage"/>, which deserializes as the full state.
+/// It has no traffic statistics, so an idle cluster sends no changes.
 /// </summary>
 /// <param name="ServicePorts">See <see cref="PortPage.ServicePorts"/>.</param>
 /// <param name="Items">All ports of each endpoint that has changed.</param>
 public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus> Items)
 {
-    /// <summary>The JSON contract. A member that an older node omits keeps its default, even if it is required.</summary>
-    public static JsonTypeInfo<PortChanges> Json { get; } = (JsonTypeInfo<PortChanges>)new JsonSerializerOptions(PortChangesJson.Default.Options)
-    {
-        TypeInfoResolver = PortChangesJson.Default.WithAddedModifier(RequireNothing),
-    }.GetTypeInfo(typeof(PortChanges));
+    /// <summary>The JSON contract.</summary>
+    public static JsonTypeInfo<PortChanges> Json => PortChangesJson.Default.PortChanges;
 
     /// <summary>The node that answers.</summary>
     public string? Node { get; init; }
@@ -30,14 +26,14 @@ public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus>
     /// <summary>In a delta, the endpoints that no longer have a port.</summary>
     public IReadOnlyList<string>? Removed { get; init; }
 
-    /// <summary>Each customer that has changed, as far as this node knows it; null from a node too old to support customers.</summary>
-    public IReadOnlyList<CustomerPresence>? Customers { get; init; }
+    /// <summary>Each customer that has changed, as far as this node knows it.</summary>
+    public IReadOnlyList<CustomerPresence> Customers { get; init; } = [];
 
     /// <summary>In a delta, the customers that the node no longer lists.</summary>
     public IReadOnlyList<string>? RemovedCustomers { get; init; }
 
-    /// <summary>Each workload cluster that has changed; null from a server before 0.10.0. Resources appear once the server has read them.</summary>
-    public IReadOnlyList<WorkloadClusterReport>? WorkloadClusters { get; init; }
+    /// <summary>Each workload cluster that has changed. Resources appear once the server has read them.</summary>
+    public IReadOnlyList<WorkloadClusterReport> WorkloadClusters { get; init; } = [];
 
     /// <summary>In a delta, the workload clusters that the server no longer lists.</summary>
     public IReadOnlyList<string>? RemovedWorkloadClusters { get; init; }
@@ -48,17 +44,15 @@ public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus>
     public PortChanges With(PortChanges change) => change with
     {
         Items = Replace(Items, change.Items, change.Removed, static port => port.Endpoint),
-        Customers = Replace(Customers ?? [], change.Customers ?? [], change.RemovedCustomers, static customer => customer.Name),
-        WorkloadClusters = change.WorkloadClusters is { } clusters
-            ? Replace(WorkloadClusters ?? [], clusters, change.RemovedWorkloadClusters, static cluster => cluster.Setup.Name)
-            : WorkloadClusters,
+        Customers = Replace(Customers, change.Customers, change.RemovedCustomers, static customer => customer.Name),
+        WorkloadClusters = Replace(WorkloadClusters, change.WorkloadClusters, change.RemovedWorkloadClusters, static cluster => cluster.Setup.Name),
         Removed = null,
         RemovedCustomers = null,
         RemovedWorkloadClusters = null,
     };
 
     /// <summary>Converts the full state to a report of <paramref name="node"/>, keeping only the ports from <paramref name="source"/>.</summary>
-    public NodeReport ToReport(string node, bool isReady, string source) => new(node, 0, 0, [], [], Customers ?? [])
+    public NodeReport ToReport(string node, bool isReady, string source) => new(node, 0, 0, [], [], Customers)
     {
         IsReady = isReady,
         AwaitsCustomers = AwaitsCustomers,
@@ -70,12 +64,6 @@ public sealed record PortChanges(string? ServicePorts, IReadOnlyList<PortStatus>
     {
         var outdated = changed.Select(nameOf).Concat(removed ?? []).ToHashSet(StringComparer.Ordinal);
         return [.. known.Where(item => !outdated.Contains(nameOf(item))), .. changed];
-    }
-
-    private static void RequireNothing(JsonTypeInfo type)
-    {
-        foreach (var property in type.Properties)
-            property.IsRequired = false;
     }
 }
 

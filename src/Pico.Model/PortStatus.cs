@@ -52,7 +52,7 @@ public sealed record PortStatus
 /// <param name="Name">The agent's name.</param>
 /// <param name="ConnectedAt">When the tunnel was opened.</param>
 /// <param name="TokenExpiresAt">When its token expires; null if it never does.</param>
-/// <param name="Service">The last change of the service, as this tunnel saw it; null if it never failed, and from a node before 0.3.0.</param>
+/// <param name="Service">The last change of the service, as this tunnel saw it; null if it never failed.</param>
 public sealed record PortAgent(string Id, string Name, DateTimeOffset ConnectedAt, DateTimeOffset? TokenExpiresAt, ServiceChange? Service = null)
 {
     /// <summary>See <see cref="PresentAgent.IsUnresponsive"/>.</summary>

@@ -10,7 +10,7 @@ namespace Pico.Model;
 /// <param name="Deadline">When the tunnel closes; null if its present token never expires.</param>
 public sealed record RefusedRenewal(DateTimeOffset At, string Agent, string Reason, string Remedy, DateTimeOffset? Deadline)
 {
-    /// <summary>True if the token is not valid yet, but will be before the deadline. Servers before 0.14.0 omit this.</summary>
+    /// <summary>True if the token is not valid yet, but will be before the deadline.</summary>
     public bool IsTemporary { get; init; }
 
     /// <summary>Returns the refusal whose tunnel closes first; null if there is none.</summary>

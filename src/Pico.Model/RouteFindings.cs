@@ -27,7 +27,7 @@ public static class RouteFindings
     public static IEnumerable<HealthFinding> Assess(FleetSnapshot fleet)
     {
         var unannounced = fleet.Reports.Where(static report => report.UnannouncedRoutes is not null).Select(Describe);
-        var conflicts = fleet.Reports.SelectMany(static report => report.AccessConflicts ?? []).GroupBy(static conflict => conflict.EndpointId);
+        var conflicts = fleet.Reports.SelectMany(static report => report.AccessConflicts).GroupBy(static conflict => conflict.EndpointId);
         return unannounced.Concat(conflicts.Select(Describe));
     }
 

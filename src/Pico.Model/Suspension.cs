@@ -3,12 +3,12 @@ using Pico.Options.Customers;
 namespace Pico.Model;
 
 /// <summary>
-/// The messages about a suspended customer. Released versions and stored statuses have no error code for a suspension, so Pico matches the text.
+/// The messages about a suspended customer. Stored statuses have no error code for a suspension, so Pico matches the text.
 /// </summary>
 public static class Suspension
 {
     /// <summary>Replaces a reason that mentions a suspension, once the suspension is lifted.</summary>
-    public const string Lifted = "Its suspension was lifted. A running agent reconnects within 15 s, or within a minute if it is older than 0.3.0.";
+    public const string Lifted = "Its suspension was lifted. A running agent reconnects within 15 s.";
 
     private const string Words = CustomerSecret.Suspended;
 

@@ -19,13 +19,13 @@ public sealed record WorkloadClusterReport(WorkloadClusterSetup Setup)
     /// <summary>The last refusal of a token that the cluster's own key had signed; null if there was none under this configuration.</summary>
     public Refusal? LastRefusal { get; init; }
 
-    /// <summary>True if it has responsive tunnels, and none of them serves an endpoint. Servers before 0.11.0 omit this, and the next member.</summary>
+    /// <summary>True if it has responsive tunnels, and none of them serves an endpoint.</summary>
     public bool ServesNothing { get; init; }
 
     /// <summary>The first registration that those tunnels were refused; null if there is none, or unless <see cref="ServesNothing"/>.</summary>
     public Refusal? RefusedRegistration { get; init; }
 
-    /// <summary>The refused renewal of the responsive tunnel that closes first; null if there is none. Servers before 0.13.0 omit this.</summary>
+    /// <summary>The refused renewal of the responsive tunnel that closes first; null if there is none.</summary>
     public RefusedRenewal? RefusedRenewal { get; init; }
 
     /// <summary>What needs attention whatever the cluster's state is; null if nothing does.</summary>

@@ -43,7 +43,7 @@ public sealed record WorkloadClusterSetup(string Name, bool IsResource)
 /// <param name="Message">The problem and its remedy, in whole sentences.</param>
 public sealed record WorkloadClusterFinding(string Reason, string Message)
 {
-    /// <summary>True if a key is in use, but all who take precedence for it are suspended. Servers before 0.11.0 omit this.</summary>
+    /// <summary>True if a key is in use, but all who take precedence for it are suspended.</summary>
     public bool IsRivalSuspended { get; init; }
 
     /// <summary>Creates a finding from its row of <see cref="FindingTable"/>.</summary>

@@ -2,7 +2,7 @@ namespace Pico.Options;
 
 /// <summary>
 /// What the injector tells an agent sidecar about its pod's shutdown. These are facts of the pod rather than options, so the variables are outside
-/// the <c>PICO_</c> prefix, where older agents also ignore them. A hook's URL could not carry them in a service mesh.
+/// the <c>PICO_</c> prefix. A hook's URL could not carry them in a service mesh.
 /// </summary>
 /// <param name="StreamGrace">How long open streams can last after the drain begins.</param>
 /// <param name="IsNative">True for a native sidecar, which gets SIGTERM only after the application has exited.</param>

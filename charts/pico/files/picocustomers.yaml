@@ -159,7 +159,7 @@ spec:
                   description: >-
                     The ServiceAccounts whose pods may reach this customer's endpoints, each as NAMESPACE/SERVICEACCOUNT or NAMESPACE/*.
                     Such a pod connects using the annotation pico.dev/forward, and reaches only agents that have authenticated with this customer's secret.
-                    Removing an item closes its connections. Invalid items grant no access. Servers before 0.4.0 suspend any PicoCustomer that has this field.
+                    Removing an item closes its connections. Invalid items grant no access.
                   type: array
                   maxItems: 100
                   items:

@@ -386,7 +386,7 @@ spec:
                 forwarded:
                   description: >-
                     If set to "address", the service gets X-Forwarded-For, but no forwarded host, port or protocol.
-                    Use it if the application compares those values with an overridden Host or Origin. Sidecars before 0.7.0 do not serve such an endpoint.
+                    Use it if the application compares those values with an overridden Host or Origin.
                   type: string
                   enum: [address]
                 sessionPersistence:

@@ -128,7 +128,7 @@ spec:
                 endpoints:
                   description: >-
                     The cluster's own endpoints. Each has the ID CLUSTER-NAME, which is reserved for the cluster, and is private by default.
-                    Removing an item closes its connections. Servers before 0.11.0 disconnect a cluster that has this field.
+                    Removing an item closes its connections.
                   type: array
                   maxItems: 64
                   x-kubernetes-list-type: map

@@ -2,11 +2,9 @@
 
 {{/*
 dict root, base, ids, given. A null in given removes the field. Helm 4 drops the nulls of an umbrella chart, so there is fixedIds too.
-`helm upgrade --reuse-values` keeps the defaults of the installed chart. Those of the first release have neither the IDs nor `enabled`, and such a release keeps its IDs.
 */}}
 {{- define "pico.securityContext" -}}
 {{- $context := merge (dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault")) .base -}}
-{{- if not (hasKey .root.Values "enabled") }}{{ range .ids }}{{ $_ := set $context . 1654 }}{{ end }}{{ end -}}
 {{- range $field, $value := .given -}}
 {{- if kindIs "invalid" $value }}{{ $_ := unset $context $field }}{{ else }}{{ $_ := set $context $field $value }}{{ end -}}
 {{- end -}}

@@ -80,7 +80,7 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
     [LoggerMessage(3670, LogLevel.Warning,
         "Running out of memory or file descriptors with {Tunnels} tunnels that still use old tokens. "
         + "Closing the one that has been idle longest, and its remaining connections ({Count}). "
-        + "Set a maximum lifetime for pooled connections, upgrade agents older than 0.5.0, or raise the limit. Logged at most once a minute.")]
+        + "Set a maximum lifetime for pooled connections, or raise the limit. Logged at most once a minute.")]
     private partial void LogClosed(int tunnels, int count);
 
     /// <summary>A tunnel and its last known use. The byte counters are compared at each token renewal, so the data path needs no timestamps.</summary>

@@ -5,7 +5,7 @@ namespace Pico.Agent.Dialing;
 
 /// <summary>
 /// Tests that a new tunnel carries full-size packets in both directions, by sending DEREGISTER for many unused IDs.
-/// A node of any version confirms each with a frame of the same size, and does nothing else.
+/// The node confirms each with a frame of the same size, and does nothing else.
 /// </summary>
 internal static class PacketProbe
 {

@@ -127,7 +127,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     }
 
     /// <summary>
-    /// The controller keeps its file to what agents of the first release know, and names in the first line another that says everything. While that one is
+    /// A controller of 0.15.0 leaves some settings out of its file, and names in the first line another that says everything. While that one is
     /// missing the first is no substitute: its endpoints would be served without their <c>access</c>.
     /// </summary>
     private string ReadEndpoints()

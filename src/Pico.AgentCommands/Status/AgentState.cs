@@ -6,7 +6,7 @@ using Pico.Options;
 
 namespace Pico.AgentCommands.Status;
 
-/// <summary>A running agent's status report, formatted for display. Fields that an older agent omits count as empty.</summary>
+/// <summary>A running agent's status report, formatted for display. Missing fields count as empty.</summary>
 internal sealed class AgentState
 {
     private readonly List<string> _lines = [];

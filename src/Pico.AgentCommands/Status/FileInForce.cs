@@ -10,7 +10,7 @@ internal static class FileInForce
 {
     /// <summary>The digest of the file that an installed agent runs with; null if that is not known.</summary>
     public static string? DigestOf(InstalledAgent agent, AgentState state) =>
-        // A 0.2.0 agent reports no digest, so hash the copy that systemd passed to it.
+        // An installation of 0.2.0 reports no digest until it restarts, so hash the copy that systemd passed to it.
         state.Config?.Digest ?? ReadDigest(agent.ConfigInForce);
 
     /// <summary>Returns a message that the configuration file has changed since startup, and how to apply it. Returns null if no change is known.</summary>

@@ -110,7 +110,7 @@ internal sealed record Invitation(
             "",
             $"The agent needs no inbound port. It connects out to {string.Join(" and ", Servers.Select(server => $"{server.Host}:{server.Port}"))}"
                 + $" (WebSocket {(isEncrypted ? "over TLS" : "WITHOUT encryption")}).",
-            .. Authorities is null ? [] : (string[])["For that connection only, it trusts the CA in this file. This needs pico-agent 0.3.0 or later."],
+            .. Authorities is null ? [] : (string[])["For that connection only, it trusts the CA in this file."],
             .. ConnectionsText is { } connections ? [connections] : (string[])[],
             Secret is null ? "You generate the secret yourself and send them only its hash." : "Keep this file private: its token is a secret.",
             "",

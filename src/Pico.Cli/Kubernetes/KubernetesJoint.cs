@@ -79,7 +79,6 @@ internal static partial class KubernetesJoint
     private static (string Entry, TokenAuthOptions Auth)[] RevokedEntries(ServerOptions server) =>
         [("agents", server.Upstream.Auth), ("clients", server.Proxy.Auth), ("operators", server.Admin.Auth)];
 
-    // The chart names a folder and not the three files, because older servers refuse a variable that looks like a misspelt option for tokens.
     private static void UseRevokedFolder(ServerOptions server, string folder)
     {
         foreach (var (entry, auth) in RevokedEntries(server).Where(port => port.Auth.RevokedFile.Length == 0))

@@ -115,8 +115,7 @@ internal sealed class AdminClient : IDisposable
             if (response.Content.Headers.ContentType?.MediaType == EventStream)
                 return response;
             response.Dispose();
-            throw new AdminException(
-                $"{Show(path)} cannot be watched: the server is older than this CLI. Omit --watch, or use the same pico version as the server.");
+            throw new AdminException($"{Show(path)} cannot be watched: the response is not an event stream. Is it the admin port of a Pico server?");
         }
         catch (Exception e) when (Explain(e, path, deadline) is { } problem)
         {

@@ -23,15 +23,15 @@ internal static class FleetColumns
         new("STATE", c => c.State) { Colour = StatusColumns.ColourOf },
         new("FOR", c => Age(now, c.Since)) { IsNumber = true },
         new("AGENTS", c => ConsoleText.Number(c.Agents.Count)) { IsNumber = true, Rank = 3 },
-        new("ENDPOINTS", c => $"{CountReady(c)}/{c.Endpoints.Count}") { IsNumber = true, Rank = 1 },
+        new("ENDPOINTS", c => $"{c.ReadyEndpoints}/{c.Endpoints.Count}") { IsNumber = true, Rank = 1 },
         new("ADDRESS", c => Distinct(c, a => a.Address, c.LastSeen?.Address)) { Least = 15, Rank = 2 },
         new("SOFTWARE", c => Distinct(c, a => a.Software, c.LastSeen?.Software)) { Least = 16, Rank = sort == "version" ? 0 : 4 },
-        new("TRAFFIC", c => IfCounted(c, ConsoleText.Size(c.BytesReceived + c.BytesSent)))
+        new("TRAFFIC", c => ConsoleText.Size(c.BytesReceived + c.BytesSent))
         {
             IsNumber = true,
             Rank = sort == "traffic" ? 0 : 5,
         },
-        new("CONNS", c => IfCounted(c, ConsoleText.Number(c.Connections))) { IsNumber = true, Rank = 6 },
+        new("CONNS", c => ConsoleText.Number(c.Connections)) { IsNumber = true, Rank = 6 },
         new("REQ/S", c => ConsoleText.Figure(c.RequestsPerSecond)) { IsNumber = true, IsWide = true },
         new("ERR/S", c => ConsoleText.Figure(c.ErrorsPerSecond)) { IsNumber = true, IsWide = true },
         new("SINCE", c => ConsoleText.Time(c.Since)) { IsWide = true },
@@ -118,12 +118,7 @@ internal static class FleetColumns
     private static string Age(DateTimeOffset now, DateTimeOffset? since) => since is { } known ? ConsoleText.Age(now - known) : "";
 
     public static string Labels(CustomerStatus customer) =>
-        string.Join(',', customer.Labels?.Select(static label => $"{label.Key}={label.Value}").Order(StringComparer.Ordinal).ToArray() ?? []);
-
-    // A server before 0.3.0 reports neither ReadyEndpoints nor traffic, so count the ready endpoints from their states.
-    private static int CountReady(CustomerStatus customer) => customer.ReadyEndpoints ?? customer.Endpoints.Count(e => e.State != EndpointState.Offline);
-
-    private static string IfCounted(CustomerStatus customer, string figure) => customer.ReadyEndpoints is null ? "" : figure;
+        string.Join(',', customer.Labels.Select(static label => $"{label.Key}={label.Value}").Order(StringComparer.Ordinal));
 
     // For an offline customer, show the value of its last agent.
     private static string Distinct(CustomerStatus customer, Func<PresentAgent, string> valueOf, string? last) =>

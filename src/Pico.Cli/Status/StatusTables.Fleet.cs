@@ -17,17 +17,17 @@ internal sealed partial class StatusTables
 
     private static string MeaningOf(string? reason) => ErrorCode.All.FirstOrDefault(e => e.Code == reason) is { } error ? $"{error.Title}. {error.Detail}" : "";
 
-    private void Page<T>(IReadOnlyList<Column<T>> columns, StatusPage<T> page, string hint = "")
+    private void Page<T>(IReadOnlyList<Column<T>> columns, StatusPage<T> page)
     {
         List(columns, page.Items);
-        Facts(("incomplete", page.Unanswered is [_, ..] nodes ? $"no response from {string.Join(", ", nodes)}{hint}" : ""));
+        Facts(("incomplete", page.Unanswered is [_, ..] nodes ? $"no response from {string.Join(", ", nodes)}" : ""));
     }
 
     private void Problems(ClusterSummary? cluster)
     {
         if (cluster is null)
             return;
-        var (rows, count) = cluster.ProblemGroups is { } groups ? (groups, cluster.ProblemGroupCount) : (cluster.Problems, cluster.ProblemCount);
+        var (rows, count) = (cluster.ProblemGroups, cluster.ProblemGroupCount);
         if (count == 0)
             return;
         List(FleetColumns.Problems(Now), rows);
@@ -56,12 +56,12 @@ internal sealed partial class StatusTables
             ("state", customer.State),
             ("since", ConsoleText.Time(customer.Since)),
             ("reason", customer.Reason ?? ""),
-            .. (customer.Warnings ?? []).Select(static warning => ("warning", warning.Reason)),
+            .. customer.Warnings.Select(static warning => ("warning", warning.Reason)),
             ("last seen", customer.Agents.Count == 0 ? Describe(customer.LastSeen) : ""),
             ("last refusal", Describe(customer.LastRefusal)),
             ("secret expiry", ConsoleText.Time(customer.ExpiresAt)),
             ("requests", $"{ConsoleText.Figure(customer.RequestsPerSecond)}/s, {ConsoleText.Figure(customer.ErrorsPerSecond)} errors/s"),
-            ("traffic", customer.ReadyEndpoints is null ? "" : DescribeTraffic(customer)),
+            ("traffic", DescribeTraffic(customer)),
             .. customer.Problems.Select(static problem => ("record", problem)),
         ]);
         screen.Out.WriteLine();

@@ -101,7 +101,7 @@ internal static class InviteVerb
             RefuseServiceName($"{settings.Customer}-{settings.Endpoints[0].Id}", context);
     }
 
-    // Throws, or just warns if the output goes to a file. A customers file allows a name with a leading digit, and scripts for 0.2.0 rely on that.
+    // Throws, or just warns if the output goes to a file. A customers file allows a name with a leading digit.
     private static void RefuseServiceName(string service, VerbContext context)
     {
         var problem = $"Kubernetes would reject the PicoCustomer, because the Service name {service} must begin with a letter. "

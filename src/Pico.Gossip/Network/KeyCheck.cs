@@ -18,7 +18,6 @@ internal static class KeyCheck
 
     private const int AnswerSize = 18;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Hesitation = TimeSpan.FromMilliseconds(300);
 
     private static ReadOnlySpan<byte> Magic => "PGK\u0001"u8;
 
@@ -45,13 +44,7 @@ internal static class KeyCheck
             await socket.ConnectAsync(target, either.Token);
             await using var stream = new NetworkStream(socket);
 
-            // An older node closes without an answer, and so does a proxy with nobody behind it. Only the node waits for the call's last byte.
-            var call = SyncStream.CallTo(Tag, ring);
-            await stream.WriteAsync(call.AsMemory(..^1), either.Token);
-            await Task.Delay(Hesitation, time, either.Token);
-            if (socket.Poll(TimeSpan.Zero, SelectMode.SelectRead))
-                return null;
-            await stream.WriteAsync(call.AsMemory(^1..), either.Token);
+            await stream.WriteAsync(SyncStream.CallTo(Tag, ring), either.Token);
 
             var answer = new byte[AnswerSize];
             var length = await stream.ReadAtLeastAsync(answer, AnswerSize, throwOnEndOfStream: false, either.Token);
@@ -65,8 +58,6 @@ internal static class KeyCheck
 
     private static JoinObstacle? Read(ReadOnlySpan<byte> answer, KeyRing ring, ulong ownTag)
     {
-        if (answer.IsEmpty)
-            return JoinObstacle.Unknown;
         if (answer.Length < AnswerSize || !answer.StartsWith(Magic) || BinaryPrimitives.ReadUInt64BigEndian(answer[10..]) == ownTag)
             return null;
         if (answer[5] == 0)

@@ -3,7 +3,7 @@ using k8s.Models;
 namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
-/// Configures how the kubelet probes and stops an agent. The query strings identify the caller. Older agents ignore them, so their images still work.
+/// Configures how the kubelet probes and stops an agent. The query strings identify the caller.
 /// </summary>
 internal static class AgentProbes
 {

@@ -12,6 +12,7 @@ internal static partial class GatewayAccess
     /// <summary>The pod's rule; <see cref="AccessRule.OfPort"/> if it has none that can be read.</summary>
     public static AccessRule Of(V1Pod pod)
     {
+        // A controller of 0.15.0 puts the settings into an annotation.
         var inFile = InFile().Match(pod.GetAnnotation(PicoNames.Prefix + PicoNames.SettingsKey) ?? "");
         var text = inFile.Success
             ? JsonElement.Parse(inFile.Groups[1].Value).ToString()

@@ -15,7 +15,7 @@ public sealed class AgentTemplate
     /// <summary>The agent's image. Default <c>pico-agent:dev</c>.</summary>
     public string Image { get; set; } = "pico-agent:dev";
 
-    /// <summary>False if that image may be of another version, such as one without <c>pico-agent probe</c>. Default true.</summary>
+    /// <summary>False if the image lacks <c>pico-agent probe</c>. Default true.</summary>
     public bool HasProbeCommand { get; set; } = true;
 
     /// <summary><c>Always</c>, <c>IfNotPresent</c> or <c>Never</c>. Default <c>IfNotPresent</c>.</summary>
@@ -89,7 +89,4 @@ public sealed class AgentTemplate
 
     /// <summary>The most it may use; empty: no limit. Default 128Mi.</summary>
     public string MemoryLimit { get; set; } = "128Mi";
-
-    /// <summary>True if an agent with this image is known to have the controller's version.</summary>
-    internal bool IsOfThisVersion(string image) => HasProbeCommand && image == Image;
 }

@@ -19,7 +19,7 @@ public static class CustomerSecret
     /// <summary>What is wrong with a token that has the prefix, but is not well-formed.</summary>
     public const string Damaged = "the secret is malformed: 64 hex digits must follow its prefix; copy it again";
 
-    /// <summary>The refusal text after a suspended customer's name. Released servers send no error code for it, so the text must not change.</summary>
+    /// <summary>The refusal text after a suspended customer's name. Agents and controllers match it, so the text must not change.</summary>
     public const string Suspended = "is suspended; the server's operator can lift that";
 
     /// <summary>How many digits of a hash its fingerprint has.</summary>

@@ -17,7 +17,7 @@ public sealed record EndpointPolicy
     /// <summary>The longest time-out, other than none.</summary>
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromHours(24);
 
-    // Stands for session=address in Encode. An older node skips a name that it does not know, but refuses all clients for such a value.
+    // Stands for session=address in Encode, as the protocol spells it.
     private const string AddressAffinity = "affinity=address";
 
     /// <summary>Asks for nothing: the options of the servers hold.</summary>
@@ -137,7 +137,7 @@ public sealed record EndpointPolicy
     /// <summary>As <see cref="TryParse"/> reads it, and as the settings of an endpoint spec; empty for <see cref="None"/>. No value needs escaping.</summary>
     public override string ToString() => string.Join('&', Values.Select(s => $"{s.Name}={s.Value}"));
 
-    /// <summary>The text that agents and nodes send to each other. It is safe for older nodes.</summary>
+    /// <summary>The text that agents and nodes send to each other.</summary>
     public string Encode()
     {
         // Networks with host bits follow once more as they were written, so that the node can warn. That changes no rule.

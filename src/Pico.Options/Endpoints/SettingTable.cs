@@ -140,7 +140,7 @@ internal static class SettingTable
 
     private static string? Format(TimeSpan? timeout) => timeout is { } set ? Duration.Format(set) : null;
 
-    // Combines both rules. CORS preflights skip the token check if the declared rule allows that (old agents lack the setting), or
+    // Combines both rules. CORS preflights skip the token check if the declared rule allows that, or
     // if the agents allow it and the declared rule needs no token.
     private static AccessRule Both(AccessRule agents, AccessRule declared) =>
         declared.And(agents) with { PassesPreflights = declared.PassesPreflights || (agents.PassesPreflights && !declared.NeedsToken) };

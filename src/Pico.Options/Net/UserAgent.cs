@@ -5,7 +5,7 @@ namespace Pico.Options.Net;
 /// <summary>How Pico names itself. Firewalls refuse requests without a <c>User-Agent</c>, so each of Pico's own requests has this one.</summary>
 public static class UserAgent
 {
-    /// <summary>The product and its version, such as <c>pico/0.2.0</c>. Agents also send it in HELLO.</summary>
+    /// <summary>The product and its version, such as <c>pico/1.2.3</c>. Agents also send it in HELLO.</summary>
     public static string Value { get; } =
         "pico/" + typeof(UserAgent).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
 }

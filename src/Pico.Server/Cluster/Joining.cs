@@ -81,7 +81,7 @@ internal sealed partial class Joining(
             }
 
             answered = time.GetTimestamp();
-            if (found.Obstacle is JoinObstacle.None or JoinObstacle.Unknown && time.GetElapsedTime(began) < options.JoinTimeout)
+            if (found.Obstacle == JoinObstacle.None && time.GetElapsedTime(began) < options.JoinTimeout)
                 continue;
 
             lifecycle.TakeClients();
@@ -98,10 +98,7 @@ internal sealed partial class Joining(
             $"{(options.HasKey ? "has a different gossip key" : "has a gossip key, but this server has none")}. "
             + "Give all servers the same key (cluster.key-files or cluster.key).",
         JoinObstacle.NoKey => "has no gossip key, but this server has one. Give all servers the same key (cluster.key-files or cluster.key).",
-        JoinObstacle.None => "responds over TCP, but not over UDP. Open the gossip port for both protocols, and check cluster.advertise-addr.",
-        _ =>
-            "responds over TCP, but rejects the join. Give all servers the same gossip key (cluster.key-files or cluster.key), "
-            + "and open the gossip port for UDP too.",
+        _ => "responds over TCP, but not over UDP. Open the gossip port for both protocols, and check cluster.advertise-addr.",
     };
 
     // An expelled node no longer gossips. It must restart to join as a new instance.

@@ -16,7 +16,7 @@ namespace Pico.Server.Tls;
 /// <param name="Reason">Names the certificate, and what is wrong with it.</param>
 internal sealed record CertificateRefusal(string Reason)
 {
-    // nginx also returns 400. Released agents would treat a 403 as withdrawn access, and would neither resume nor try another node.
+    // nginx also returns 400. Agents would treat a 403 as withdrawn access, and would neither resume nor try another node.
     private const int Status = StatusCodes.Status400BadRequest;
 
     /// <summary>How long the client has to read the response. Closing with its request unread would reset the connection (RFC 9112 9.6).</summary>

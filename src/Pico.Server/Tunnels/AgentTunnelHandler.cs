@@ -114,6 +114,8 @@ internal sealed partial class AgentTunnelHandler(
             return $"'{registration.EndpointId}' is not a valid endpoint ID: expected {EndpointId.Rule}.";
         if (!Enum.IsDefined(registration.Protocol))
             return $"This server does not support protocol {(byte)registration.Protocol}.";
+        if (registration is { Protocol: EndpointProtocol.Tcp, Reach: EndpointReach.Unknown })
+            return "The registration of a TCP endpoint must say whether it leads to one service or takes destinations (field 6).";
 
         if (policy.Check(isHttp: registration.Protocol != EndpointProtocol.Tcp) is { } misfit)
             return $"{misfit}.";

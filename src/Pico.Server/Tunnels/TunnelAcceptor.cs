@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
@@ -48,6 +49,15 @@ internal sealed partial class TunnelAcceptor(
 
     /// <summary>Why a HELLO must be refused although <paramref name="token"/> was accepted at the upgrade; otherwise null.</summary>
     public TunnelEnd? FindLateRefusal(VerifiedToken token) => authenticator.FindLateRefusal(token) is { } refusal ? AgentAuthenticator.EndFor(refusal) : null;
+
+    /// <summary>Counts and logs an agent that was refused for its version, and shows the refusal in its site's status.</summary>
+    public void ReportUnsupported(TunnelOffer offer, string reason)
+    {
+        admission.CountRefusal(TunnelError.VersionMismatch);
+        var (token, address) = (offer.Token, IPEndPoint.TryParse(offer.RemoteAddress, out var peer) ? $"{peer.Address}" : "");
+        if (admission.TellRefused(address, $"Refused an agent: {reason}.", token.Endpoints.Items, token, address) is { } untold)
+            LogUnsupported(address, untold, reason);
+    }
 
     /// <summary>Answers an agent's HELLO, and starts its tunnel. Throws <see cref="TunnelException"/> if it is not admitted.</summary>
     /// <param name="transport">The agent's connection.</param>
@@ -204,6 +214,9 @@ internal sealed partial class TunnelAcceptor(
 
     [LoggerMessage(2312, LogLevel.Information, "The tunnel of agent {Agent} ({AgentId}, site: {Site}) from {Address} ended ({Reason}): {Message}")]
     private partial void LogEnded(string agent, string agentId, string site, string address, string reason, string message);
+
+    [LoggerMessage(2386, LogLevel.Warning, "An agent at {Address} was refused ({Untold} earlier refusals were not logged): {Reason}")]
+    private partial void LogUnsupported(string address, int untold, string reason);
 
     [LoggerMessage(2381, LogLevel.Error, "Internal error in the tunnel of agent {Agent} ({AgentId}).")]
     private partial void LogFault(Exception exception, string agent, string agentId);

@@ -60,9 +60,12 @@ internal sealed class TunnelAdmission(
         var refusal = Find(agent, token, out var displaced);
         displaced?.End(TunnelError.TooManyTunnels, ExplainDisplacement(displaced));
         if (refusal is not null)
-            Interlocked.Increment(ref _refusals[(int)refusal.Error]);
+            CountRefusal(refusal.Error);
         return refusal;
     }
+
+    /// <summary>Adds one to <see cref="Refusals"/>.</summary>
+    public void CountRefusal(TunnelError reason) => Interlocked.Increment(ref _refusals[(int)reason]);
 
     /// <summary>An admitted agent's tunnel is over.</summary>
     public void Leave(TunnelHello agent, VerifiedToken token)

@@ -21,7 +21,7 @@ internal static class UpstreamLines
 
     /// <summary>
     /// True if the line may have died while it was <paramref name="idle"/>: it counts as silent only once it is used.
-    /// The tunnel's own node sees that the agent's probes have stopped. It tells other nodes, unless it or the agent is too old.
+    /// The tunnel's own node sees that the agent's probes have stopped. It tells other nodes, unless it does not watch the line.
     /// Then they must assume so after the same time.
     /// </summary>
     public static bool MayHaveDiedIdle(this Upstream upstream, TimeSpan idle) => upstream is LocalUpstream { Tunnel: var tunnel }

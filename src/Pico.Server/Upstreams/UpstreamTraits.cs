@@ -16,10 +16,7 @@ internal enum UpstreamTraits : ushort
     /// <summary>The agent does not answer its node's pings. Only nodes say this, to each other.</summary>
     Silent = 4,
 
-    /// <summary>
-    /// The agent has said whether it leads to one service or takes destinations. Only such an upstream gets a stream that has a destination.
-    /// Of another node's upstreams, it is true for at least one, and that node passes the destination on.
-    /// </summary>
+    /// <summary>Set for every TCP upstream. A server of 0.15.0 sends a stream with a destination only over such a route.</summary>
     Announced = 8,
 
     /// <summary>The agent is a proxy that connects to the destination in OPEN.</summary>

@@ -71,7 +71,7 @@ public static class EndTable
 
         (StreamError.Cancelled, _) when facts.EndsByCancel => EndReason.Closed,
         (StreamError.Cancelled or StreamError.ServiceReset, EndSource.Witness) => EndReason.Aborted,
-        // Outside sessions, a node signals withdrawn access with this code, because older forwarders know it.
+        // Outside sessions, a node signals withdrawn access with this code.
         (StreamError.Cancelled, _) when facts.Witness == EndWitness.Forwarder => EndReason.AccessWithdrawn,
         (StreamError.Cancelled, _) => EndReason.ClientReset,
         (StreamError.ServiceReset or StreamError.EndLost, EndSource.NodeTowardClient) => EndReason.ClientReset,

@@ -3,7 +3,7 @@ namespace Pico.Tunnel.Protocol;
 /// <summary>Where the streams of a TCP endpoint lead, as its agent says in REGISTER. The value is the byte on the wire.</summary>
 public enum EndpointReach : byte
 {
-    /// <summary>The agent does not say. It may be a proxy that expects a request in the stream, so it gets no stream that has a destination.</summary>
+    /// <summary>The agent does not say, as for HTTP. A server refuses such a TCP endpoint.</summary>
     Unknown = 0,
 
     /// <summary>To one service, whatever the destination in OPEN is.</summary>

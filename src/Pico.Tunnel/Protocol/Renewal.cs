@@ -13,6 +13,6 @@ public sealed class Renewal(string token)
     /// <summary>The expiry of the certificate that the agent saw when it presented this credential to the tunnel's server; null if there was none.</summary>
     public DateTimeOffset? CertificateEnd { get; init; }
 
-    /// <summary>The start of that certificate's validity. Agents before 0.15.0 omit it.</summary>
+    /// <summary>The start of that certificate's validity.</summary>
     public DateTimeOffset? CertificateStart { get; init; }
 }

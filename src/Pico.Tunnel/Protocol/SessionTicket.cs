@@ -56,7 +56,7 @@ public sealed record SessionTicket
 /// <param name="Taken">How many of the peer's bytes the sender has consumed. The peer's half-close counts as one byte.</param>
 /// <param name="End">The sender's total byte count plus one once it has half-closed; 0 until then.</param>
 /// <param name="AsksToMove">A node asks the forwarder for a new leg, because the node is draining or the agent has left the tunnel.</param>
-/// <param name="Urgent">The sender's replay log is full, so the peer must promptly acknowledge bytes up to this position. Nodes of 0.5.0 omit it.</param>
+/// <param name="Urgent">The sender's replay log is full, so the peer must promptly acknowledge bytes up to this position.</param>
 public readonly record struct SessionProgress(long Taken, long End = 0, bool AsksToMove = false, long Urgent = 0)
 {
     /// <summary>Combines this report with <paramref name="other"/>.</summary>

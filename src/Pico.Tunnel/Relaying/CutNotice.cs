@@ -44,7 +44,7 @@ public readonly record struct CutNotice(string EndpointId, CutCause Cause, int C
         return notice is { Cause: >= CutCause.AgentLost and <= CutCause.Withdrawn, Count: > 0 and <= MaxCount } ? notice : null;
     }
 
-    /// <summary>Encodes the notice as an OPEN. It specifies HTTP, so that an older node refuses it without counting or logging a connection.</summary>
+    /// <summary>Encodes the notice as an OPEN.</summary>
     public StreamOpen ToOpen() => new()
     {
         EndpointId = Address,

@@ -180,7 +180,7 @@ public sealed class Session : IByteStream
         }
 
         // The thread that replaced the leg may not have reset it yet.
-        // Reset it with Moved before closing, because a 0.5.0 peer treats the code of a plain close as final.
+        // Reset it with Moved before closing, so that the peer learns why it ends.
         leg!.Abort(StreamError.Moved);
         leg.CloseAfterReading();
     }

@@ -9,7 +9,7 @@ public sealed class SessionLeg(TunnelStream stream, SessionTicket ticket)
 {
     /// <summary>
     /// The lowest cap that <c>LimitWindow</c> sets.
-    /// A sender with a smaller replay log just waits, and a 0.5.0 sender cannot keep a stalled transfer resumable anyway.
+    /// A sender with a smaller replay log just waits.
     /// </summary>
     private const int LeastLimit = 256 * 1024;
 

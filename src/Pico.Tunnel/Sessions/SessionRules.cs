@@ -54,7 +54,7 @@ public static class SessionRules
     public static StreamError OfTunnel(TunnelError end, bool isAgents, bool isAtNode) => Find(end, isAgents, isAtNode) ?? StreamError.EndLost;
 
     /// <summary>
-    /// True if a forwarder's sessions end when their dial fails with <paramref name="failure"/>: its credential is gone, or the server is too old for sessions.
+    /// True if a forwarder's sessions end when their dial fails with <paramref name="failure"/>: its credential is gone, or the versions do not fit.
     /// </summary>
     public static bool IsVerdict(TunnelError failure) => failure.IsRejection() || failure == TunnelError.VersionMismatch;
 

@@ -137,6 +137,8 @@ tests:
     input_series:
       - {series: 'pico_certificate_remaining_seconds{port="upstream"}', values: 31536000-30x40}
       - {series: 'pico_certificate_remaining_seconds{port="upstream-ca"}', values: 901-30x30 stale}
+      - {series: 'pico_certificate_warning_period_seconds{port="upstream"}', values: 1209600x40}
+      - {series: 'pico_certificate_warning_period_seconds{port="upstream-ca"}', values: 1209600x30 stale}
     promql_expr_test:
       - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="PicoCertificateEnding", port="upstream-ca"}', value: 1}]}
       - {expr: *firing, eval_time: 18m, exp_samples: []}
@@ -152,34 +154,9 @@ tests:
       - {expr: *firing, eval_time: 29m, exp_samples: []}
       - expr: *firing
         eval_time: 30m
-        exp_samples: &both
+        exp_samples:
           - {labels: '{alertname="PicoCertificateEnding", port="proxy"}', value: 1}
           - {labels: '{alertname="PicoCertificateEnding", port="ingress"}', value: 1}
-
-  - name: An old server's certificates raise one warning each, which lasts through its upgrade at minute 20
-    interval: 30s
-    input_series:
-      - {series: 'pico_certificate_remaining_seconds{instance="a", port="proxy"}', values: 864000-30x80}
-      - {series: 'pico_certificate_remaining_seconds{instance="b", port="proxy"}', values: 864000-30x80}
-      - {series: 'pico_certificate_remaining_seconds{instance="a", port="ingress"}', values: 864000-30x80}
-      - {series: 'pico_certificate_remaining_seconds{instance="b", port="ingress"}', values: 864000-30x80}
-      - {series: 'pico_certificate_warning_period_seconds{instance="a", port="proxy"}', values: _x30 1209600x50}
-      - {series: 'pico_certificate_warning_period_seconds{instance="b", port="proxy"}', values: _x40 1209600x40}
-      - {series: 'pico_certificate_warning_period_seconds{instance="a", port="ingress"}', values: _x30 1209600x50}
-      - {series: 'pico_certificate_warning_period_seconds{instance="b", port="ingress"}', values: _x40 1209600x40}
-    promql_expr_test:
-      - {expr: *firing, eval_time: 10m, exp_samples: *both}
-      - {expr: *firing, eval_time: 17m, exp_samples: *both}
-      - {expr: *firing, eval_time: 21m, exp_samples: *both}
-
-  - name: A new server's short warning period does not hide an old server's certificate
-    interval: 30s
-    input_series:
-      - {series: 'pico_certificate_remaining_seconds{instance="new", port="proxy"}', values: 432000-30x40}
-      - {series: 'pico_certificate_warning_period_seconds{instance="new", port="proxy"}', values: 86400x40}
-      - {series: 'pico_certificate_remaining_seconds{instance="old", port="proxy"}', values: 864000-30x40}
-    promql_expr_test:
-      - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="PicoCertificateEnding", port="proxy"}', value: 1}]}
 
   - name: Controllers that are gone raise nothing while another is scraped, but one that cannot lead does
     interval: 30s

@@ -121,7 +121,7 @@ public sealed class DrainTests
     [Fact]
     public async Task Drain_WithOnlyAnIdleTcpStream_IsAnsweredWhileTheStreamLives()
     {
-        await using var node = new TestNode();
+        await using var node = new TestNode { Judge = static registration => registration.IsLeaving ? "Another agent serves it." : null };
         using var service = new TestService { Serve = TestService.EchoAsync };
         await using var agent = Start(node, service);
         using var soon = new CancellationTokenSource(Patience, PacedClock.Shared);

@@ -36,8 +36,6 @@ public sealed class RolloutTests : IDisposable
 
     [Theory]
     [InlineData("protocol_conflict: any text", true)]
-    [InlineData("The endpoint 'web' already uses protocol HTTP; it cannot also be registered as TCP.", true)] // 0.9.0
-    [InlineData("The endpoint 'web' has upstreams of protocol HTTP; TCP cannot join them.", true)] // earlier releases
     [InlineData("protocol_mismatch: the PicoCustomer lists web as HTTP, but the agent offers TCP; use the same protocol in both", false)]
     [InlineData("endpoint_not_permitted: endpoint web belongs to namespace shop", false)]
     [InlineData("The tunnel has reached its limit of 1 endpoints.", false)]

@@ -105,9 +105,6 @@ spec:
             {{- end }}
             - --agent.image={{ include "pico.image" (dict "root" . "image" .Values.images.agent) }}
             - --agent.image-pull-policy={{ .Values.images.agent.pullPolicy }}
-            {{- if ne (toString (default .Chart.AppVersion .Values.images.agent.tag)) (toString (default .Chart.AppVersion .Values.images.server.tag)) }}
-            - --agent.probe-command=false
-            {{- end }}
             - --agent.server={{ include "pico.agentServer" . }}
             {{- with include "pico.agentServerCa" . }}
             - --agent.server-ca={{ . }}

@@ -36,7 +36,7 @@ spec:
         {{- include "pico.selectorLabels" (dict "root" . "component" "server") | nindent 8 }}
         pico.dev/component: server
         {{- if include "pico.servicePorts" . }}
-        # Services of remote endpoints select this, so servers of an older version get none of their traffic.
+        # Services of remote endpoints select this.
         pico.dev/service-ports: "true"
         {{- end }}
         {{- with $server.podLabels }}
@@ -71,7 +71,6 @@ spec:
             - {name: PICO_CLUSTER_KUBERNETES_POD_UID, valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.uid}}}
             {{- end }}
             {{- with include "pico.servicePorts" . }}
-            # Not in the ConfigMap: an older server that restarts during an upgrade would refuse these options.
             - {name: PICO_PROXY_SERVICE_PORTS, value: {{ quote . }}}
             - {name: PICO_ADMIN_CONTROLLER_ACCOUNT, value: {{ printf "%s/%s" $.Release.Namespace (include "pico.controller.serviceAccount" $) | quote }}}
             {{- end }}

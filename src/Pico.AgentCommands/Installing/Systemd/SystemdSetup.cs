@@ -114,7 +114,7 @@ internal sealed class SystemdSetup(SystemdAgent agent, TimeProvider time) : ISer
         // Disable first, because this command may run in a remote shell through the agent, and be killed with it. The final disable reports any failure.
         await Machine.TrySystemctlAsync($"disable --no-reload {agent.Service}");
 
-        // "stop" sends SIGTERM and prevents a restart. Agents of every version exit at once on a second signal.
+        // "stop" sends SIGTERM and prevents a restart. An agent exits at once on a second signal.
         // The second signal is SIGINT, because the kernel merges identical pending signals.
         await Machine.SystemctlAsync($"stop --no-block {agent.Service}");
         await Machine.TrySystemctlAsync($"kill --signal=SIGINT {agent.Service}");

@@ -15,7 +15,7 @@ namespace Pico.Cli.Status.Checking;
 /// </summary>
 /// <param name="settings">The check's options.</param>
 /// <param name="token">The client's token; empty if there is none.</param>
-/// <param name="isProxy">Whether the endpoint's agents take destinations; null if the server does not know.</param>
+/// <param name="isProxy">Whether the endpoint's agents take destinations; null if only some do, or that is not known.</param>
 /// <param name="time">The clock.</param>
 internal sealed class RealConnection(StatusCheckSettings settings, string token, bool? isProxy, TimeProvider time)
 {
@@ -82,7 +82,7 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
         (true, null) => Finding.Doubtful(Service, $"no destination was tried; only the agent {accepted}", "To try one, use --destination HOST:PORT."),
         _ => Finding.Doubtful(
             Service, $"an agent {accepted}, but the server cannot tell whether this is a proxy:// endpoint",
-            "If it is a regular endpoint, its service works. Otherwise upgrade its agents and the servers, and check with --destination HOST:PORT."),
+            "If it is a regular endpoint, its service works. Otherwise check with --destination HOST:PORT."),
     };
 
     private Finding Explain(StreamException refusal) => refusal.Error switch
@@ -94,8 +94,6 @@ internal sealed class RealConnection(StatusCheckSettings settings, string token,
         StreamError.DestinationTimeout or StreamError.DestinationUnreachable => Finding.Broken(
             Service, $"no TCP connection to {_destination}: {refusal.Message}", "Check the routes and firewalls between the agent and that host."),
         StreamError.TooManyStreams => Finding.Broken("limits", $"no TCP connection: {refusal.Message}", "'pico status connections' shows who is connected."),
-        StreamError.UnknownEndpoint when _destination is not null && isProxy is null => Finding.Broken(
-            "tunnel", $"no TCP connection: {refusal.Message}", $"--destination requires agents and servers running 0.3.0 or later. {GiveToken}"),
         StreamError.ServiceUnreachable or StreamError.ServiceTimeout =>
             Finding.Broken(
                 Service, $"no TCP connection: {refusal.Message}", "Check that the service is running. The agent's log shows its address and the cause."),

@@ -30,7 +30,7 @@ internal sealed class ServiceResponse(EndpointStatus endpoint)
         _ => Finding.Good(Step, summary),
     };
 
-    // Only a service with TLS can select its site by SNI. Older servers and agents do not say whether it has TLS.
+    // Only a service with TLS can select its site by SNI.
     private Finding ExplainMisdirection(string text) => Finding.Doubtful(Step, text, (endpoint.IsServicePlain, _fixedHost) switch
     {
         (true, null) => $"To send the service's own address instead, {UseLocalHost}.",

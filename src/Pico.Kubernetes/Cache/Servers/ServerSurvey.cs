@@ -94,7 +94,7 @@ internal sealed class ServerSurvey(TimeProvider time)
                 CustomerChanged?.Invoke(name);
         }
 
-        WorkloadClusters.Note(answers.SelectMany(r => r.Answer!.WorkloadClusters ?? []));
+        WorkloadClusters.Note(answers.SelectMany(r => r.Answer!.WorkloadClusters));
         var state = Judge(sorted.FindAll(r => r.Server.IsReady), answers.Count > 0) with { WithoutRecords = fleet.NodeWithoutRecords };
         if (state == _state)
             return;

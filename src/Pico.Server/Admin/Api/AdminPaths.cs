@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Pico.Model;
 using Pico.Server.Admin.Status;
 using Pico.Server.Admin.Streaming;
 using Pico.Server.Errors;
@@ -40,14 +39,6 @@ internal static class AdminPaths
             if (problem.Status == StatusCodes.Status503ServiceUnavailable)
                 context.Response.Headers.RetryAfter = "1";
             await Problem.WriteAsync(context, problem.Status, problem.Code, problem.Detail);
-            return;
-        }
-
-        // Released controllers poll this list, and it has no pages: it is streamed, and not indented.
-        if (answer.Body is PortPage ports)
-        {
-            context.Response.Headers.CacheControl = "no-store";
-            await context.Response.WriteAsJsonAsync(ports, StatusJson.Compact.PortPage, cancellationToken: context.RequestAborted);
             return;
         }
 

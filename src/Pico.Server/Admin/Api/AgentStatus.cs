@@ -26,7 +26,7 @@ public sealed record AgentStatus
     /// <summary>Its software and version.</summary>
     public required string Software { get; init; }
 
-    /// <summary>A message about the features that the agent lacks; null unless it is older than the answering node.</summary>
+    /// <summary>A notice about its version; null unless it is older than the answering node.</summary>
     public string? Outdated { get; init; }
 
     /// <summary>Its availability zone, or empty.</summary>

@@ -9,7 +9,7 @@ namespace Pico.Server.Admin.Customers;
 /// <summary>Pages of the cluster's customers: filtered, searched and sorted.</summary>
 internal sealed class CustomerPages(CustomerReporter customers)
 {
-    /// <summary>The name that page cursors use for sorting by state. It must not change, because an older node may serve a client's next page.</summary>
+    /// <summary>The name that page cursors use for sorting by state. It must not change, because a server of another version may serve a client's next page.</summary>
     private const string ByState = "customer";
 
     private static readonly HashSet<string> ProblemCodes = [.. FindingTable.OfCustomers.Where(static kind => kind.IsProblem).Select(static kind => kind.Code)];
@@ -49,7 +49,7 @@ internal sealed class CustomerPages(CustomerReporter customers)
         state is null || customer.State == state || (state == AdminParameter.Unhealthy && customer.State is "offline" or "degraded");
 
     private static bool HasCause(CustomerStatus customer, string? cause) => cause is null || customer.Cause == cause
-        || customer.Endpoints.Any(endpoint => endpoint.Cause == cause) || customer.Warnings!.Any(warning => warning.Cause == cause);
+        || customer.Endpoints.Any(endpoint => endpoint.Cause == cause) || customer.Warnings.Any(warning => warning.Cause == cause);
 
     private static bool HasText(CustomerStatus customer, string? search) => search is null || customer.Agents
         .SelectMany(static agent => new[] { agent.Name, agent.Address })
@@ -76,7 +76,7 @@ internal sealed class CustomerPages(CustomerReporter customers)
         "offline" => 2 + PageSelection.Recency(customer.Since ?? customer.LastRefusal?.At),
         "degraded" => 1,
         _ when customer.Cause == FindingTable.CodeOf(HealthCause.StillConnected) => 0.75,
-        _ when customer.Warnings!.Any(static warning => ProblemCodes.Contains(warning.Cause)) => 0.5,
+        _ when customer.Warnings.Any(static warning => ProblemCodes.Contains(warning.Cause)) => 0.5,
         _ => 0,
     };
 }

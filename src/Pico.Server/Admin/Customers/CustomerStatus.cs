@@ -8,8 +8,8 @@ public sealed record CustomerStatus
     /// <summary>The name of its record.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The labels of its record; null from a node before 0.3.0.</summary>
-    public IReadOnlyDictionary<string, string>? Labels { get; init; }
+    /// <summary>The labels of its record.</summary>
+    public required IReadOnlyDictionary<string, string> Labels { get; init; }
 
     /// <summary><c>connected</c>, <c>degraded</c> (an endpoint has trouble), <c>offline</c> (no endpoint has an agent) or <c>suspended</c>.</summary>
     public required string State { get; init; }
@@ -20,8 +20,8 @@ public sealed record CustomerStatus
     /// <summary>A human-readable explanation of a degraded or offline state, or of a problem with a suspension; otherwise null.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>Warnings, which do not affect the state; null from a node before 0.3.0.</summary>
-    public IReadOnlyList<CustomerWarning>? Warnings { get; init; }
+    /// <summary>Warnings, which do not affect the state.</summary>
+    public required IReadOnlyList<CustomerWarning> Warnings { get; init; }
 
     /// <summary>When its oldest open tunnel began, or when it was last seen. Null if no running node has seen an agent of it.</summary>
     public DateTimeOffset? Since { get; init; }
@@ -44,8 +44,8 @@ public sealed record CustomerStatus
     /// <summary>The connections to its services that are open, idle ones included.</summary>
     public int Connections { get; init; }
 
-    /// <summary>How many of its endpoints have an agent that reaches the service; null from a node before 0.3.0.</summary>
-    public int? ReadyEndpoints { get; init; }
+    /// <summary>How many of its endpoints have an agent that reaches the service.</summary>
+    public int ReadyEndpoints { get; init; }
 
     /// <summary>The endpoints that its record permits.</summary>
     public required IReadOnlyList<PermittedEndpoint> Endpoints { get; init; }

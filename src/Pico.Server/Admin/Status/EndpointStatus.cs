@@ -56,7 +56,7 @@ public sealed record EndpointStatus
 
     /// <summary>
     /// True if all of its agents connect to the destination that a client names, and false if all lead to one service.
-    /// Null if they differ or are too old to say, and in a list of endpoints.
+    /// Null if they differ, and in a list of endpoints.
     /// </summary>
     public bool? TakesDestinations { get; init; }
 

@@ -8,7 +8,7 @@ public sealed record TunnelStatus
     /// <summary>The number that this node gave it.</summary>
     public required long Number { get; init; }
 
-    /// <summary>The node at which it ends; a released node does not say.</summary>
+    /// <summary>The node at which it ends.</summary>
     public string? Node { get; init; }
 
     /// <summary>The agent's instance ID.</summary>
@@ -28,11 +28,10 @@ public sealed record TunnelStatus
 
     /// <summary>
     /// The name that the agent says it has dialled: <c>Host</c> without the port, or the TLS server name if that is an address.
-    /// Null at a server before 0.13.0.
     /// </summary>
     public string? Host { get; init; }
 
-    /// <summary>The TLS server name that the agent has sent, and verifies. Null if there is none, and at a server before 0.14.0.</summary>
+    /// <summary>The TLS server name that the agent has sent, and verifies. Null if there is none.</summary>
     public string? ServerName { get; init; }
 
     /// <summary><c>open</c>, <c>resuming</c> while it waits for a new connection, or <c>leaving</c> while it lives for the streams that it has.</summary>
@@ -79,7 +78,7 @@ public sealed record TunnelStatus
 
     /// <summary>
     /// The Kubernetes cluster of its ServiceAccount: the issuer's name, or <c>(local)</c> for the servers' own cluster.
-    /// Null for other credentials, and at a server before 0.9.0.
+    /// Null for other credentials.
     /// </summary>
     public string? Cluster { get; init; }
 

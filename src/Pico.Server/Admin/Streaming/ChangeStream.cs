@@ -12,7 +12,7 @@ namespace Pico.Server.Admin.Streaming;
 
 /// <summary>
 /// The controller's stream: this node's ports, customers and workload clusters once in full (<c>status</c>), then only what has changed (<c>change</c>).
-/// A request header on the ports' path selects this stream, so an older node answers the same request with whole lists.
+/// A request header on the ports' path selects this stream.
 /// </summary>
 internal sealed class ChangeStream(PortReporter ports, OwnCustomers own, OwnWorkloadClusters workloadClusters, FleetChanges changes, TimeProvider time)
 {

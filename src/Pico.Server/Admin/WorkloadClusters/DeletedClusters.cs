@@ -41,7 +41,7 @@ internal sealed class DeletedClusters(
     }
 
     /// <summary>Takes over another server's outage, unless it is named after its last agent's <paramref name="cluster"/>, and that is gone.</summary>
-    /// <remarks>The other server may not know of the deletion yet, or be older than 0.11.0.</remarks>
+    /// <remarks>The other server may not know of the deletion yet.</remarks>
     public void AdoptUnlessRetired(Outage outage, string? cluster)
     {
         if (cluster is null || outage.IsWanted || !IsOfFormerCluster(outage.Id, cluster))

@@ -31,7 +31,7 @@ internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)
             selection.Add(RankOf(verdict), verdict.Name, verdict);
 
         var (page, next) = selection.Take(Sort);
-        var agents = view.Snapshot.Reports.SelectMany(static report => report.WorkloadAgents ?? []).ToLookup(static part => part.Name);
+        var agents = view.Snapshot.Reports.SelectMany(static report => report.WorkloadAgents).ToLookup(static part => part.Name);
         return new([.. page.Select(verdict => Describe(verdict, [.. agents[verdict.Name]]))], all.Count, next?.ToString())
         {
             Matching = matching.Count,

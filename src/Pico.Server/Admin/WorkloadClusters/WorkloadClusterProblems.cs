@@ -19,7 +19,7 @@ internal sealed class WorkloadClusterProblems
         _verdicts = verdicts;
         _connected = [.. verdicts.Where(static each => each.Health.Connection.IsConnected).Select(static each => each.Name)];
         _disconnected = [.. verdicts.Where(static each => each.Health.Connection is { IsConnected: false, Since: not null }).Select(static each => each.Name)];
-        var agents = fleet.Reports.SelectMany(static report => report.WorkloadAgents ?? []).ToList();
+        var agents = fleet.Reports.SelectMany(static report => report.WorkloadAgents).ToList();
         _unresponsiveEndpoints = [.. agents.Where(part => _disconnected.Contains(part.Name)).SelectMany(static part => part.UnresponsiveEndpoints)];
         _servedEndpoints = [.. agents.SelectMany(static part => part.Endpoints)];
     }

@@ -24,7 +24,7 @@ internal sealed record GossipMember(string NodeId, string Place, IPAddress? Addr
         var facts = peer.Facts;
         return new(peer.Life.NodeId, facts?.Place ?? "", peer.Member.Address.Address)
         {
-            IsReady = facts?.Ready ?? facts is { Obstacle: null, Draining: false },
+            IsReady = facts is { Ready: true },
             HasIssuerKeys = facts is { HasIssuerKeys: true },
             TcpProbe = peer.TcpProbe,
         };

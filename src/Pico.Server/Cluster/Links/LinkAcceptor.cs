@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Cluster.Members;
+using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -21,6 +22,7 @@ internal sealed partial class LinkAcceptor(
     NodeIdentity node, LinkIdentity identity, PeerDirectory peers, LinkHandler handler, ClusterMetrics metrics, TimeProvider time, ILogger<LinkAcceptor> logger)
 {
     private readonly ConcurrentDictionary<TunnelConnection, PeerNode> _links = new();
+    private LogThrottle _unsupportedLog;
 
     /// <summary>How many links there are.</summary>
     public int Count => _links.Count;
@@ -42,7 +44,10 @@ internal sealed partial class LinkAcceptor(
         catch (Exception exception)
         {
             metrics.LinkRefused(exception);
-            LogRefused(remote, exception.Message);
+            if (exception is TunnelException { Error: TunnelError.VersionMismatch } && _unsupportedLog.TryTake(time))
+                LogUnsupported(remote, exception.Message);
+            else
+                LogRefused(remote, exception.Message);
         }
     }
 
@@ -116,4 +121,7 @@ internal sealed partial class LinkAcceptor(
 
     [LoggerMessage(2613, LogLevel.Debug, "Rejected a peer link from {Address} on the gossip port: {Reason}")]
     private partial void LogRefused(string address, string reason);
+
+    [LoggerMessage(2626, LogLevel.Warning, "Refused a peer link from the server at {Address} (logged at most every 10 s): {Reason}")]
+    private partial void LogUnsupported(string address, string reason);
 }

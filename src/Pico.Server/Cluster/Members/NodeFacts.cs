@@ -25,15 +25,14 @@ internal sealed record NodeFacts(string Certificate, string Software, string Zon
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Lingering? Lingering { get; init; }
 
-    /// <summary>What keeps it from getting ready; null if nothing does. Nodes before 0.4.0 neither say nor read this.</summary>
+    /// <summary>What keeps it from getting ready; null if nothing does.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Obstacle { get; init; }
 
-    /// <summary>Whether it is ready. Nodes before 0.12.0 do not say this.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public bool? Ready { get; init; }
+    /// <summary>Whether it is ready.</summary>
+    public bool Ready { get; init; }
 
-    /// <summary>True if it needs the keys of its cluster's ServiceAccount issuer, and has them. Nodes before 0.12.0 do not say this.</summary>
+    /// <summary>True if it needs the keys of its cluster's ServiceAccount issuer, and has them.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasIssuerKeys { get; init; }
 

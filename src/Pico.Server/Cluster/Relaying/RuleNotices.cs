@@ -15,7 +15,7 @@ namespace Pico.Server.Cluster.Relaying;
 /// </summary>
 internal sealed partial class RuleNotices
 {
-    /// <summary>The reserved endpoint ID for streams that carry changed access rules. Nodes before 0.3.0 refuse it.</summary>
+    /// <summary>The reserved endpoint ID for streams that carry changed access rules.</summary>
     public const string EndpointId = ".rules";
 
     /// <summary>How long a node has to answer a notice. A withdrawal of access must take effect within 2 s.</summary>

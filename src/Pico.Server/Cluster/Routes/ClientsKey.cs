@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Pico.Server.Cluster.Routes;
 
-/// <summary>The gossip's key for the <c>clients</c> of an endpoint's record. No endpoint ID begins with a dot, so older nodes skip it.</summary>
+/// <summary>The gossip's key for the <c>clients</c> of an endpoint's record. No endpoint ID begins with a dot.</summary>
 internal static class ClientsKey
 {
     private const string Prefix = ".clients.";

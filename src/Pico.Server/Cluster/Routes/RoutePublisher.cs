@@ -221,14 +221,8 @@ internal sealed partial class RoutePublisher
     private RouteValue RouteOf(ReadOnlySpan<Upstream> upstreams, ushort withdrawals)
     {
         var traits = upstreams[0].Traits | UpstreamTraits.Silent | UpstreamTraits.WatchedWhileIdle;
-        var ofAny = UpstreamTraits.None;
         foreach (var upstream in upstreams)
-        {
             traits &= upstream.Traits | upstream.LineTraits();
-            ofAny |= upstream.Traits;
-        }
-
-        traits |= ofAny & UpstreamTraits.Announced;
         if (_streams.AdmitsAccounts && traits.HasFlag(UpstreamTraits.OfCustomer))
             traits |= UpstreamTraits.TellsClients;
         return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits) { Policy = _routes.Policies.Merge(upstreams) };

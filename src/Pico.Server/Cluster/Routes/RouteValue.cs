@@ -7,8 +7,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Cluster.Routes;
 
 /// <summary>
-/// What a node has of one endpoint: in the gossip the value under the endpoint's ID. Numbers are big-endian. It may end after the count, the
-/// withdrawals, the traits, the policy or the sole agent, and more may follow.
+/// What a node has of one endpoint: in the gossip the value under the endpoint's ID. Numbers are big-endian. It may end after the traits,
+/// the policy or the sole agent, and more may follow.
 /// <code>
 ///   protocol (1) │ count (2) │ withdrawals (2) │ traits, 0x40 for "private", 0x80 for "by agent" (1) │ length (2) │ policy │ sole agent (8)
 ///   │ the high byte of the traits (1)
@@ -17,10 +17,10 @@ namespace Pico.Server.Cluster.Routes;
 /// <param name="Protocol">What they speak.</param>
 /// <param name="Count">How many upstreams there are, at least 1.</param>
 /// <param name="Withdrawals">Another number each time that an upstream was withdrawn: idle streams there may lead to one that is gone.</param>
-/// <param name="Traits">What is true of all of them, and <see cref="UpstreamTraits.Announced"/> if that is true of one.</param>
+/// <param name="Traits">What is true of all of them.</param>
 internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count, ushort Withdrawals = 0, UpstreamTraits Traits = UpstreamTraits.None)
 {
-    /// <summary>Stands between the endpoint and the agent in the key of one agent's route. No endpoint ID has it, so older nodes skip such keys.</summary>
+    /// <summary>Stands between the endpoint and the agent in the key of one agent's route. No endpoint ID has it.</summary>
     public const char AgentSeparator = '/';
 
     private const int WithdrawalsAt = 3;
@@ -28,14 +28,13 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
     private const int LengthAt = 6;
     private const int PolicyAt = 8;
 
-    // Older nodes must still read such a route: they would keep its previous value, and with it their idle streams.
     private const byte PrivateBit = 0x40;
     private const byte ByAgentBit = 0x80;
 
     /// <summary>What they ask for together.</summary>
     public EndpointPolicy Policy { get; init; } = EndpointPolicy.None;
 
-    /// <summary>It matters which agent a stream reaches, so each agent has its own route. This one is for nodes that do not know those.</summary>
+    /// <summary>It matters which agent a stream reaches, so each agent has its own route. This value only lets other servers count the endpoint.</summary>
     public bool IsByAgent { get; init; }
 
     /// <summary>The key of the agent that all of them lead to; 0 if there are several, or the node does not say.</summary>
@@ -70,10 +69,10 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
     public static bool TryDecode(ReadOnlySpan<byte> value, out RouteValue route)
     {
         route = default;
-        if (value.Length < WithdrawalsAt)
+        if (value.Length < LengthAt)
             return false;
-        var withdrawals = value.Length < TraitsAt ? (ushort)0 : BinaryPrimitives.ReadUInt16BigEndian(value[WithdrawalsAt..]);
-        var bits = value.Length < LengthAt ? 0 : value[TraitsAt];
+        var withdrawals = BinaryPrimitives.ReadUInt16BigEndian(value[WithdrawalsAt..]);
+        var bits = value[TraitsAt];
         var policy = value.Length < PolicyAt ? EndpointPolicy.None : ReadPolicy(value);
         var rest = AfterPolicy(value);
         var moreTraits = rest.Length > sizeof(ulong) ? rest[sizeof(ulong)] : 0;

@@ -12,7 +12,7 @@ namespace Pico.Server.Upstreams.Access;
 ///   0 (1) │ salt (8) │ for each item: the start of the SHA-256 of salt and item (7)
 /// </code>
 /// Only nodes know the salt, so nobody can search for an account's name that has the hash of a listed one.
-/// The first byte is not a valid protocol number, so older nodes do not mistake the value for a route.
+/// The first byte is not a valid protocol number, so the value cannot be mistaken for a route.
 /// </summary>
 internal sealed class ClientHashes
 {

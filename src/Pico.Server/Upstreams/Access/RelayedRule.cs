@@ -38,7 +38,7 @@ internal sealed record RelayedRule(string EndpointId, AccessRule Access, bool Is
     public AccessRefusal FindRefusal(AdmittedClient client) =>
         client.Account is { } account && !Lists(account) ? AccessRefusal.Unlisted : client.FindRefusal(EndpointId, Access, IsPrivate);
 
-    /// <summary>The rule as a line of at most <paramref name="maxLength"/> characters. Nodes before 0.5.0 ignore the hashes of a long list.</summary>
+    /// <summary>The rule as a line of at most <paramref name="maxLength"/> characters.</summary>
     public string ToLine(int maxLength) => $"{this}\n" is var line && (line.Length <= maxLength || Clients is null)
         ? line
         : $"{this with { Clients = null, Hashes = ClientHashes.Of(Clients!.Split(',')) }}\n";

@@ -59,17 +59,12 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
             Record(new OfflineEndpoint(endpoint.EndpointId, time.GetUtcNow(), ProtocolNames.Of(endpoint.Protocol), endpoint));
     }
 
-    /// <summary>
-    /// True if a lost endpoint that another node reports is offline here too. Filters out the <c>helm test</c> endpoint, which nodes before 0.4.0 report.
-    /// </summary>
-    public bool Counts(string endpointId) => !routes.TryGet(endpointId, out _) && (!CheckEndpoint.IsUsualId(endpointId) || _expected.ContainsKey(endpointId));
-
     /// <summary>Records another node's report that an endpoint lost its agents, unless the endpoint is served or its loss is already known here.</summary>
     public void Adopt(Outage outage)
     {
         lock (_writing)
         {
-            if (!Counts(outage.Id) || Find(outage.Id) is { WasServed: true })
+            if (routes.TryGet(outage.Id, out _) || Find(outage.Id) is { WasServed: true })
                 return;
             var lost = new OfflineEndpoint(outage.Id, outage.Since, outage.Protocol);
             // If only the other node expects it, that node has yet to read a deletion, or this one has yet to read the record or port.

@@ -45,11 +45,11 @@ public sealed class StatusListsTests
     public async Task Customers_ByVersion_Have0_10After0_9()
     {
         await using var scene = await FleetScene.StartAsync();
-        await using var acme = await ConnectAsync(0, "0.10.0");
-        await using var bolt = await ConnectAsync(1, "0.9.0");
+        await using var acme = await ConnectAsync(0, "0.15.10");
+        await using var bolt = await ConnectAsync(1, "0.15.9");
 
-        await scene.Cluster[0].ShowsAsync("customers --sort version", @"\nbolt .*/0\.9\.0 .*\nacme .*/0\.10\.0 ");
-        await scene.Cluster[0].ShowsAsync("customer bolt", @"warning: +An agent runs version 0\.9\.0, which is older");
+        await scene.Cluster[0].ShowsAsync("customers --sort version", @"\nbolt .*/0\.15\.9 .*\nacme .*/0\.15\.10 ");
+        await scene.Cluster[0].ShowsAsync("customer bolt", @"warning: +An agent runs version 0\.15\.9, which is older");
         Assert.Null(AgentVersions.Explain(AgentVersions.Current));
 
         Task<TestAgent> ConnectAsync(int customer, string version) => TestAgent.ConnectAsync(

@@ -23,13 +23,13 @@ public sealed class WorkloadClusterStatusTests : IDisposable
     public async Task Clusters_CountEachAgentOnce_OrderVersionsByNumber_AndLeadToTheirAgents()
     {
         await using var servers = await StartAsync();
-        await using var first = await ConnectAsync(servers[0], "east", "pod-a", "0.10.0", "catalog");
-        await using var second = await ConnectAsync(servers[1], "east", "pod-a", "0.10.0", "catalog");
-        await using var older = await ConnectAsync(servers[1], "east", "pod-b", "0.9.0", "catalog", "east-web", "east-db");
-        await using var other = await ConnectAsync(servers[1], "far-east", "pod-c", "0.10.0", "catalog");
+        await using var first = await ConnectAsync(servers[0], "east", "pod-a", "0.15.10", "catalog");
+        await using var second = await ConnectAsync(servers[1], "east", "pod-a", "0.15.10", "catalog");
+        await using var older = await ConnectAsync(servers[1], "east", "pod-b", "0.15.9", "catalog", "east-web", "east-db");
+        await using var other = await ConnectAsync(servers[1], "far-east", "pod-c", "0.15.10", "catalog");
 
         await servers[0].ShowsAsync(
-            "clusters", @"\neast +connected +\w+ +2 +3 +pico/0\.9\.0,pico/0\.10\.0 .*\nfar-east +connected .*\nunused +offline .*\n.*--search cluster=east\n");
+            "clusters", @"\neast +connected +\w+ +2 +3 +pico/0\.15\.9,pico/0\.15\.10 .*\nfar-east +connected .*\nunused +offline .*\n.*--search cluster=east\n");
         await servers[0].ShowsAsync("agents --search cluster=east", @"\AAGENT.*\npod-a .*\npod-b .*\n\z");
         await servers[0].ShowsAsync("all", @"\Anode:(?s:.*)clusters: +3, of which 0 offline, 0 invalid");
         Assert.Equal(["connected east 1", "connected far-east 1", "pending unused 1"], await servers[0].SeriesAsync(Metric));
@@ -39,8 +39,8 @@ public sealed class WorkloadClusterStatusTests : IDisposable
     public async Task Cluster_OfAFailoverPair_IsOneProblem_30SecondsAfterItsLastAgentLeft()
     {
         await using var servers = await StartAsync();
-        await using var staying = await ConnectAsync(servers[1], "far-east", "pod-a", "0.10.0", "catalog");
-        await using var leaving = await ConnectAsync(servers[1], "east", "pod-b", "0.10.0", "catalog", "east-web", "east-db");
+        await using var staying = await ConnectAsync(servers[1], "far-east", "pod-a", "0.15.10", "catalog");
+        await using var leaving = await ConnectAsync(servers[1], "east", "pod-b", "0.15.10", "catalog", "east-web", "east-db");
         await servers.KnowAsync("east-db", 1);
         await servers[0].ShowsAsync("clusters", @"\neast +connected +\S+ +1 "); // or a report from before its agent could pass for one after it
 

@@ -184,11 +184,11 @@ public sealed class StatusVerbTests
     {
         await using var old = OtherServer.Start("HTTP/1.1 404 Not Found\r\nx-pico-error: not_found\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
         await using var nobody = OtherServer.Start("HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nhello");
-        await using var first = OtherServer.Start("HTTP/1.1 200 OK\r\nContent-Length: 13\r\nConnection: close\r\n\r\n{\"nodes\": [] }");
+        await using var plain = OtherServer.Start("HTTP/1.1 200 OK\r\nContent-Length: 13\r\nConnection: close\r\n\r\n{\"nodes\": [] }");
 
         Assert.Contains("it is older than this CLI", await FailAsync(old, "nodes"), StringComparison.Ordinal);
         Assert.Contains("is it the admin port of a Pico server?", await FailAsync(nobody, "nodes"), StringComparison.Ordinal);
-        Assert.Contains("cannot be watched: the server is older than this CLI", await FailAsync(first, "--watch"), StringComparison.Ordinal);
+        Assert.Contains("cannot be watched: the response is not an event stream", await FailAsync(plain, "--watch"), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -9,7 +9,7 @@ using Pico.Model;
 namespace Pico.Tests.Fixtures.Kubernetes;
 
 /// <summary>
-/// An API server in memory, and the admin port of one server that opens whatever the statuses name. Like a released server, it sends whole answers.
+/// An API server in memory, and the admin port of one server that opens whatever the statuses name. It sends whole answers.
 /// The cluster tests use real servers.
 /// </summary>
 internal sealed class RemoteScene : IAsyncDisposable
@@ -40,11 +40,11 @@ internal sealed class RemoteScene : IAsyncDisposable
     /// <summary>The agents that every endpoint has.</summary>
     public PortAgent[] Agents { get; set; } = [];
 
-    /// <summary>What the server knows of customers; null as from a released server.</summary>
-    public CustomerPresence[]? Customers { get; set; }
+    /// <summary>What the server knows of customers.</summary>
+    public CustomerPresence[] Customers { get; set; } = [];
 
-    /// <summary>What the server knows of workload clusters; null as from a released server.</summary>
-    public WorkloadClusterReport[]? WorkloadClusters { get; set; }
+    /// <summary>What the server knows of workload clusters.</summary>
+    public WorkloadClusterReport[] WorkloadClusters { get; set; } = [];
 
     /// <summary>True if the server has never read the records.</summary>
     public bool AwaitsCustomers { get; set; }

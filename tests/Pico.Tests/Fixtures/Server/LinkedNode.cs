@@ -90,8 +90,8 @@ internal sealed class LinkedNode : IAsyncDisposable
     {
         if (!Get<PeerDirectory>().TryGet(other.Life, out _))
             Observer.OnMemberUp(other.Member);
-        Observer.OnValueSet(
-            other.Member, ".node"u8, new NodeFacts(fingerprint ?? other.Fingerprint, "test", zone, draining, "", null, place).Encode());
+        var facts = new NodeFacts(fingerprint ?? other.Fingerprint, "test", zone, draining, "", null, place) { Ready = !draining };
+        Observer.OnValueSet(other.Member, ".node"u8, facts.Encode());
     }
 
     /// <summary>Tells this node and another of one another.</summary>

@@ -66,7 +66,11 @@ internal sealed class TestAgent : IAsyncDisposable
 
     /// <summary>Registers and gives the refusal, null if there is none.</summary>
     public Task<string?> RegisterAsync(string endpoint, EndpointProtocol protocol = EndpointProtocol.Tcp) => Tunnel.RegisterAsync(
-        new Registration { Id = ++_registrations, EndpointId = endpoint, Protocol = protocol }, TestContext.Current.CancellationToken);
+        new Registration { Id = ++_registrations, EndpointId = endpoint, Protocol = protocol, Reach = ReachOf(protocol) },
+        TestContext.Current.CancellationToken);
+
+    /// <summary>What an agent says of an endpoint that leads to one service.</summary>
+    public static EndpointReach ReachOf(EndpointProtocol protocol) => protocol == EndpointProtocol.Tcp ? EndpointReach.OneService : EndpointReach.Unknown;
 
     /// <summary>Sends back what comes, then half-closes.</summary>
     public static async Task EchoAsync(TunnelStream stream)

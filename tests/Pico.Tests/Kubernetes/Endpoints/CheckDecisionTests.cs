@@ -67,7 +67,7 @@ public sealed class CheckDecisionTests
         foreach (var word in answers.Split(' '))
         {
             var subject = new CheckedPod(pod, Has("selected"), pod.IsReady ? readyAtFirst + now : null);
-            var answer = word == "silent" ? new(pod.Uid, null, "") : AgentReport.Read(pod.Uid, ScriptedAgentPort.Page(word), "");
+            var answer = word == "silent" ? new(pod.Uid, null, "") : AgentReport.Read(pod.Uid, ScriptedAgentPort.Page(word));
             var decision = CheckDecision.Of(subject, answer, believed, silences, groupSize, now);
             believed = decision.Report ?? believed;
             silences = decision.Silences;

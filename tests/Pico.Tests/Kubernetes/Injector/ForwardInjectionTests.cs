@@ -42,7 +42,7 @@ public sealed class ForwardInjectionTests
     {
         (_template.ProxyUrl, _template.ProxyCa, _template.ProxyName) = ("wss://pico-proxy.pico.svc:8000", "configmap/pico-ca", "pico.example.com");
         const string Elsewhere = "pico.dev/server: 'wss://other.example', pico.dev/server-ca: secret/other, pico.dev/token-secret: other, "
-            + "pico.dev/server-tls.insecure: 'true', pico.dev/log.level: debug, pico.dev/image: 'pico-agent:0.3.0'";
+            + "pico.dev/server-tls.insecure: 'true', pico.dev/log.level: debug, pico.dev/image: 'pico-agent:0.15.0'";
 
         var (pod, _) = Inject($"{Both}, {Elsewhere}", App);
 
@@ -55,7 +55,7 @@ public sealed class ForwardInjectionTests
             pod.Spec.InitContainers[0].Env.Select(e => $"{e.Name}={e.Value}"));
         Assert.Equal("pico-ca", pod.Spec.Volumes.Single(v => v.Name == "pico-forward-ca").ConfigMap.Name);
         Assert.NotNull(pod.Spec.Volumes.Single(v => v.Name == "pico-forward-token").Projected);
-        Assert.Equal(["pico-agent:dev", "pico-agent:0.3.0"], pod.Spec.InitContainers.Select(c => c.Image));
+        Assert.Equal(["pico-agent:dev", "pico-agent:0.15.0"], pod.Spec.InitContainers.Select(c => c.Image));
     }
 
     [Fact]

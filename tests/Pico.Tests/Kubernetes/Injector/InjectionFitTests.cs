@@ -85,7 +85,7 @@ public sealed class InjectionFitTests : IDisposable
     [Theory]
     [InlineData("", Meshed, "exec", "sleep")]
     [InlineData("", "containers: [{name: a}, {name: linkerd-proxy}]", "exec", "sleep")]
-    [InlineData(", pico.dev/image: older", Meshed, null, "sleep")]
+    [InlineData(", pico.dev/image: other", Meshed, "exec", "sleep")]
     [InlineData("", "terminationGracePeriodSeconds: 0, " + Meshed, "exec", "httpGet")]
     [InlineData(", traffic.sidecar.istio.io/excludeInboundPorts: '25, 8004'", Meshed, "httpGet", "httpGet")]
     [InlineData(", config.linkerd.io/skip-inbound-ports: 8000-8010", "containers: [{name: a}, {name: linkerd-proxy}]", "httpGet", "httpGet")]
@@ -102,7 +102,7 @@ public sealed class InjectionFitTests : IDisposable
     }
 
     [Fact]
-    public void Mesh_WithAnOlderAgentAsAPlainContainer_GetsNoProbes_AndStillTheSleepingHook()
+    public void Mesh_WithoutTheProbeCommandInAPlainContainer_GetsNoProbes_AndStillTheSleepingHook()
     {
         _template.HasProbeCommand = false;
         var pod = Manifests.Parse($"metadata: {{annotations: {{ {Asks} }} }}\nspec: {{ {Meshed} }}");
@@ -202,7 +202,7 @@ public sealed class InjectionFitTests : IDisposable
     [InlineData("", 5, null, 3600)]
     [InlineData(", pico.dev/hold-stop: 'false'", 30, 25, 3600)]
     [InlineData(", pico.dev/grace-period: 20s", 30, null, 3600)]
-    [InlineData(", pico.dev/image: 'pico-agent:0.8.0'", 3605, null, 3600)]
+    [InlineData(", pico.dev/image: 'pico-agent:0.15.0'", 3605, 3600, 18450)]
     public async Task Streams_AreKeptForMostOfThePodsGracePeriod_AndTheTokenOutlastsThem(string annotations, int termination, int? kept, int token)
     {
         var (pod, _) = await InjectAsync(Asks + annotations, $"terminationGracePeriodSeconds: {termination}, {App}");

@@ -111,7 +111,7 @@ public sealed class RemoteReconcileTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Service_WaitsForAForeignOneAndForOlderServersToGo()
+    public async Task Service_WaitsForAForeignOneAndForServersWithoutItsLabelToGo()
     {
         Api.Put(Services + "db", Manifests.Parse("spec: {ports: [{port: 1, targetPort: 1}]}"));
         _scene.PutServer("old", "app: pico");

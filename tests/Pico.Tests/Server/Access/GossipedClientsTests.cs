@@ -61,7 +61,7 @@ public sealed class GossipedClientsTests
     }
 
     [Fact]
-    public async Task Account_GoesOnlyToNodesThatListIt_OrThatAreTooOldToSay()
+    public async Task Account_GoesOnlyToNodesThatListIt_OrThatDoNotSay()
     {
         await using LinkedNode client = new("client"), lists = new("lists"), lacks = new("lacks"), empty = new("empty"), old = new("old");
         foreach (var node in new[] { lists, lacks, empty, old })

@@ -56,7 +56,7 @@ public sealed class JoiningTests
         var status = await cluster[0].StatusAsync(s => s.Nodes is [_, { State: "starting" or "ready" }]);
         Assert.Equal("starting", status.Nodes[1].State);
 
-        member.Node.Set(NodeFacts.Key, new NodeFacts("00", "test", "", Draining: false, "", null).Encode());
+        member.Node.Set(NodeFacts.Key, new NodeFacts("00", "test", "", Draining: false, "", null) { Ready = true }.Encode());
         await cluster[0].StatusAsync(s => s.Nodes is [_, { State: "ready", Software: "test" }]);
     }
 

@@ -134,9 +134,9 @@ public sealed class QuietAgentsTests : IDisposable
         var route = new RouteValue(EndpointProtocol.Http, 2) { Policy = policy, SoleAgent = 0x0102030405060708 };
 
         Assert.True(RouteValue.TryDecode(route.Encode(), out var whole));
-        Assert.True(RouteValue.TryDecode(route.Encode().AsSpan(..^sizeof(ulong)), out var older));
+        Assert.True(RouteValue.TryDecode(route.Encode().AsSpan(..^sizeof(ulong)), out var shortened));
 
-        Assert.Equal((route, route with { SoleAgent = 0 }), (whole, older));
+        Assert.Equal((route, route with { SoleAgent = 0 }), (whole, shortened));
     }
 
     private static Uri UrlOf(TestServer node) => new($"ws://{node.Server.UpstreamAddress}");

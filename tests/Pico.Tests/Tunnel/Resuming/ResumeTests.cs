@@ -398,17 +398,17 @@ public sealed class ResumeTests
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task Resume_AtANodeThatSkipsTheField_CanBeTriedAgain()
+    public async Task Resume_ThatIsAnsweredWithAnotherTunnel_CanBeTriedAgain()
     {
         await using var pair = await ResumablePair.CreateAsync(new Wire());
         var wire = new Wire();
         var resuming = pair.Client.ResumeAsync(wire.Client, new TunnelHello { Id = "agent-1" }, Cancel);
-        await using var old = await TunnelConnection.AcceptAsync(
-            wire.Server, new TunnelHello { Id = "old" }, _ => null, new TestHandler(), TunnelOptions.Default, pair.Clock, NullLogger.Instance, Cancel);
-        old.Start();
+        await using var other = await TunnelConnection.AcceptAsync(
+            wire.Server, new TunnelHello { Id = "other" }, _ => null, new TestHandler(), TunnelOptions.Default, pair.Clock, NullLogger.Instance, Cancel);
+        other.Start();
 
-        Assert.Equal(TunnelError.NodeUnreachable, (await Assert.ThrowsAsync<TunnelException>(() => resuming)).Error);
-        await old.Completion.WaitAsync(Cancel);
+        Assert.Equal(TunnelError.ProtocolError, (await Assert.ThrowsAsync<TunnelException>(() => resuming)).Error);
+        await other.Completion.WaitAsync(Cancel);
         await pair.ResumeAsync(new Wire(), Cancel);
         await pair.OpenAsync(Cancel);
     }

@@ -62,15 +62,13 @@ public sealed class SessionShareTests(ITestOutputHelper output)
         AssertWritesOn(sender, slow);
     }
 
-    [Theory]
-    [InlineData(false, 150)]
-    [InlineData(true, 24)]
-    public void Sender_ThatWaitsForRoom_SendsManyLogsInASecond(bool hasOldNode, int logs)
+    [Fact]
+    public void Sender_ThatWaitsForRoom_SendsManyLogsInASecond()
     {
         var sender = new SimulatedSender(128 * KiB);
-        var transfer = sender.Start(new SimulatedPath(RoundTrip: 0, HasOldNode: hasOldNode), Fast);
+        var transfer = sender.Start(new SimulatedPath(RoundTrip: 0), Fast);
 
-        Assert.InRange(sender.MeasureRate(transfer), logs * 64 * KiB, Fast);
+        Assert.InRange(sender.MeasureRate(transfer), 150 * 64 * KiB, Fast);
     }
 
     [Fact]
@@ -238,7 +236,7 @@ public sealed class SessionShareTests(ITestOutputHelper output)
         {
             while (sender.Transfers.Count < count && random.Next(count + 1) > 0)
             {
-                var path = new SimulatedPath(Pick(random, 0, 80, 250), Pick(random, 256 * KiB, MiB, 16 * MiB), HasOldNode: random.Next(4) == 0);
+                var path = new SimulatedPath(Pick(random, 0, 80, 250), Pick(random, 256 * KiB, MiB, 16 * MiB));
                 sender.Start(path, rate: 0, Pick(random, endpoints), length: random.Next(1, 48 * MiB / (count + 2)));
             }
 

@@ -6,8 +6,7 @@ namespace Pico.Tests.Tunnel.Sessions;
 /// <summary>The way between the ends of a <see cref="SimulatedTransfer"/>.</summary>
 /// <param name="RoundTrip">In milliseconds.</param>
 /// <param name="Window">What its hops take for a reader that has stopped.</param>
-/// <param name="HasOldNode">A node of 0.5.0 passes on only the fields of PROGRESS that it knows.</param>
-internal sealed record SimulatedPath(int RoundTrip, int Window = 16 * 1024 * 1024, bool HasOldNode = false);
+internal sealed record SimulatedPath(int RoundTrip, int Window = 16 * 1024 * 1024);
 
 /// <summary>One direction of a session: the real sender and counts of both ends, with a path and a reader that are only numbers.</summary>
 internal sealed class SimulatedTransfer
@@ -69,7 +68,7 @@ internal sealed class SimulatedTransfer
         for (; _forth.TryPeek(out var next) && next.At <= now; _forth.Dequeue())
         {
             _arrived = next.Position;
-            if (next.Progress is { } progress && _reader.TryApply(_path.HasOldNode ? progress with { Urgent = 0 } : progress) && _reader.IsAwaited)
+            if (next.Progress is { } progress && _reader.TryApply(progress) && _reader.IsAwaited)
                 Tell(now);
         }
 

@@ -10,8 +10,8 @@ namespace Pico.Server.Admin.Fleet;
 public sealed record ClusterSummary(
     int Customers, int CustomersOffline, int CustomersDegraded, int EndpointsOffline, int ProblemCount, IReadOnlyList<ClusterProblem> Problems)
 {
-    /// <summary>What is wrong, with one item for all problems of one cause; the first 10. Null from a server before 0.12.0.</summary>
-    public IReadOnlyList<ClusterProblem>? ProblemGroups { get; init; }
+    /// <summary>What is wrong, with one item for all problems of one cause; the first 10.</summary>
+    public IReadOnlyList<ClusterProblem> ProblemGroups { get; init; } = [];
 
     /// <summary>How many such items there are.</summary>
     public int ProblemGroupCount { get; init; }
@@ -38,10 +38,10 @@ public sealed record ClusterSummary(
 /// <param name="Since">When the problem began; null if unknown.</param>
 public sealed record ClusterProblem(string Kind, string Name, string State, string? Reason, DateTimeOffset? Since = null)
 {
-    /// <summary>The code of its row of <see cref="Model.FindingTable"/>; null if it has none, and from a server before 0.12.0.</summary>
+    /// <summary>The code of its row of <see cref="Model.FindingTable"/>; null if it has none.</summary>
     public string? Cause { get; init; }
 
-    /// <summary>How many subjects it stands for. Servers before 0.12.0 omit this.</summary>
+    /// <summary>How many subjects it stands for.</summary>
     public int Count { get; init; } = 1;
 
     /// <summary>True if no agent was seen or refused. Many such problems are listed as one.</summary>

@@ -72,7 +72,7 @@ internal sealed class ProblemFinder(
         return byIsWarning[false].Concat(rest);
     }
 
-    // The field 'problems' joins only the workload clusters of one state, and what has never connected. Scripts and older commands read it.
+    // The field 'problems' joins only the workload clusters of one state, and what has never connected. Scripts read it.
     private static List<ClusterProblem> ListAsReleased(List<ClusterProblem> ofServers, List<ClusterProblem> ofClusters, List<ClusterProblem> others)
     {
         var clusters = ofClusters.GroupBy(static problem => problem.State).SelectMany(static alike => Condense([.. alike], ProblemGroups.Name));
@@ -109,7 +109,7 @@ internal sealed class ProblemFinder(
         .OfType<ClusterProblem>();
 
     private static IEnumerable<ClusterProblem> OfClients(ClusterView cluster) =>
-        UnknownEndpointRefusals.Merge(cluster.Snapshot.Reports.SelectMany(static report => report.UnknownEndpoints ?? []))
+        UnknownEndpointRefusals.Merge(cluster.Snapshot.Reports.SelectMany(static report => report.UnknownEndpoints))
             .Select(static refusals => new ClusterProblem("client", refusals.Client, "warning", refusals.Explain(), refusals.Since));
 
     // A token that serves a customer's endpoints is listed under that customer.
@@ -118,7 +118,7 @@ internal sealed class ProblemFinder(
         var ofCustomers = fleet.Reports.SelectMany(static report => report.Customers)
             .SelectMany(static customer => customer.TokenAgents ?? [], static (_, agent) => agent.Credential)
             .ToHashSet();
-        var tokens = fleet.Reports.SelectMany(static report => report.ExpiringTokens ?? []).Where(token => !ofCustomers.Contains(token.Fingerprint));
+        var tokens = fleet.Reports.SelectMany(static report => report.ExpiringTokens).Where(token => !ofCustomers.Contains(token.Fingerprint));
         return ExpiringCredential.FirstOfEachHolder(tokens).Select(static token => new ClusterProblem("token", token.Holder, "warning", token.Explain()));
     }
 

@@ -15,7 +15,7 @@ internal sealed class UnreachableServices(AgentHistory history, IEnumerable<Node
     private const int MaxReported = 5000;
 
     private readonly ILookup<(string Node, string EndpointId), UnreachableService> _atPeers = peers
-        .SelectMany(static report => report.UnreachableServices ?? [], static (report, service) => (report.Node, Service: service))
+        .SelectMany(static report => report.UnreachableServices, static (report, service) => (report.Node, Service: service))
         .ToLookup(static each => (each.Node, each.Service.EndpointId), static each => each.Service);
 
     /// <summary>The services that fail through all of this node's own tunnels.</summary>

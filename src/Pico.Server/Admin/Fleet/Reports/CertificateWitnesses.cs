@@ -63,7 +63,7 @@ internal sealed class CertificateWitnesses
             var same = former?.EndsAt == end ? former : null;
             var seen = new SeenCertificate(end, now, Witnesses: 0)
             {
-                StartsAt = startsAt ?? same?.StartsAt, // an older agent can share the credential
+                StartsAt = startsAt ?? same?.StartsAt, // not every agent of a credential need report it
                 Replaces = same is null ? former?.EndsAt : same.Replaces,
             };
             _witnesses.Set(token.Fingerprint, new Witness(seen, known?.Tunnels ?? 0, now));

@@ -62,5 +62,5 @@ internal sealed class ClusterView
     /// <summary>The workload cluster's item that has the endpoint; null if there is none.</summary>
     public ClusterItem? ItemOf(string endpointId) => _entries.Clusters.FindItem(endpointId);
 
-    private bool IsMissed(Outage outage) => _routes.Offline.Counts(outage.Id) && !outage.IsAbandoned(_now);
+    private bool IsMissed(Outage outage) => !_routes.TryGet(outage.Id, out _) && !outage.IsAbandoned(_now);
 }

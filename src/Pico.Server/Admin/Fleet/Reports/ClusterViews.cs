@@ -28,7 +28,7 @@ internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable 
     public ClusterView Alone() => new(new([], []), own.Facts(), routes, entries, history, time.GetUtcNow());
 
     /// <summary>
-    /// Wraps a handler that gets the cluster-wide view only with <c>scope=cluster</c>. Older clients omit that, and do not understand offline endpoints.
+    /// Wraps a handler that gets the cluster-wide view only with <c>scope=cluster</c>. Without it, the view is this server's own.
     /// </summary>
     public AdminResource.Preparation IfAsked(Func<AdminQuery, ClusterView?, AdminAnswer> answer) => (name, query, cancellationToken) =>
         IsAsked(query) ? Always(answer)(name, query, cancellationToken) : new(() => answer(query, null));

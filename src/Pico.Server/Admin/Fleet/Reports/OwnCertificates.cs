@@ -18,7 +18,7 @@ internal sealed class OwnCertificates
     /// <summary>The upgrade request header in which an agent reports the server certificate's expiry, in Unix seconds.</summary>
     private const string EndHeader = "Pico-Certificate-End";
 
-    /// <summary>The same for the start of its validity. Agents before 0.15.0 omit it.</summary>
+    /// <summary>The same for the start of its validity.</summary>
     private const string StartHeader = "Pico-Certificate-Start";
 
     private readonly ConcurrentDictionary<string, PortTls> _ports = new();
@@ -72,7 +72,7 @@ internal sealed class OwnCertificates
     private void Record(VerifiedToken token, string address, DateTimeOffset? reported, DateTimeOffset? start)
     {
         var own = _ports.GetValueOrDefault(ServerPort.Upstream.Name)?.Current.NotAfter;
-        // Older agents send no header. Assume that they saw the port's own certificate, so that one customer's TLS-inspecting proxy does not form the majority.
+        // A gateway may remove the header. Assume that the agent saw the port's own certificate, so that one customer's TLS-inspecting proxy does not form the majority.
         reported ??= own;
         var end = reported is not null && reported == own ? SeenCertificate.Own : reported;
         _witnesses.Record(token, AgentHistory.HostOf(address), end, start);

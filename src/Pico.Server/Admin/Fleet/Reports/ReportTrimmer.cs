@@ -35,13 +35,13 @@ internal sealed class ReportTrimmer(long excess, Func<string, SiteId> siteOf)
         return report with
         {
             Endpoints = Trim(report.Endpoints, endpoint => siteOf(endpoint.Id)),
-            UnreachableServices = Trim(report.UnreachableServices ?? [], service => siteOf(service.EndpointId)),
-            WorkloadAgents = Trim(report.WorkloadAgents ?? [], static agents => new(SiteId.Cluster, agents.Name)),
+            UnreachableServices = Trim(report.UnreachableServices, service => siteOf(service.EndpointId)),
+            WorkloadAgents = Trim(report.WorkloadAgents, static agents => new(SiteId.Cluster, agents.Name)),
             Contact = report.Contact is { } contact ? contact with { Silent = Trim(contact.Silent, static silent => silent.Site) } : null,
             Outages = Trim(outages, outage => siteOf(outage.Id)),
-            Traffic = Trim(report.Traffic ?? [], static traffic => new(SiteId.Customer, traffic.Name)),
+            Traffic = Trim(report.Traffic, static traffic => new(SiteId.Customer, traffic.Name)),
             Customers = Trim(report.Customers, static customer => new(SiteId.Customer, customer.Name)),
-            WorkloadClusters = Trim(report.WorkloadClusters ?? [], SiteUnlessConnected),
+            WorkloadClusters = Trim(report.WorkloadClusters, SiteUnlessConnected),
         };
 
         static SiteId? SiteUnlessConnected(WorkloadClusterReport cluster) => cluster.ConnectedSince is null ? new(SiteId.Cluster, cluster.Setup.Name) : null;

@@ -42,6 +42,6 @@ export class CustomerConnections {
     this.#more.hidden = !page.continue;
     setText(this.#more, `Showing the oldest ${page.items.length} of ${number(page.matching)} connections. To list them all, run: pico status connections --customer ${this.#customer}`);
     this.#missing.hidden = !page.unanswered?.length;
-    setText(this.#missing, `Connections on ${page.unanswered?.join(", ")} are not shown: the server did not respond or is older than 0.4.0.`);
+    setText(this.#missing, `Connections on ${page.unanswered?.join(", ")} are not shown: the server did not respond.`);
   }
 }

@@ -43,8 +43,7 @@ function nameOf(customer) {
   ];
 }
 
-// A node before 0.3.0, which a balancer may choose during a roll, counts none.
-function trafficOf({ bytesReceived = 0, bytesSent = 0, connections = 0 }) {
+function trafficOf({ bytesReceived, bytesSent, connections }) {
   const total = bytesReceived + bytesSent;
   return total + connections === 0 ? "–" : [
     make("div", { title: `${bytes(bytesReceived)} from the customer, ${bytes(bytesSent)} to it`, text: bytes(total) }),

@@ -18,7 +18,7 @@ import { clock, number } from "./format.js";
 import { follow, token } from "./live.js";
 import { shortNames } from "./names.js";
 import { loadCodes, setClock } from "./parts.js";
-import { Problems, rowsOf, summaryOf } from "./problems.js";
+import { Problems, summaryOf } from "./problems.js";
 import { PagedTable } from "./table.js";
 import { startTheme } from "./theme.js";
 import { Totals } from "./totals.js";
@@ -137,7 +137,7 @@ function showStatus(status, isFiltered) {
   const note = `Tunnels on ${status.node}: ${number(listed)} of ${number(tunnels)}. To see the others, choose another server at the top.`;
   setText(find("tunnel-note"), status.nodes.length > 1 ? note : "");
   showNodes(status);
-  const count = status.cluster ? rowsOf(status.cluster).count : status.totals.endpointsFailing;
+  const count = status.cluster ? status.cluster.problemGroupCount : status.totals.endpointsFailing;
   document.title = `${count ? `(${count}) ` : ""}Pico ${node}`;
 }
 

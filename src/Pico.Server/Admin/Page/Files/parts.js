@@ -79,7 +79,7 @@ export function lineOf(tunnels) {
 /** "pico-agent/1.2.3" is "1.2.3"; other software keeps its name. */
 export const version = (software) => software.replace(/^pico(-agent)?\//, "");
 
-/** A line with the names that the agents of these tunnels have dialled. Older servers report none. */
+/** A line with the names that the agents of these tunnels have dialled. */
 export function hostsOf(tunnels) {
   const hosts = [...new Set(tunnels.map((tunnel) => tunnel.host).filter(Boolean))].join(", ");
   return hosts ? [make("div", { class: "reason mono", title: "The server's name or address that the agent has dialled", text: `to ${hosts}` })] : [];

@@ -8,13 +8,8 @@ const groupLists = ["clusters", "customers", "endpoints"];
 
 const keyOf = ({ kind, name, reason, state, count }) => `${kind} ${name} ${state} ${kind === "port" || count > 1 ? reason : ""}`;
 
-/** The first rows, and how many there are. A server before 0.12.0, which a balancer may choose during a rolling update, has no groups. */
-export const rowsOf = (cluster) => (cluster.problemGroups
-  ? { rows: cluster.problemGroups, count: cluster.problemGroupCount }
-  : { rows: cluster.problems, count: cluster.problemCount });
-
 /** True while most agents are cut off, which the other figures show only later. */
-export const isBalancerDown = (cluster) => cluster?.problemGroups?.[0]?.cause === "balancer_failed";
+export const isBalancerDown = (cluster) => cluster?.problemGroups[0]?.cause === "balancer_failed";
 
 /** What is wrong in the cluster, or that nothing is. One node's own view has no such panel. */
 export class Problems {
@@ -24,7 +19,7 @@ export class Problems {
     find("problems").hidden = !cluster;
     if (!cluster)
       return;
-    const { rows, count } = rowsOf(cluster);
+    const { problemGroups: rows, problemGroupCount: count } = cluster;
     const isBad = rows.some((problem) => problem.state !== "degraded" && problem.state !== "warning");
     setAttribute(find("problems-head"), "data-state", count === 0 ? "healthy" : isBad ? "failing" : "degraded");
     setText(find("problems-title"), summaryOf(cluster, totals));
@@ -47,7 +42,7 @@ export class Problems {
 
 /** One sentence on what is wrong. It leaves out no problem: those that it does not name, it counts. */
 export function summaryOf(cluster, totals) {
-  const { rows, count: rowCount } = rowsOf(cluster);
+  const { problemGroups: rows, problemGroupCount: rowCount } = cluster;
   if (isBalancerDown(cluster))
     return `Most agents are unreachable${rowCount > 1 ? `, ${counted(rowCount - 1, "other item needs attention", "other items need attention")}` : ""}`;
   if (rowCount === 0 && totals.endpoints > 0)

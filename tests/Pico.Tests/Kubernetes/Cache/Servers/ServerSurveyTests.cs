@@ -103,7 +103,7 @@ public sealed class ServerSurveyTests
         Assert.Null(_survey.Of("db").ServiceError);
 
         static ServerReport Saw(string name, ServiceChange? change) =>
-            Says(name, 1) with { Answer = new("20000-29999", [Says(name, 1, Agent).Answer!.Items[0] with { Service = change }]) };
+            Says(name, 1) with { Answer = new("20000-29999", [Says(name, 1, Agent with { Service = change }).Answer!.Items[0]]) };
     }
 
     private static ServerReport Silent(string name, bool isReady) => new(new(name, name, new(IPAddress.Loopback, 1), isReady, true, []), null, "refused");

@@ -13,7 +13,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Admin.Fleet;
 
-/// <summary>Endpoints in the cluster's view, beside the view that released clients get.</summary>
+/// <summary>Endpoints in the cluster's view, beside a server's own.</summary>
 public sealed class ClusterEndpointTests
 {
     [Fact]

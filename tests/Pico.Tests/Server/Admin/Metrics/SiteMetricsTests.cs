@@ -208,7 +208,10 @@ public sealed class SiteMetricsTests
     {
         foreach (var (index, endpoint) in endpoints.Index())
         {
-            var registration = new Registration { Id = (uint)index + 1, EndpointId = endpoint, Protocol = EndpointProtocol.Tcp, IsUnreachable = true };
+            var registration = new Registration
+            {
+                Id = (uint)index + 1, EndpointId = endpoint, Protocol = EndpointProtocol.Tcp, Reach = EndpointReach.OneService, IsUnreachable = true,
+            };
             Assert.Null(await agent.Tunnel.RegisterAsync(registration, Stop));
         }
     }

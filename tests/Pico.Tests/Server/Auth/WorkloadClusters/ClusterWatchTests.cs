@@ -110,7 +110,7 @@ public sealed class ClusterWatchTests : IAsyncDisposable
 
     [Theory]
     [InlineData(false, false)]
-    [InlineData(true, false)] // a rollback to 0.9.0 takes the permission away
+    [InlineData(true, false)] // somebody takes the permission away
     [InlineData(true, true)]
     public async Task LingeringServer_WithoutThePermission_GivesUpOnlyIfItHasAResource(bool hadList, bool hasResource)
     {

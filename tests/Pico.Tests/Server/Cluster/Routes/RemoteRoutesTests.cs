@@ -167,13 +167,6 @@ public sealed class RemoteRoutesTests : IAsyncDisposable
     }
 
     [Fact]
-    public void RouteValue_OfAVersionWithoutWithdrawals_IsUnderstood()
-    {
-        Assert.True(RouteValue.TryDecode([(byte)EndpointProtocol.Http, 0, 3], out var route));
-        Assert.Equal(new RouteValue(EndpointProtocol.Http, 3), route);
-    }
-
-    [Fact]
     public void Published_EndpointOfOthers_IsNotThisNodesToTell()
     {
         _a.Get<RoutePublisher>().Start(_a.Gossip);

@@ -73,15 +73,12 @@ public sealed class OfflineEndpointsTests
     }
 
     [Fact]
-    public void Endpoint_OfAnOlderHelmTest_IsNeitherRememberedNorTakenOver_UnlessItIsExpected()
+    public void Endpoint_ThatIsOnlyNamedLikeACheck_IsMissed()
     {
-        Lose("pico-helm-test");
-        _routes.Offline.Adopt(OutageOf("shop-helm-test"));
-        _routes.Offline.Expect(["acme-helm-test"]);
+        Lose("shop-helm-test");
+        Lose("pico-helm-test", UpstreamTraits.Check);
 
-        Assert.Equal("acme-helm-test", Assert.Single(_routes.Offline.All).Id);
-        Assert.False(_routes.Offline.Counts("pico-helm-test"));
-        Assert.True(_routes.Offline.Counts("acme-helm-test"));
+        Assert.Equal("shop-helm-test", Assert.Single(_routes.Offline.All).Id);
     }
 
     [Fact]
@@ -102,7 +99,7 @@ public sealed class OfflineEndpointsTests
     [Theory]
     [InlineData(0ul, false)]
     [InlineData(7ul, true)]
-    public void Route_OfACheck_SaysSoAfterAllThatOlderNodesRead(ulong soleAgent, bool hasPolicy)
+    public void Route_OfACheck_SaysSoInItsLastByte(ulong soleAgent, bool hasPolicy)
     {
         var usual = new RouteValue(EndpointProtocol.Http, 1, Traits: UpstreamTraits.Plain)
         {
@@ -112,8 +109,8 @@ public sealed class OfflineEndpointsTests
         var ofCheck = usual with { Traits = usual.Traits | UpstreamTraits.Check };
 
         Assert.True(RouteValue.TryDecode(ofCheck.Encode(), out var whole));
-        Assert.True(RouteValue.TryDecode(ofCheck.Encode().AsSpan(..^1), out var older));
-        Assert.Equal((ofCheck, usual), (whole, older));
+        Assert.True(RouteValue.TryDecode(ofCheck.Encode().AsSpan(..^1), out var shortened));
+        Assert.Equal((ofCheck, usual), (whole, shortened));
     }
 
     [Fact]
