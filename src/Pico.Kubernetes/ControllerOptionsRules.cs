@@ -1,4 +1,5 @@
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes;
 

@@ -8,13 +8,13 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Controller;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Injector.Certificates;
 using Pico.Kubernetes.Injector.Webhook;
 using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.Watching;
 
 namespace Pico.Kubernetes;

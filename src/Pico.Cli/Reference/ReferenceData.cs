@@ -51,7 +51,6 @@ internal static class ReferenceData
                 ["controller"] = Keyed(PicoController.DescribeInstruments(), MetricNames.NameOf, Describe),
                 ["agent"] = Keyed(AgentMetrics.All, m => m.Name, m => Metric(m.Type, m.Labels)),
             },
-            ["logCategories"] = Names(LogCategories.All),
             ["annotations"] = Names(PicoController.DescribeAnnotations(Verbs.ControllerVerb.AgentOptions)),
             ["resources"] = Keyed(resources, r => r.Key, r => KubectlNames(r.Value)),
             ["picoEndpoint"] = Fields(resources["PicoEndpoint"]),

@@ -1,6 +1,7 @@
 using Pico.AgentCommands;
 using Pico.Configuration.Loading;
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Settings;
 using Pico.Options;
 
 namespace Pico.Cli.Settings;

@@ -1,5 +1,5 @@
 using Pico.AgentCommands.Logs;
-using Pico.Kubernetes;
+using Pico.Kubernetes.Settings;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 

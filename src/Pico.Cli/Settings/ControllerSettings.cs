@@ -1,9 +1,8 @@
 using Pico.AgentCommands;
 using Pico.AgentCommands.Logs;
 using Pico.Kubernetes;
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Leading;
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.AgentPods;
+using Pico.Kubernetes.Settings;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 using Pico.Tunnel.Protocol;

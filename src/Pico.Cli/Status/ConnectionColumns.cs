@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Api;
 
 namespace Pico.Cli.Status;
 

@@ -1,6 +1,9 @@
 using Pico.Model;
+using Pico.Server.Admin.Api;
+using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Events;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Problems;
+using Pico.Server.Admin.WorkloadClusters;
 using Spectre.Console;
 
 namespace Pico.Cli.Status;

@@ -1,6 +1,8 @@
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Customers;
+using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Admin.Status;
+using Pico.Server.Admin.WorkloadClusters;
 
 namespace Pico.Cli.Status;
 

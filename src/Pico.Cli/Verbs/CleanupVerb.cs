@@ -1,7 +1,7 @@
 using Pico.AgentCommands.Logs;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Controller;
 
 namespace Pico.Cli.Verbs;
 

@@ -3,7 +3,7 @@ using Pico.AgentCommands.Logs;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
 using Pico.Kubernetes;
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.AgentPods;
 
 namespace Pico.Cli.Verbs;
 

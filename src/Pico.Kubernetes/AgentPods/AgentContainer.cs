@@ -1,6 +1,5 @@
 using System.Globalization;
 using k8s.Models;
-using Pico.Kubernetes.Injecting;
 
 namespace Pico.Kubernetes.AgentPods;
 

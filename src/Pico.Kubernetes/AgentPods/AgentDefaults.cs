@@ -1,4 +1,4 @@
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Settings;
 using Pico.Options;
 
 namespace Pico.Kubernetes.AgentPods;

@@ -1,4 +1,4 @@
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
 /// The agent's own options, as annotations may set them: this room does not know them. The names are those of docs/configuration.md; a check gives what is

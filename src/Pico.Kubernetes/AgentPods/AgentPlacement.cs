@@ -2,12 +2,11 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using k8s.Models;
-using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Options.Types;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
 /// Validates the tolerations, node selector, pod labels and pod annotations for the agents of a <c>serviceRef</c>. Otherwise a mistake would only

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Pico.Kubernetes.Injecting;
 using static Pico.Kubernetes.AgentPods.PodResources;
 
 namespace Pico.Kubernetes.AgentPods;

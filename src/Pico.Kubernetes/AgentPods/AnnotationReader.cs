@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Settings;
 using Pico.Options;
 
 namespace Pico.Kubernetes.AgentPods;

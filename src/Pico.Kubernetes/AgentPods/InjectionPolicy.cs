@@ -1,6 +1,7 @@
 using k8s.Models;
 using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.AgentPods;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using k8s.Models;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>Quantities as Kubernetes has them: <c>100m</c>, <c>0.5</c>, <c>64Mi</c>.</summary>
 public static partial class Quantity

@@ -1,7 +1,6 @@
 using k8s.Models;
-using Pico.Kubernetes.AgentPods;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
 /// Where an agent's pod finds the authorities of its <c>wss://</c> servers: <c>configmap/NAME</c> or <c>secret/NAME</c>, of the pod's own namespace, with the PEM file under

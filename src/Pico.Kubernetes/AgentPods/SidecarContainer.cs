@@ -1,5 +1,4 @@
 using k8s.Models;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Options.Net;
 

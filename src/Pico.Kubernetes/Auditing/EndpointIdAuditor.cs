@@ -1,6 +1,7 @@
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.Auditing;
 

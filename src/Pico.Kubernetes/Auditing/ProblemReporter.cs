@@ -4,6 +4,7 @@ using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.Auditing;
 

@@ -1,6 +1,5 @@
 using k8s.Models;
 using Pico.Kubernetes.AgentPods;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Options.Addresses;
 

@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
 using k8s.Models;
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.Cache;
 

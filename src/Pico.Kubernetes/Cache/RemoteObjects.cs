@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using k8s.Models;
-using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.Cache;
 

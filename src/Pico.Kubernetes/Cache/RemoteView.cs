@@ -3,9 +3,9 @@ using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Cache.Servers;
-using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.Watching;
 
 namespace Pico.Kubernetes.Cache;

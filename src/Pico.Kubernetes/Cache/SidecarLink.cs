@@ -1,6 +1,5 @@
 using k8s.Models;
 using Pico.Kubernetes.AgentPods;
-using Pico.Kubernetes.Injecting;
 using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Cache;

@@ -7,9 +7,10 @@ using Pico.Kubernetes.Customers;
 using Pico.Kubernetes.Endpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.WorkloadClusters;
 
-namespace Pico.Kubernetes.Reconciling;
+namespace Pico.Kubernetes.Controller;
 
 /// <summary>
 /// What an uninstallation leaves to do. (1) If the controllers' Deployment is named, it is scaled to none, and waited for: a controller would make everything anew. (2) What

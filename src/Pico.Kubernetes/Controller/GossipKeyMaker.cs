@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.Watching;
 
 namespace Pico.Kubernetes.Controller;

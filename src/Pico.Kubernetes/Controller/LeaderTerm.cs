@@ -10,6 +10,7 @@ using Pico.Kubernetes.Injector.Certificates;
 using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.RemoteEndpoints;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.Watching;
 using Pico.Kubernetes.WorkloadClusters;
 

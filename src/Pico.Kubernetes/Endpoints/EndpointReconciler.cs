@@ -4,6 +4,7 @@ using Pico.Kubernetes.Endpoints.ServiceAgents;
 using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.Endpoints;
 

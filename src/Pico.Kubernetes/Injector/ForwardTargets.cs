@@ -1,7 +1,6 @@
 using System.Globalization;
 using k8s.Models;
 using Pico.Kubernetes.AgentPods;
-using Pico.Kubernetes.Injecting;
 using Pico.Options.Addresses;
 
 namespace Pico.Kubernetes.Injector;

@@ -4,6 +4,7 @@ using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Endpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.RemoteEndpoints;
 

@@ -1,7 +1,7 @@
 using System.Collections.ObjectModel;
 using k8s.Models;
 
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Settings;
 
 /// <summary>What the agents are like that the controller and the injector make, unless a pod's annotations say otherwise.</summary>
 public sealed class AgentTemplate

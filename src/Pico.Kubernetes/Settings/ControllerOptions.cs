@@ -1,8 +1,4 @@
-using Pico.Kubernetes.Injecting;
-using Pico.Kubernetes.Leading;
-using Pico.Kubernetes.Remote;
-
-namespace Pico.Kubernetes;
+namespace Pico.Kubernetes.Settings;
 
 /// <summary>Everything that can be set on a controller. One object, bound by the command line (docs/configuration.md).</summary>
 public sealed class ControllerOptions

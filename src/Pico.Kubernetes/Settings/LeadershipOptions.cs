@@ -1,4 +1,4 @@
-namespace Pico.Kubernetes.Leading;
+namespace Pico.Kubernetes.Settings;
 
 /// <summary>How one of several controllers is chosen. The times are those of Kubernetes' own controllers.</summary>
 public sealed class LeadershipOptions

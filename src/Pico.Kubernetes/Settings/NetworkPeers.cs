@@ -5,7 +5,7 @@ using k8s.Models;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Options.Types;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.Settings;
 
 /// <summary>The peers of a NetworkPolicy, as an option's value and as Pico writes them.</summary>
 public static class NetworkPeers

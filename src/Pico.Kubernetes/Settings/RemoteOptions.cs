@@ -1,6 +1,6 @@
 using k8s.Models;
 
-namespace Pico.Kubernetes.Remote;
+namespace Pico.Kubernetes.Settings;
 
 /// <summary>How the controller finds and asks the servers, for remote endpoints.</summary>
 public sealed class RemoteOptions

@@ -1,4 +1,4 @@
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Settings;
 
 /// <summary>How the injector adds an agent to a pod.</summary>
 public enum SidecarMode

@@ -1,4 +1,4 @@
-namespace Pico.Kubernetes.Injecting;
+namespace Pico.Kubernetes.Settings;
 
 /// <summary>The webhook that adds agents to pods.</summary>
 public sealed class WebhookOptions

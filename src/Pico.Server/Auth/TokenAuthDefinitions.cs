@@ -1,5 +1,6 @@
 using Pico.Options.Definitions;
 using Pico.Options.Types;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth;
 

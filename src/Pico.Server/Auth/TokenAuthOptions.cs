@@ -1,5 +1,6 @@
 using Pico.Options.Files;
 using Pico.Server.Auth.Customers;
+using Pico.Server.Auth.Revocation;
 using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth;

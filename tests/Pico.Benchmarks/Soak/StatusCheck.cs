@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Problems;
 
 namespace Pico.Benchmarks.Soak;
 

@@ -50,6 +50,15 @@ public sealed partial class ArrowsTests
         Assert.Equivalent(Allowed, found, strict: true);
     }
 
+    // The extension methods of Pico.AspNetCore are in the namespaces of the types that they extend, as in ASP.NET Core itself.
+    [Fact]
+    public void Namespaces_FollowTheirFolders() => Assert.Empty(
+        from project in Allowed.Keys
+        from file in FolderUses.ReadProject(project)
+        let expected = Path.Join(project, Path.GetDirectoryName(file.Key)).Replace('/', '.')
+        where file.Value.Contains("namespace Pico", StringComparison.Ordinal) && !file.Value.Contains($"namespace {expected};", StringComparison.Ordinal)
+        select $"{project}/{file.Key}");
+
     [Fact]
     public void RoomsOfTheServer_UseOnlyThoseBelowThem()
     {
@@ -79,7 +88,7 @@ public sealed partial class ArrowsTests
     [Theory]
     [InlineData("using Pico.Kubernetes.Injector;", "PodInjector", "PodInjector of Injector/PodInjector.cs")]
     [InlineData("", "Injector.PodInjector", "PodInjector of Injector/PodInjector.cs")]
-    [InlineData("using Pico.Kubernetes.Injecting;", "AgentTemplate", "AgentTemplate of Settings/AgentTemplate.cs")]
+    [InlineData("using Pico.Kubernetes.Settings;", "AgentTemplate", "AgentTemplate of Settings/AgentTemplate.cs")]
     [InlineData("", "PicoController", "PicoController of PicoController.cs")]
     public void FolderOfTheOperator_ThatUsesOneAboveIt_IsFound(string import, string type, string used)
     {

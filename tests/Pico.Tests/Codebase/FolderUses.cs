@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Pico.Tests.Codebase;
 
 /// <summary>
-/// Finds which folder of a project uses the types of which other. It follows the types' names, because a public type keeps its namespace when its file
-/// moves, so a namespace does not tell the folder.
+/// Finds which folder of a project uses the types of which other. It follows the types' names, because a file needs no import for the types of the
+/// folders above it.
 /// </summary>
 internal static partial class FolderUses
 {

@@ -9,7 +9,7 @@ using Pico.Agent;
 using Pico.Agent.ClientPorts;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Serving;
-using Pico.Server.Auth;
+using Pico.Server.Auth.Revocation;
 using Pico.Server.Proxy.General.Upgrades;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;

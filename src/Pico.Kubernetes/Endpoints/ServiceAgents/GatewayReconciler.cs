@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Cache;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 

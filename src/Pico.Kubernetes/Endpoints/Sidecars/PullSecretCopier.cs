@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.Endpoints.Sidecars;
 

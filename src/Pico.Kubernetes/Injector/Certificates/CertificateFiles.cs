@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.Settings;
 using Pico.Options;
 using Pico.Options.Files;
 

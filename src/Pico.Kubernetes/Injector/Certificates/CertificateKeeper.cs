@@ -1,9 +1,9 @@
 using System.Text;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.Watching;
 
 namespace Pico.Kubernetes.Injector.Certificates;

@@ -7,9 +7,9 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.AgentPods;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injector.Certificates;
 using Pico.Kubernetes.Observing;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.Injector.Webhook;
 
@@ -20,15 +20,12 @@ internal sealed partial class WebhookHost(
 {
     private const string Path = "/inject";
 
-    // Users filter by this name, so it does not follow the namespace.
-    private const string Category = "Pico.Kubernetes.Injecting.WebhookHost";
-
     // A pod is at most what etcd keeps, 1.5 MiB; the review holds it once.
     private const long MaxReview = 4 * 1024 * 1024;
 
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(2);
 
-    private readonly ILogger _logger = loggers.CreateLogger(Category);
+    private readonly ILogger _logger = loggers.CreateLogger<WebhookHost>();
     private WebApplication? _app;
     private volatile bool _draining;
 

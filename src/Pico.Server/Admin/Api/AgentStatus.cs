@@ -1,6 +1,6 @@
 using Pico.Server.Admin.Status;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Api;
 
 /// <summary>One agent, with its tunnels at all nodes. The address and token come from its newest tunnel.</summary>
 public sealed record AgentStatus

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth;

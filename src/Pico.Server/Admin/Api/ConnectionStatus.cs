@@ -1,4 +1,4 @@
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Api;
 
 /// <summary>One open connection of the door, of <c>pico forward</c> or of a TCP port.</summary>
 public sealed record ConnectionStatus

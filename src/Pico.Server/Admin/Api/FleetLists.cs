@@ -1,5 +1,4 @@
 using Pico.Server.Admin.Events;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 

@@ -1,5 +1,4 @@
 using Pico.Server.Admin.Customers;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Admin.WorkloadClusters;

@@ -1,6 +1,5 @@
 using Pico.Model;
 using Pico.Model.Customers;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;

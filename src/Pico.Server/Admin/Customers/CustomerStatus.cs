@@ -1,6 +1,6 @@
 using Pico.Model;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Customers;
 
 /// <summary>One customer, as the whole cluster knows it.</summary>
 public sealed record CustomerStatus

@@ -1,5 +1,5 @@
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Customers;
 
 namespace Pico.Server.Admin.Status;
 

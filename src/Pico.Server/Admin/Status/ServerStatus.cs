@@ -1,4 +1,4 @@
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Problems;
 
 namespace Pico.Server.Admin.Status;
 

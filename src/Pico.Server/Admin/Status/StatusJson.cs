@@ -1,8 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Pico.Model;
+using Pico.Server.Admin.Api;
+using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Events;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.WorkloadClusters;
 
 namespace Pico.Server.Admin.Status;
 

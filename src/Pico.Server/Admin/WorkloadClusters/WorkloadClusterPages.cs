@@ -1,6 +1,5 @@
 using Pico.Model;
 using Pico.Server.Admin.Api;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;

@@ -1,5 +1,5 @@
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 

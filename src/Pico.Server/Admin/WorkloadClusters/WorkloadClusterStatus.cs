@@ -1,6 +1,6 @@
 using Pico.Model;
 
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.WorkloadClusters;
 
 /// <summary>One workload cluster, as all servers know it.</summary>
 public sealed record WorkloadClusterStatus

@@ -1,6 +1,6 @@
 using Microsoft.IdentityModel.Tokens;
 
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Keys;
 
 /// <summary>The nine signature algorithms (RFC 7518, section 3.1) and which key fits which.</summary>
 public static class TokenAlgorithm

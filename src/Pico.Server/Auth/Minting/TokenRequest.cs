@@ -1,4 +1,5 @@
 using Pico.Server.Auth.Claims;
+using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.Minting;
 

@@ -1,4 +1,4 @@
-namespace Pico.Server.Auth;
+namespace Pico.Server.Auth.Revocation;
 
 /// <summary>Hands a server the text of a list of revoked tokens from outside, sooner than a mounted file would. Thread-safe.</summary>
 public sealed class RevokedFeed

@@ -1,5 +1,5 @@
 using System.Net.Http.Json;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Issuers;
 using Pico.Tests.Fixtures.Agent;

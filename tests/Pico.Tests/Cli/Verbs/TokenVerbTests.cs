@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Pico.Server.Auth;
+using Pico.Server.Auth.Keys;
 using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli.Verbs;

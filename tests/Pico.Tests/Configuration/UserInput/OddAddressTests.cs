@@ -1,9 +1,9 @@
 using Pico.Agent.Endpoints;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes.AgentPods;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Observing;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Kubernetes;

@@ -1,7 +1,7 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
+using Pico.Server.Admin.WorkloadClusters;
 using Pico.Server.Hosting;
 using Pico.Server.Upstreams;
 using Pico.Tests.Fixtures.Auth;

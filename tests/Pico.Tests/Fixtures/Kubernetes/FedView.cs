@@ -1,9 +1,9 @@
 using k8s.Models;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Kubernetes;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Tests.Fixtures.Kubernetes;
 

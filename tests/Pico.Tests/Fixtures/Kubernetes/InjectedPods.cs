@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Pico.Kubernetes.Injecting;
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injector;
 
 namespace Pico.Tests.Fixtures.Kubernetes;

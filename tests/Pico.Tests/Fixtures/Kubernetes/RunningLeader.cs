@@ -2,11 +2,11 @@ using System.Diagnostics.Metrics;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Kubernetes;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Controller;
 using Pico.Kubernetes.Observing;
+using Pico.Kubernetes.Settings;
 
 namespace Pico.Tests.Fixtures.Kubernetes;
 

@@ -3,7 +3,7 @@ using System.Net.Http.Json;
 using System.Text.Json.Serialization.Metadata;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Hosting;

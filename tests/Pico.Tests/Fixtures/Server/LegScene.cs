@@ -10,7 +10,7 @@ using Pico.Agent.ClientPorts;
 using Pico.Agent.Endpoints;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Agent;

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using Pico.Options.Endpoints;
 using Pico.Server.Admin.Events;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
 using Pico.Server.Upstreams;
@@ -86,7 +86,8 @@ internal sealed class SiteScene : IAsyncDisposable
         string? cluster, string endpoint, Func<TunnelStream, Task> serve, EndpointProtocol protocol = EndpointProtocol.Http, string policy = "")
     {
         var agent = await ConnectAsync(cluster, serve);
-        Assert.Null(await agent.Tunnel.RegisterAsync(new() { Id = 1, EndpointId = endpoint, Protocol = protocol, Policy = policy }, Stop));
+        var registration = new Registration { Id = 1, EndpointId = endpoint, Protocol = protocol, Policy = policy, Reach = TestAgent.ReachOf(protocol) };
+        Assert.Null(await agent.Tunnel.RegisterAsync(registration, Stop));
         await Eventually.TrueAsync(() => OfClients.Get<RouteTable>().TryGet(endpoint, out _));
         return agent;
     }

@@ -6,10 +6,10 @@ using Pico.Configuration.Loading;
 using Pico.Kubernetes;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Endpoints.ServiceAgents;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Kubernetes;
 

@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Text;
 using System.Web;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Kubernetes;
 using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Cache;

@@ -1,6 +1,7 @@
 using System.Net;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Kubernetes;
 

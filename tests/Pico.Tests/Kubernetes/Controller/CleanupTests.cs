@@ -1,8 +1,8 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Kubernetes;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Controller;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Controller;

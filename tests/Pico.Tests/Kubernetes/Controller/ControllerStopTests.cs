@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Kubernetes;
 

@@ -3,9 +3,9 @@ using k8s;
 using k8s.Models;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes.AgentPods;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Observing;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Injector;

@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes.AgentPods;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Injector;

@@ -1,4 +1,4 @@
-using Pico.Kubernetes.Remote;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Kubernetes;
 using static Pico.Tests.Fixtures.Kubernetes.RemoteScene;
 

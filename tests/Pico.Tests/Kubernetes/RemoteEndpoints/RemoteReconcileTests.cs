@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using k8s.Models;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Cache;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Controller;
 using Pico.Kubernetes.Resources;
 using Pico.Tests.Fixtures.Kubernetes;
 using static Pico.Tests.Fixtures.Kubernetes.RemoteScene;

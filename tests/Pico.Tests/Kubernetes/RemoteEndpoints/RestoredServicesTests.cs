@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Kubernetes.Reconciling;
+using Pico.Kubernetes.Controller;
 using Pico.Tests.Fixtures.Kubernetes;
 using static Pico.Tests.Fixtures.Kubernetes.RemoteScene;
 

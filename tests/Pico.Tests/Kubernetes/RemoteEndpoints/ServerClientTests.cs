@@ -1,6 +1,6 @@
 using System.Net;
-using Pico.Kubernetes.Remote;
 using Pico.Kubernetes.RemoteEndpoints;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
 

@@ -1,4 +1,4 @@
-namespace Pico.Server.Admin.Fleet;
+namespace Pico.Server.Admin.Fleet.Problems;
 
 /// <summary>The cluster-wide part of the status.</summary>
 /// <param name="Customers">How many records there are.</param>

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using Pico.Kubernetes;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Endpoints.ServiceAgents;

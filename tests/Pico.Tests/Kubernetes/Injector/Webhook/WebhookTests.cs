@@ -7,11 +7,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Cli.Verbs;
 using Pico.Kubernetes.AgentPods;
-using Pico.Kubernetes.Injecting;
 using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Injector.Certificates;
 using Pico.Kubernetes.Injector.Webhook;
 using Pico.Kubernetes.Observing;
+using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Injector.Webhook;

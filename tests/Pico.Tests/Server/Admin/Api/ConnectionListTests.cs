@@ -2,7 +2,7 @@ using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Cli.Status;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Revocation;
 using Pico.Tests.Fixtures.Auth;

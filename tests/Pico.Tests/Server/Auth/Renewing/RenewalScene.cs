@@ -6,6 +6,7 @@ using Pico.Agent.Tunnels;
 using Pico.Options.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.Revocation;
 using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.Agent.Tunnels;
-using Pico.Server.Auth;
+using Pico.Server.Auth.Revocation;
 using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;

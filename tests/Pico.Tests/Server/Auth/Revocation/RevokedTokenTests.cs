@@ -8,6 +8,7 @@ using Pico.Options.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Inspecting;
 using Pico.Server.Auth.Keys;
+using Pico.Server.Auth.Revocation;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using Pico.Model;
-using Pico.Server.Admin.Fleet;
+using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Tests.Fixtures.Auth;

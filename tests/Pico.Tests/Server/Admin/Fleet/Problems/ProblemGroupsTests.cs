@@ -1,4 +1,3 @@
-using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Problems;
 
 namespace Pico.Tests.Server.Admin.Fleet.Problems;
