@@ -59,7 +59,7 @@ jobs:
       # The SDK adds this machine's platform to the native programs, whose lock files cover Linux only.
       - run: dotnet build tests/Pico.IntegrationTests --configuration Release -p:RestoreLockedMode=false
       # Under Git Bash, new files belong to the user instead of the administrators, and install refuses them.
-      - run: dotnet tests/Pico.IntegrationTests/bin/Release/net10.0/Pico.IntegrationTests.dll -trait Runs=OnWindows -failSkips
+      - run: dotnet tests/Pico.IntegrationTests/bin/Release/net11.0/Pico.IntegrationTests.dll -trait Runs=OnWindows -failSkips
         shell: pwsh
         env:
           PICO_TEST_KINDS: windows

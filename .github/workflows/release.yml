@@ -71,7 +71,7 @@ jobs:
           - {runtime: osx-arm64, runner: macos-15, programs: "pico:Pico.Cli pico-agent:Pico.AgentCli"}
           # The agent for Windows comes from `make release`.
           - {runtime: win-x64, runner: windows-2025, programs: "pico:Pico.Cli"}
-          - {runtime: linux-musl-x64, runner: ubuntu-24.04, programs: "pico:Pico.Cli pico-agent:Pico.AgentCli", container: "mcr.microsoft.com/dotnet/sdk:10.0-alpine-aot"}
+          - {runtime: linux-musl-x64, runner: ubuntu-24.04, programs: "pico:Pico.Cli pico-agent:Pico.AgentCli", container: "mcr.microsoft.com/dotnet/sdk:11.0-alpine-aot"}
     runs-on: ${{ matrix.runner }}
     container: ${{ matrix.container }}
     timeout-minutes: 60

@@ -1,6 +1,6 @@
 # The sample service of the cluster tests. From the repository's root:
 #   docker build -f tests/Pico.TestService/Dockerfile -t pico-test-service:dev .
-ARG DOTNET_TAG=10.0-noble
+ARG DOTNET_TAG=11.0-resolute
 
 FROM mcr.microsoft.com/dotnet/sdk:${DOTNET_TAG} AS build
 WORKDIR /source

@@ -9,7 +9,7 @@ runs:
       shell: bash
     - uses: actions/setup-dotnet@v5
       # One exact SDK, so that a release can be built again. Directory.Build.targets chooses the runtime that the programs hold.
-      with: {dotnet-version: 10.0.401}
+      with: {dotnet-version: 11.0.100}
     - if: runner.os == 'Linux'
       uses: mamba-org/setup-micromamba@v3
       with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}

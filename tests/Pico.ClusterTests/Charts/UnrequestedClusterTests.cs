@@ -11,7 +11,7 @@ public sealed class UnrequestedClusterTests
         using var folder = new TempFolder();
         var test = typeof(InstallationTests);
         string[] report = ["-result-xml", folder.File("results.xml")]; // tests/run asks for one
-        var run = new Command(new("dotnet", "dotnet-sdk-10.0"), [test.Assembly.Location, "-noColor", "-class", test.FullName!, .. report])
+        var run = new Command(new("dotnet", "dotnet-sdk-11.0"), [test.Assembly.Location, "-noColor", "-class", test.FullName!, .. report])
         {
             Environment = new Dictionary<string, string> { [TestRequest.Variable] = "", ["KUBECONFIG"] = folder.File("none") },
         };

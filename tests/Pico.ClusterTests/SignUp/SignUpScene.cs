@@ -124,7 +124,7 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
 
         var (project, port) = (Path.Combine(Repository.Root, "samples", "SignUp"), Ports.Free());
         var configuration = typeof(SignUpScene).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
-        var built = $"env HOME=$PWD KUBECONFIG={kubeConfig} dotnet {project}/bin/{configuration}/net10.0/SignUp.dll";
+        var built = $"env HOME=$PWD KUBECONFIG={kubeConfig} dotnet {project}/bin/{configuration}/net11.0/SignUp.dll";
         var command = Documented("dotnet run").Replace("dotnet run --project samples/SignUp --", built, StringComparison.Ordinal);
         var sample = Start($"{command} --contentRoot {project} --urls http://127.0.0.1:{port}");
         await sample.WaitUntilAsync("the sample listens", () => TcpProbe.Listens(port));

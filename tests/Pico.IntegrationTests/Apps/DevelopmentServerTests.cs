@@ -16,7 +16,6 @@ public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : 
     [Fact(Timeout = 240_000)]
     public async Task Vite_WithHostLocal_ReloadsHot()
     {
-        await NodeService.RequireVersionAsync(new(20, 19));
         _project.Write("index.html", """<!doctype html><body><script type="module" src="/main.js"></script>""");
         _project.Write("main.js", "document.body.textContent = 'first draft'; import.meta.hot.accept();");
         await using var vite = await StartNodeAsync("vite", "bin/vite.js", "--port", $"{_port}");
@@ -47,7 +46,6 @@ public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : 
     [Fact(Timeout = 240_000)]
     public async Task Next_WithHostLocal_ReloadsHotAndRunsServerActions()
     {
-        await NodeService.RequireVersionAsync(new(20, 9));
         _project.Write("app/layout.js", "export default function Layout({ children }) { return <html><body>{children}</body></html>; }");
         _project.Write("app/actions.js", "'use server'; export async function act() { return 'done'; }");
         _project.Write("app/page.js", """

@@ -23,7 +23,7 @@ internal sealed class SampleProcess : IAsyncDisposable
     public static async Task<SampleProcess> StartAsync(IEnumerable<ServerProcess> servers, string? native = null)
     {
         var configuration = typeof(SampleProcess).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
-        string[] program = native is null ? ["dotnet", Path.Combine(Folder, "bin", configuration, "net10.0", "Orders.dll")] : [native];
+        string[] program = native is null ? ["dotnet", Path.Combine(Folder, "bin", configuration, "net11.0", "Orders.dll")] : [native];
         var port = new Uri($"http://127.0.0.1:{Ports.Free()}");
         string[] options = ["--contentRoot", Folder, "--urls", $"{port}", "--Pico:Server", string.Join(',', servers.Select(server => server.Upstream))];
         var environment = new Dictionary<string, string>

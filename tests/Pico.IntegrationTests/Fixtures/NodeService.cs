@@ -24,14 +24,6 @@ internal sealed class NodeService : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _process.DisposeAsync();
 
-    /// <summary>Skips the test when Node.js is older than <paramref name="least"/>; fails it instead where CI=true.</summary>
-    public static async Task RequireVersionAsync(Version least)
-    {
-        var version = Version.Parse((await Command.RunAsync(Tool.Node, "--version")).Succeeded().Text.Trim().TrimStart('v'));
-        if (version < least)
-            throw Tool.Lacking($"This test needs Node.js {least} or later, not {version}: https://nodejs.org/en/download");
-    }
-
     /// <summary>The folder of a package. Skips the test when it is not installed; fails it instead where CI=true.</summary>
     public static string Require(string package)
     {

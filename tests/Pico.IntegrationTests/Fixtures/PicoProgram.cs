@@ -31,13 +31,13 @@ internal static class PicoProgram
 
     /// <summary>Runs a verb that ends, such as <c>status</c>.</summary>
     public static Task<CommandResult> RunAsync(string verb, params IEnumerable<string> arguments) =>
-        Command.RunAsync(new(Pico[0], "dotnet-sdk-10.0"), [.. Pico.Skip(1), verb, .. arguments]);
+        Command.RunAsync(new(Pico[0], "dotnet-sdk-11.0"), [.. Pico.Skip(1), verb, .. arguments]);
 
     /// <summary>Runs a verb that ends, of the programs of <paramref name="surroundings"/>.</summary>
     public static Task<CommandResult> RunAsync(Surroundings surroundings, string verb, IEnumerable<string> arguments)
     {
         var command = CommandOf(verb, surroundings);
-        return Command.RunAsync(new(command[0], "dotnet-sdk-10.0"), [.. command.Skip(1), verb, .. arguments]);
+        return Command.RunAsync(new(command[0], "dotnet-sdk-11.0"), [.. command.Skip(1), verb, .. arguments]);
     }
 
     private static IReadOnlyList<string> CommandOf(string verb, Surroundings surroundings)

@@ -20,8 +20,8 @@ public sealed class LibraryTests
         await ZipFile.ExtractToDirectoryAsync(Directory.GetFiles(folder.Path).Single(), folder.Path);
 
         Assert.Contains("<readme>README.md</readme>", await File.ReadAllTextAsync(folder.File("Pico.AspNetCore.nuspec")), StringComparison.Ordinal);
-        Assert.Equal(["Pico.AspNetCore.dll", "Pico.AspNetCore.xml"], Directory.GetFiles(folder.File("ref/net10.0")).Select(Path.GetFileName).Order());
-        using var assembly = new PEReader(File.OpenRead(folder.File("lib/net10.0/Pico.AspNetCore.dll")));
+        Assert.Equal(["Pico.AspNetCore.dll", "Pico.AspNetCore.xml"], Directory.GetFiles(folder.File("ref/net11.0")).Select(Path.GetFileName).Order());
+        using var assembly = new PEReader(File.OpenRead(folder.File("lib/net11.0/Pico.AspNetCore.dll")));
         Assert.Contains(assembly.ReadDebugDirectory(), entry => entry.Type == DebugDirectoryEntryType.EmbeddedPortablePdb);
     }
 
@@ -64,7 +64,7 @@ public sealed class LibraryTests
         }
 
         url = new Uri($"http://127.0.0.1:{Ports.Free()}");
-        await using var closed = Run($"bin/Debug/net10.0/orders --urls {url} --Pico:Server {server.Upstream} --Pico:OpenPorts false");
+        await using var closed = Run($"bin/Debug/net11.0/orders --urls {url} --Pico:Server {server.Upstream} --Pico:OpenPorts false");
         await AskAsync(closed);
         Assert.False(TcpProbe.Listens(url.Port));
         Assert.DoesNotContain("Now listening", closed.Log, StringComparison.Ordinal);

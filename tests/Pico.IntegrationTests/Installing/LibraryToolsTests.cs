@@ -9,14 +9,14 @@ public sealed class LibraryToolsTests
     private const string Project = """
         <Project Sdk="Microsoft.NET.Sdk.Web">
           <PropertyGroup>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
           </PropertyGroup>
           <ItemGroup>
             <PackageReference Include="Pico.AspNetCore" Version="*-*" />
-            <PackageReference Include="Microsoft.AspNetCore.Mvc.Testing" Version="10.0.16" />
-            <PackageReference Include="Microsoft.AspNetCore.OpenApi" Version="10.0.16" />
-            <PackageReference Include="Microsoft.Extensions.ApiDescription.Server" Version="10.0.16" />
+            <PackageReference Include="Microsoft.AspNetCore.Mvc.Testing" Version="11.0.1" />
+            <PackageReference Include="Microsoft.AspNetCore.OpenApi" Version="11.0.1" />
+            <PackageReference Include="Microsoft.Extensions.ApiDescription.Server" Version="11.0.1" />
           </ItemGroup>
         </Project>
         """;

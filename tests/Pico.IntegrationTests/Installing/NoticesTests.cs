@@ -120,7 +120,7 @@ public sealed class NoticesTests
         var project = new TempFolder();
         project.Write("obj/project.assets.json", $$"""
             {
-              "targets": { "net10.0": { "Some.Library/1.2.3": { "type": "package", "runtime": {} } } },
+              "targets": { "net11.0": { "Some.Library/1.2.3": { "type": "package", "runtime": {} } } },
               "packageFolders": { "{{project.File("the packages")}}/": {} },
               "project": { "frameworks": {} }
             }

@@ -1,6 +1,5 @@
 // An MCP server with sessions, on the SDK's own Express application, which checks Host. Its tool "who" gives its port, which tells replicas apart.
-const { randomUUID, webcrypto } = require('crypto');
-globalThis.crypto ??= webcrypto; // the SDK needs it, and Node.js 18 lacks it
+const { randomUUID } = require('crypto');
 const { createMcpExpressApp } = require('@modelcontextprotocol/sdk/server/express.js');
 const { McpServer } = require('@modelcontextprotocol/sdk/server/mcp.js');
 const { StreamableHTTPServerTransport } = require('@modelcontextprotocol/sdk/server/streamableHttp.js');

@@ -70,11 +70,11 @@ public sealed class WorkersGuideTests
         await network.StartSidecarAsync();
         network.Folder.Write("net/worker.csproj", """
             <Project Sdk="Microsoft.NET.Sdk">
-              <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>true</ImplicitUsings></PropertyGroup>
-              <ItemGroup><PackageReference Include="Npgsql" Version="10.0.*" /></ItemGroup>
+              <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>true</ImplicitUsings></PropertyGroup>
+              <ItemGroup><PackageReference Include="Npgsql" Version="11.0.*" /></ItemGroup>
             </Project>
             """);
-        (await Command.RunAsync(new("dotnet", "dotnet-sdk-10.0"), "restore", network.Folder.File("net"))).Succeeded(); // the site has no way out
+        (await Command.RunAsync(new("dotnet", "dotnet-sdk-11.0"), "restore", network.Folder.File("net"))).Succeeded(); // the site has no way out
 
         await AssertVerifiesAsync(network, "worker.go", Guide.Sample("Workers/worker.go"), $"GO111MODULE=off GOPATH=/usr/share/gocode {go} run worker.go");
         await AssertVerifiesAsync(network, "net/Worker.cs", Guide.Sample("Workers/Worker.cs"), "dotnet run --project net --no-restore --disable-build-servers");

@@ -20,7 +20,7 @@ public sealed record Tool(string Program, string Package)
     public static Tool NgHttp { get; } = new("nghttp", "nghttp2-client");
     public static Tool Nginx { get; } = new("nginx", "nginx-light");
     public static Tool OpenSsl { get; } = new("openssl", "openssl");
-    public static Tool Node { get; } = new("node", "nodejs npm");
+    public static Tool Node { get; } = new("node", "nodejs") { Remedy = "tests/tools quick" };
     public static Tool PgBench { get; } = new("pgbench", "postgresql-contrib");
     public static Tool Prometheus { get; } = new("prometheus", "prometheus");
     public static Tool Promtool { get; } = new("promtool", "prometheus");
@@ -42,11 +42,14 @@ public sealed record Tool(string Program, string Package)
     /// <summary>Debian's own Python, the one that has the packages named python3-….</summary>
     public static Tool Python { get; } = new("/usr/bin/python3", "python3 python3-websockets");
 
+    /// <summary>The command that installs it.</summary>
+    private string Remedy { get; init; } = $"apt-get install {Package}";
+
     /// <summary>True if it is there.</summary>
     public bool IsInstalled => Find() is not null;
 
     /// <summary>The program's path. Skips the test when it is not installed; fails it instead where CI=true.</summary>
-    public string Require() => Find() ?? throw Missing(Program, Package);
+    public string Require() => Find() ?? throw Lacking($"{Program} is not installed: {Remedy}");
 
     /// <summary>Skips the test (fails it where CI=true), for something that is not installed.</summary>
     public static Exception Missing(string what, string package) => Lacking($"{what} is not installed: apt-get install {package}");

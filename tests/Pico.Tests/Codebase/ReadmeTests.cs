@@ -60,7 +60,7 @@ public sealed partial class ReadmeTests
     [GeneratedRegex(@"(?<=pico-|pico-agent:|VERSION=)\d+\.\d+\.\d+")]
     private static partial Regex NamedVersion();
 
-    // A number that is no part of a name such as x64, HTTP/1.1 or .NET 10.
+    // A number that is no part of a name such as x64, HTTP/1.1 or .NET 11.
     [GeneratedRegex(@"(?<![\w/.,]|\.NET )\d+(,\d{3})*(\.\d+)?")]
     private static partial Regex Figure();
 
