@@ -19,7 +19,7 @@ public static class TrustAnchors
     // Limits issuer downloads to fit the 5 s that an agent's connection check allows per step. .NET would wait 15 s if a firewall drops the packets.
     private static readonly TimeSpan DownloadTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Makes a client trust only <paramref name="anchors"/>. A refused handshake throws <see cref="RefusedCertificateException"/>.</summary>
+    /// <summary>Makes a client trust only <paramref name="anchors"/>. A refusal's innermost exception is a <see cref="RefusedCertificateException"/>.</summary>
     /// <param name="options">The client's options.</param>
     /// <param name="anchors">The certificates of the CA file.</param>
     /// <param name="onTrusted">Gets the chain of a server that passes.</param>

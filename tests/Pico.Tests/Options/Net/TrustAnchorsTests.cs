@@ -91,9 +91,9 @@ public sealed class TrustAnchorsTests : IDisposable
         var client = new SslClientAuthenticationOptions { TargetHost = Name, AllowTlsResume = false };
         TrustAnchors.TrustOnly(client, [Public(root)]);
 
-        var refusal = await Assert.ThrowsAsync<RefusedCertificateException>(() => ShakeHandsAsync(client, server));
+        var refusal = await Assert.ThrowsAnyAsync<AuthenticationException>(() => ShakeHandsAsync(client, server));
 
-        Assert.StartsWith(reason, refusal.Message, StringComparison.Ordinal);
+        Assert.StartsWith(reason, Assert.IsType<RefusedCertificateException>(refusal.GetBaseException()).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -133,9 +133,9 @@ public sealed class TrustAnchorsTests : IDisposable
             await ShakeHandsAsync(client, new() { ServerCertificateContext = peer });
             return CertificateFault.None;
         }
-        catch (RefusedCertificateException e)
+        catch (AuthenticationException e) when (e.GetBaseException() is RefusedCertificateException refusal)
         {
-            return e.Fault;
+            return refusal.Fault;
         }
     }
 

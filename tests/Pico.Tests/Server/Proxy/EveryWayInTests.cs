@@ -30,15 +30,15 @@ public sealed class EveryWayInTests
         new("space before a colon", $"{Get}X-A : b\r\n", Bad) { HandedOver = "400", Http2 = Bad },
         new("no host", "GET / HTTP/1.1\r\n", Bad) { HandedOver = "400", Http2 = Unsayable },
         new("two hosts", $"{Get}Host: other.test\r\n", Bad) { HandedOver = "400", Http2 = Unsayable },
-        new("fragment", "GET /#f HTTP/1.1\r\nHost: orders.test\r\n", Bad),
+        new("fragment", "GET /#f HTTP/1.1\r\nHost: orders.test\r\n", Bad) { HandedOver = "400", Http2 = "reset" },
         new("user in the URL", "GET http://user@orders.test/ HTTP/1.1\r\nHost: orders.test\r\n", Bad) { Http2 = "reset" },
         new("CONNECT", "CONNECT orders.test:80 HTTP/1.1\r\nHost: orders.test:80\r\n", Bad) { Http2 = Unsayable, FreshWithAuth = "407 unauthorized" },
 
         // Framing that a service could read in another way.
         new("lookalike of a length", $"{Get}Content_Length: 5\r\n", Bad),
-        new("length and chunks", $"{Post}Content-Length: 5\r\nTransfer-Encoding: chunked\r\n", Bad) { Http2 = Bad },
-        new("another coding", $"{Post}Transfer-Encoding: gzip, chunked\r\n", Bad) { Http2 = Bad },
-        new("two codings", $"{Post}Transfer-Encoding: gzip\r\nTransfer-Encoding: chunked\r\n", Bad) { Http2 = Bad },
+        new("length and chunks", $"{Post}Content-Length: 5\r\nTransfer-Encoding: chunked\r\n", Bad) { Http2 = "reset" },
+        new("another coding", $"{Post}Transfer-Encoding: gzip, chunked\r\n", Bad) { Http2 = "reset" },
+        new("two codings", $"{Post}Transfer-Encoding: gzip\r\nTransfer-Encoding: chunked\r\n", Bad) { Http2 = "reset" },
         new("chunks in HTTP/1.0", "POST / HTTP/1.0\r\nHost: orders.test\r\nTransfer-Encoding: chunked\r\n", Bad) { Http2 = Unsayable },
 
         // Routing. An endpoint's own port leads to that endpoint, whatever the request names.

@@ -111,6 +111,7 @@ public sealed class Http2SmugglingTests : IAsyncLifetime
         $"{Get}|content-length=5",
         $"{Post}|content-length=5",
         $"{Post}|content-length=-5|#hello",
+        $"{Post}|content-length=+5|#hello",
         $"{Post}|content-length=0x5|#hello",
         $"{Post}|content-length=5, 5|#hello",
         $"{Post}|content-length=|#hello",
@@ -138,7 +139,6 @@ public sealed class Http2SmugglingTests : IAsyncLifetime
         { ":method=GET|:scheme=http|:authority=orders.test|:path=/a%0d%0ab/../c", $"GET /a%0d%0ab/../c HTTP/1.1\r\nHost: orders.test\r\n{Trail}\r\n" },
         { Post, $"POST / HTTP/1.1\r\nHost: orders.test\r\n{Trail}Content-Length: 0\r\n\r\n" },
         { $"{Post}|content-length=5|#hel#lo", $"POST / HTTP/1.1\r\nHost: orders.test\r\n{Trail}Content-Length: 5\r\n\r\nhello" },
-        { $"{Post}|content-length=+5|#hello", $"POST / HTTP/1.1\r\nHost: orders.test\r\n{Trail}Content-Length: 5\r\n\r\nhello" },
         { $"{Post}|content-length=05|#hello", $"POST / HTTP/1.1\r\nHost: orders.test\r\n{Trail}Content-Length: 5\r\n\r\nhello" },
         { $"{Post}|expect=100-continue|#hello", $"POST / HTTP/1.1\r\nHost: orders.test\r\n{Trail}Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n" },
         {
@@ -203,7 +203,7 @@ public sealed class Http2SmugglingTests : IAsyncLifetime
     [InlineData("x-sum=1|content-length=9|host=other.test|x-pico-endpoint=slow", "x-sum: 1\r\n")]
     [InlineData("x-sum=1|content_length=9|x-forwarded-for=6.6.6.6", "x-sum: 1\r\n")]
     [InlineData(":path=/again", null)]
-    [InlineData("x=a\r\nb: c", "")]
+    [InlineData("x=a\r\nb: c", null)]
     [InlineData("X-Upper=1", null)]
     public async Task Trailers_ThatCouldPassForMore_AreLeftOutOrRefused(string trailers, string? expected)
     {
