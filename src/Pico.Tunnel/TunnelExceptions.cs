@@ -15,6 +15,16 @@ public sealed class TunnelException(TunnelError error, string message, Exception
     /// <summary>Who failed, and when.</summary>
     public TunnelError Error { get; } = error;
 
+    /// <inheritdoc cref="TunnelEnd.WasMember"/>
+    public bool WasMember { get; init; }
+
     /// <inheritdoc cref="TunnelErrors.IsRejection"/>
     public bool IsRejection => Error.IsRejection();
+
+    /// <summary>The exception for a refusal.</summary>
+    public static TunnelException Of(TunnelEnd refusal)
+    {
+        ArgumentNullException.ThrowIfNull(refusal);
+        return new(refusal.Error, refusal.Message) { WasMember = refusal.WasMember };
+    }
 }

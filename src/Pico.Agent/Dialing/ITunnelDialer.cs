@@ -33,4 +33,7 @@ internal readonly record struct DialedTransport(TunnelTransport Transport, Crede
 {
     /// <summary>Where it was made.</summary>
     public DialWay Way { get; init; }
+
+    /// <summary>After a dial for a resume: whether the tunnel's own address has refused the connection. Null if the dial did not ask it.</summary>
+    public bool? IsHomeRefused { get; init; }
 }

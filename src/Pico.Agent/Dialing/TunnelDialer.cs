@@ -48,7 +48,7 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         among ??= AllFrom(Interlocked.Increment(ref _turn) - 1);
         var turn = (uint)Interlocked.Increment(ref _dials[among[0]]);
         var targets = await ListAsync(among, addresses => addresses[turn % addresses.Length], connector.ConnectTimeout, cancellationToken);
-        return await DialAsync(targets, credential, mode, cancellationToken);
+        return await DialAsync(targets, credential, mode, onRefused: null, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -56,7 +56,16 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
     {
         var targets = await ListAsync(AllFrom(home.Server), _ => home.Address, HastyLookUp, cancellationToken);
         var first = skipped % targets.Length;
-        return await DialAsync([.. targets[first..], .. targets[..first]], credential, mode, cancellationToken);
+        bool? isHomeRefused = first == 0 ? false : null;
+        var dialed = await DialAsync([.. targets[first..], .. targets[..first]], credential, mode, OnRefused, cancellationToken);
+        return dialed with { IsHomeRefused = isHomeRefused };
+
+        // A proxy's refusal says nothing about the server behind it.
+        void OnRefused(Target target)
+        {
+            if (target.Way == home && target.Proxy is null)
+                isHomeRefused = true;
+        }
     }
 
     private int[] AllFrom(int first) => [.. Enumerable.Range(0, _servers.Length).Select(i => (int)((uint)(first + i) % _servers.Length))];
@@ -105,13 +114,14 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
         }
     }
 
-    private async Task<DialedTransport> DialAsync(Target[] targets, Credential credential, DialMode mode, CancellationToken cancellationToken)
+    private async Task<DialedTransport> DialAsync(
+        Target[] targets, Credential credential, DialMode mode, Action<Target>? onRefused, CancellationToken cancellationToken)
     {
         var round = new DialRound(targets.Length, mode, connector.ConnectTimeout, time);
         return await round.RunAsync(
             async (attempt, token) =>
             {
-                var (socket, target) = await ConnectAsync(attempt, attempt.Choose(targets), token);
+                var (socket, target) = await ConnectAsync(attempt, attempt.Choose(targets), onRefused, token);
                 var transport = await UpgradeAsync(socket, target, credential, attempt, round.AnswerTimeout, token);
                 credential.Accept();
                 return new DialedTransport(transport, credential) { Way = target.Way };
@@ -119,13 +129,15 @@ internal sealed class TunnelDialer(IReadOnlyList<Uri> servers, string path, Serv
             cancellationToken);
     }
 
-    private async Task<(Socket Socket, Target Target)> ConnectAsync(DialRound.Attempt attempt, Target[] targets, CancellationToken cancellationToken)
+    private async Task<(Socket Socket, Target Target)> ConnectAsync(
+        DialRound.Attempt attempt, Target[] targets, Action<Target>? onRefused, CancellationToken cancellationToken)
     {
         try
         {
             var endPoints = Array.ConvertAll(targets, static target => new IPEndPoint(target.Way.Address, (target.Proxy?.Address ?? target.Server).Port));
             Action<Socket>? prepare = Segments.IsSmall(attempt.IsBesideAnother) ? SegmentSize.Limit : null;
-            var (socket, index) = await TcpConnector.RaceAsync(endPoints, connector.ConnectTimeout, prepare, time, cancellationToken);
+            var (socket, index) = await TcpConnector.RaceAsync(
+                endPoints, connector.ConnectTimeout, prepare, time, cancellationToken, refused => onRefused?.Invoke(targets[refused]));
             attempt.RecordConnected(index);
             return (socket, targets[index]);
         }

@@ -58,8 +58,10 @@ internal static class TcpConnector
     /// <param name="prepare">Gets each socket before it connects, and may throw.</param>
     /// <param name="time">The clock.</param>
     /// <param name="cancellationToken">Ends all dials.</param>
+    /// <param name="onRefused">Gets the place of each address that refuses the connection.</param>
     public static async Task<(Socket Socket, int Index)> RaceAsync(
-        IPEndPoint[] endPoints, TimeSpan perAddress, Action<Socket>? prepare, TimeProvider time, CancellationToken cancellationToken)
+        IPEndPoint[] endPoints, TimeSpan perAddress, Action<Socket>? prepare, TimeProvider time, CancellationToken cancellationToken,
+        Action<int>? onRefused = null)
     {
         var delay = perAddress > TimeSpan.Zero && perAddress / endPoints.Length < AttemptDelay ? perAddress / endPoints.Length : AttemptDelay;
         await using var race = new DialRace<(Socket Socket, int Index)>(Discard, time, cancellationToken);
@@ -69,7 +71,7 @@ internal static class TcpConnector
             if (next < endPoints.Length)
             {
                 var index = next++;
-                _ = race.Start(async token => (await ConnectAsync(endPoints[index], perAddress, prepare, time, token), index));
+                _ = race.Start(token => DialAsync(index, token));
             }
 
             if (await race.NextAsync(next < endPoints.Length ? delay : Timeout.InfiniteTimeSpan) is not { } ended)
@@ -80,6 +82,19 @@ internal static class TcpConnector
         }
 
         throw told!;
+
+        async Task<(Socket Socket, int Index)> DialAsync(int index, CancellationToken token)
+        {
+            try
+            {
+                return (await ConnectAsync(endPoints[index], perAddress, prepare, time, token), index);
+            }
+            catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
+            {
+                onRefused?.Invoke(index);
+                throw;
+            }
+        }
 
         static ValueTask Discard((Socket Socket, int Index) loser)
         {

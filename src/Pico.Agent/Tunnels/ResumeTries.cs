@@ -20,6 +20,7 @@ internal enum ResumeVerdict
 /// The retry policy for resuming a tunnel after one connection loss. It has no clock or log, and gives up only on a node's answer.
 /// If a node reports that the tunnel's node is missing, the two may just be partitioned, so the agent first keeps trying for a while.
 /// A closed or refused connection may come from a proxy, and so does not show how long the node keeps the tunnel.
+/// But a node has crashed if its own address refuses connections, and a member of its cluster misses it too.
 /// </summary>
 /// <param name="random">Returns numbers from 0 to 1.</param>
 internal sealed class ResumeTries(Func<double> random)
@@ -62,6 +63,9 @@ internal sealed class ResumeTries(Func<double> random)
 
     public int Failures => _failures;
 
+    /// <summary>True if the tunnel's own address has refused the latest connection to it.</summary>
+    public bool IsHomeRefused { get; set; }
+
     /// <summary>
     /// Returns how long a resumed tunnel that a second node relays takes new streams before it is replaced: two to six times its outage (capped).
     /// After an outage, the handshakes for replacements would otherwise delay the tunnels that still wait to resume.
@@ -77,17 +81,24 @@ internal sealed class ResumeTries(Func<double> random)
     /// <param name="elapsed">The time since the connection loss.</param>
     /// <param name="isWorthSaving">True if the tunnel has streams or undelivered data.</param>
     /// <param name="hearsNode">True if the tunnel's node still answers another tunnel of this agent.</param>
-    public ResumeVerdict Judge(TunnelError error, bool? isAtOwnServer, TimeSpan elapsed, bool isWorthSaving = true, bool hearsNode = false)
+    /// <param name="wasMember">True if the node that reports the tunnel's node as missing has known it.</param>
+    public ResumeVerdict Judge(
+        TunnelError error, bool? isAtOwnServer, TimeSpan elapsed, bool isWorthSaving = true, bool hearsNode = false, bool wasMember = false)
     {
         _failures++;
         var isReport = error is TunnelError.NodeMissing or TunnelError.NodeIsolated;
-        _isUnknown = error == TunnelError.UnknownTunnel || (isReport && isAtOwnServer != true);
+        // Another server's report counts only with both signs of a crash. Without peers, that server may be the one that is cut off.
+        var showsCrash = wasMember && IsHomeRefused;
+        var isHearsay = isAtOwnServer != true && !showsCrash;
+        _isUnknown = error == TunnelError.UnknownTunnel || (isReport && isHearsay);
         if (isAtOwnServer == true && error == TunnelError.NodeUnreachable)
             _isolatedSince = null;
         switch (error)
         {
             case var _ when _isUnknown: // give up only if the tunnel's own server does not know it, since other servers may be in a different cluster
                 return isAtOwnServer == true ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
+            case TunnelError.NodeMissing when showsCrash && isAtOwnServer != true && !hearsNode:
+                return ResumeVerdict.GiveUp;
             case var _ when isReport:
                 return !isWorthSaving || WeighReport(error, elapsed, hearsNode) ? ResumeVerdict.GiveUp : ResumeVerdict.Replace;
             case var _ when error.IsRejection(): // the dialer throws only rejections that are final

@@ -130,7 +130,8 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             }
 
             var error = (failure as TunnelException)?.Error ?? TunnelError.Internal;
-            var verdict = tries.Judge(error, isAtOwnServer, time.GetElapsedTime(began), tunnel.HasSomethingToSave, succession.Hears(tunnel.Remote.Id));
+            var (hearsNode, wasMember) = (succession.Hears(tunnel.Remote.Id), failure is TunnelException { WasMember: true });
+            var verdict = tries.Judge(error, isAtOwnServer, time.GetElapsedTime(began), tunnel.HasSomethingToSave, hearsNode, wasMember);
             var isGone = verdict == ResumeVerdict.GiveUp && tunnel.IsResuming; // 3
             if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
             {
@@ -185,11 +186,12 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             if (await DialAsync(tries.Skipped, over) is not { } dialed)
                 return null;
             isAtOwnServer = dialed.Way.Server == _home.Server;
+            tries.IsHomeRefused = dialed.IsHomeRefused ?? tries.IsHomeRefused;
             var answer = await SendHelloAsync(dialed.Transport, tries.HelloTimeout(time.GetElapsedTime(began)), over);
             if (answer.NotResumed is { } why)
             {
                 await succession.OfferAsync(dialed, answer);
-                return (new TunnelException(why.Error, why.Message), isAtOwnServer);
+                return (TunnelException.Of(why), isAtOwnServer);
             }
 
             _isRelayed = answer.Resumption!.IsRelayed;

@@ -70,10 +70,7 @@ internal sealed partial class TunnelAcceptor(
         var token = offer.Token;
         var isAlone = admission.IsAloneFor(agent);
         if (admission.Judge(isAlone ? agent with { AcceptsDuplicate = true } : agent, token) is { } refusal)
-        {
-            var told = notResumed ?? refusal;
-            await new Handshake(transport, options, time).RefuseAsync(told.Error, told.Message, CancellationToken.None);
-        }
+            await new Handshake(transport, options, time).RefuseAsync(notResumed ?? refusal, CancellationToken.None);
 
         var hasBuffer = TryTakeBuffer();
         try
