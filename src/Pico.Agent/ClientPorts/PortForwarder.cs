@@ -222,7 +222,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
             using var share = _targets?.Shares.Take(
                 port.Open.EndpointId, EndpointShares.Capacity.Least(_memory.FreePlaces, room.CurrentCount, FreeDescriptors));
             using var place = _memory.TryTake(hasTls: false) ?? throw new IOException($"this process is near its limit of {_memory.Limit}");
-            if (await OpenAsync(port, socket, stop) is not { } stream)
+            if (await OpenAsync(port, socket) is not { } stream)
             {
                 const string Left = "the client disconnected while waiting for its service";
                 port.Outcome?.RecordFailure(Left, _time.GetTimestamp());
@@ -242,7 +242,7 @@ public sealed partial class PortForwarder : IAsyncDisposable
             var cause = Cause.Of(e);
             port.Outcome?.RecordFailure(cause, _time.GetTimestamp());
             client.Abort();
-            if (!stop.IsCancellationRequested && port.Failure.ShouldSay(RepeatKeyOf(e)))
+            if (!_sessions.Over.IsCancellationRequested && port.Failure.ShouldSay(RepeatKeyOf(e)))
                 LogRefused(port.Target, cause);
             else
                 LogRefusedAgain(cause);
@@ -258,9 +258,10 @@ public sealed partial class PortForwarder : IAsyncDisposable
     }
 
     /// <summary>Null if the client leaves while it waits.</summary>
-    private async Task<IByteStream?> OpenAsync(ListeningPort port, Socket socket, CancellationToken stop)
+    private async Task<IByteStream?> OpenAsync(ListeningPort port, Socket socket)
     {
-        var waiting = new WaitingClient(socket, peek: null, _time, stop);
+        // The client may have sent its data and closed already, so a stop gives it the grace period too.
+        var waiting = new WaitingClient(socket, peek: null, _time, _sessions.Over);
         IByteStream stream;
         try
         {

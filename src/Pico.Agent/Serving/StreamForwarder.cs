@@ -36,6 +36,9 @@ internal sealed partial class StreamForwarder(
     /// <inheritdoc cref="SocketSplicer.HasUndelivered"/>
     public bool HasUndelivered => splicer.HasUndelivered;
 
+    /// <inheritdoc cref="SocketSplicer.Uploads"/>
+    public Uploads Uploads => splicer.Uploads;
+
     /// <summary>The connections that outlive their streams.</summary>
     public required SessionTable Sessions { get; init; }
 

@@ -40,6 +40,9 @@ internal sealed class SocketSplicer(
     /// <inheritdoc cref="SocketWatcher.HasUndelivered"/>
     public bool HasUndelivered => _watcher.HasUndelivered;
 
+    /// <summary>The connections to services that carry no pooled HTTP requests.</summary>
+    public Uploads Uploads { get; } = new(time);
+
     /// <summary>If set, it is told of each connection while that is spliced.</summary>
     public ApplicationConnections? Application { get; init; }
 
@@ -60,7 +63,10 @@ internal sealed class SocketSplicer(
         var pair = servesClients ? new EndPair(socket, stream, time) : new EndPair(stream, socket, time);
         if (target is not null)
             Application?.Add(target, connection, pair.Bytes);
+        if (target is not null && delivered is null)
+            Uploads.Add(pair);
         await StreamSplice.RunAsync(pair, CancellationToken.None);
+        Uploads.Remove(pair);
         Application?.Remove(connection);
 
         // An early response, such as a 413, must arrive complete although the service stopped reading.

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Agent.Sockets;
 using Pico.Options;
 using Pico.Tunnel;
 
@@ -12,11 +13,15 @@ namespace Pico.Agent.Tunnels;
 ///            └──────────────────────── a request takes longer than clients wait at the nodes ───────────┘
 /// </code>
 /// The agent cannot tell a busy stream from an idle one. But nodes close the idle streams of a withdrawn registration, so those that stay are busy.
+/// A long stream counts as a request while it delivers an upload.
 /// </summary>
-internal sealed partial class Departure(TunnelSession[] sessions, TimeSpan gracePeriod, TimeProvider time, ILogger logger)
+internal sealed partial class Departure(TunnelSession[] sessions, Uploads uploads, TimeSpan gracePeriod, TimeProvider time, ILogger logger)
 {
     /// <summary>How long the endpoints stay withdrawn in step 4. Requests wait for 5 s at the nodes, and the next start needs a part of that.</summary>
     private static readonly TimeSpan Gap = TimeSpan.FromSeconds(2);
+
+    /// <summary>No event reports the end of an upload whose connection stays open.</summary>
+    private static readonly TimeSpan UploadPollInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly TunnelSession[] _serving = Array.FindAll(sessions, s => s.CanServeOn);
     private readonly long _began = time.GetTimestamp();
@@ -38,14 +43,14 @@ internal sealed partial class Departure(TunnelSession[] sessions, TimeSpan grace
             // Within the grace for long streams, a node has ended a leaving registration if it knows another agent.
             var grace = LeftToServe < DrainTimes.LongStreamGrace ? LeftToServe : DrainTimes.LongStreamGrace;
             if (!await UntilAsync(() => !IsNeeded() || !HasEarlierStreams(countsLong: true), grace, over)) // 2
-                await UntilAsync(() => !IsNeeded() || !HasEarlierStreams(countsLong: false), LeftToServe, over);
+                await UntilAsync(() => !IsNeeded() || !HasEarlierWork(countsLong: false, registered), LeftToServe, over);
             if (!IsNeeded())
                 return false;
 
             var isAlone = time.GetElapsedTime(registered) >= DrainTimes.LongStreamGrace;
             var gap = round > 0 && Gap + time.GetElapsedTime(registered) < DrainTimes.SlowRequestLimit ? DrainTimes.SlowRequestLimit : Gap;
             var withdrawing = WithEachAsync((registrar, token) => registrar.WithdrawAllAsync(token), over); // 3
-            var isQuiet = await UntilAsync(() => !HasEarlierStreams(countsLong: !isAlone), gap, over, after: withdrawing); // 4
+            var isQuiet = await UntilAsync(() => !HasEarlierWork(countsLong: !isAlone, long.MaxValue), gap, over, after: withdrawing); // 4
             await withdrawing;
             if (!isQuiet)
                 continue;
@@ -61,6 +66,8 @@ internal sealed partial class Departure(TunnelSession[] sessions, TimeSpan grace
 
     private bool IsNeeded() => Array.Exists(_serving, s => s.Registrar.IsStillNeeded());
 
+    private bool HasEarlierWork(bool countsLong, long beganBy) => HasEarlierStreams(countsLong) || uploads.CountRunning(beganBy) > 0;
+
     private bool HasEarlierStreams(bool countsLong) => Array.Exists(
         sessions, s => Array.Exists(s.Streams, kind => (countsLong || !kind.IsLong) && s.Registrar.Find(kind.RegistrationId) is null));
 
@@ -73,12 +80,13 @@ internal sealed partial class Departure(TunnelSession[] sessions, TimeSpan grace
             // The changes are taken before the state is read, so that none is missed.
             var pending = after is { IsCompleted: false } ? after : null;
             var changes = sessions.SelectMany(s => s.Changes).ToArray();
+            var hasUploads = uploads.CountRunning(long.MaxValue) > 0;
             if (pending is null && isDone())
                 return true;
             var left = longest - time.GetElapsedTime(began);
             if (over.IsCancellationRequested || left <= TimeSpan.Zero)
                 return false;
-            var wait = TimerWait.For(left);
+            var wait = TimerWait.For(hasUploads && left > UploadPollInterval ? UploadPollInterval : left);
             await (pending ?? Task.WhenAny(changes)).WaitAsync(wait, time, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -79,6 +79,12 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     /// <summary>True once the service's data and half-close have been forwarded.</summary>
     public bool HasServiceEnded { get; private set; }
 
+    /// <summary>True while bytes of the client wait for the service to take them.</summary>
+    public bool IsServiceBehind => Volatile.Read(ref _blockedAt) != NotBlocked;
+
+    /// <summary>True if the client has sent more than a greeting or a query since the service last answered.</summary>
+    public bool HasUnansweredUpload => Bytes.There - Volatile.Read(ref _answered) > MaxSmallRequest;
+
     /// <summary>Detects whether a reset merely follows an orderly close (rule 5).</summary>
     public Farewell Farewell { get; } = new();
 

@@ -41,7 +41,7 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
 
     internal bool IsEnded => _isEnded;
 
-    internal bool HasUndelivered => !TcpState.HasTakenAll(socket);
+    public bool HasUndelivered => !TcpState.HasTakenAll(socket);
 
     /// <summary>Is called at each poll that finds the reader still paused by back-pressure since the previous poll.</summary>
     internal Action? OnStandstill { get; set; }

@@ -149,6 +149,24 @@ public sealed class PortForwarderTests : IAsyncDisposable
         Assert.Equal(TunnelError.None, (await tunnel.Completion.WaitAsync(_soon.Token)).Error);
     }
 
+    [Fact]
+    public async Task Stop_DeliversWhatAClientSentBeforeItsStreamWasAccepted()
+    {
+        using var first = await ConnectAsync();
+        var (_, handler) = await _node.NextTunnelAsync(_soon.Token);
+        (await handler.Opened.Reader.ReadAsync(_soon.Token)).Stream.Abort(StreamError.ServiceReset);
+        handler.AutoAccept = false;
+        using (var job = await ConnectAsync())
+            await job.SendAsync("report"u8.ToArray(), _soon.Token);
+        var (stream, _) = await handler.Opened.Reader.ReadAsync(_soon.Token);
+
+        await _stop.CancelAsync();
+        stream.Accept();
+
+        using var reader = new StreamReader(stream.Input.AsStream());
+        Assert.Equal("report", await reader.ReadToEndAsync(_soon.Token));
+    }
+
     [Theory]
     [InlineData("5432", "localhost:5432")]
     [InlineData("127.0.0.1:5432", "127.0.0.1:5432")]
