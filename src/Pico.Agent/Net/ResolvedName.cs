@@ -26,6 +26,9 @@ internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider 
     private volatile Known? _known;
     private (Task<IPAddress[]>? Result, long Began) _lookUp; // under _lock
 
+    /// <inheritdoc cref="SharedLookUps.Refreshes"/>
+    public SemaphoreSlim? Refreshes { get; init; } = resolve is null ? SharedLookUps.Refreshes : null;
+
     /// <summary>True if an address is known, so that <see cref="GetAsync"/> does not depend on the resolver.</summary>
     public bool HasAddress => _literal is not null || _known is not null;
 
@@ -80,7 +83,7 @@ internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider 
         long? failingSince = null;
         try
         {
-            addresses = resolve is null ? await SharedLookUps.ResolveAsync(host) : await resolve(host);
+            addresses = await AskResolverAsync();
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
         {
@@ -100,6 +103,21 @@ internal sealed class ResolvedName(string host, TimeSpan lifetime, TimeProvider 
 
         _known = new Known(time.GetTimestamp(), failingSince, addresses);
         return addresses;
+    }
+
+    private async Task<IPAddress[]> AskResolverAsync()
+    {
+        var turns = _known is null ? null : Refreshes;
+        if (turns is not null)
+            await turns.WaitAsync();
+        try
+        {
+            return await (resolve ?? SharedLookUps.ResolveAsync)(host);
+        }
+        finally
+        {
+            turns?.Release();
+        }
     }
 
     private SocketException Failure(SocketError error, string reason) => new((int)error, $"{host} cannot be resolved: {reason}");

@@ -9,6 +9,11 @@ internal static class SharedLookUps
 {
     private static readonly Dictionary<string, Task<IPAddress[]>> Running = []; // under its own lock
 
+    /// <summary>
+    /// Bounds the look-ups of names that have an address, and so can wait. Each takes a thread, and a process is aborted at its limit of threads.
+    /// </summary>
+    public static SemaphoreSlim Refreshes { get; } = new(16);
+
     /// <summary>Like <see cref="TcpConnector.ResolveAsync"/>, but the caller must not change the array.</summary>
     public static async Task<IPAddress[]> ResolveAsync(string host)
     {

@@ -59,6 +59,35 @@ public sealed class ResolvedNameTests
     }
 
     [Fact]
+    public async Task Resolver_ThatIsSilent_GetsOnlySoManyRefreshes_ButEachFirstLookUp()
+    {
+        using var refreshes = new SemaphoreSlim(2);
+        var (answer, asked) = (Task.FromResult(Old), 0);
+        var names = Enumerable.Range(0, 10).Select(CreateName).ToList();
+        await Task.WhenAll(names.Select(AskAsync));
+        var silence = new TaskCompletionSource<IPAddress[]>();
+        (answer, asked) = (silence.Task, 0);
+        _time.Advance(Lifetime);
+
+        var known = names.ConvertAll(AskAsync);
+        var unknown = AskAsync(CreateName(10));
+
+        Assert.Equal(3, asked);
+        silence.SetResult(New);
+        Assert.All(await Task.WhenAll([.. known, unknown]), addresses => Assert.Equal(New, addresses));
+
+        ResolvedName CreateName(int number) => new($"app-{number}.test", Lifetime, _time, _ => Resolve()) { Refreshes = refreshes };
+
+        Task<IPAddress[]> Resolve()
+        {
+            Interlocked.Increment(ref asked);
+            return answer;
+        }
+
+        static async Task<IPAddress[]> AskAsync(ResolvedName name) => await name.GetAsync(ConnectTimeout, TestContext.Current.CancellationToken);
+    }
+
+    [Fact]
     public async Task Resolver_ThatIsDown_LeavesTheLastAddresses_ForAnHour()
     {
         await AnswerAsync(Old);
