@@ -18,11 +18,11 @@ public static class TokenAuthDefinitions
     internal static OptionSet<TokenAuthOptions> Of(string prefix, string who) => new OptionSet<TokenAuthOptions>()
         .Add(
             $"{prefix}.secret", OptionTypes.AnyText, o => o.Secret, (o, v) => o.Secret = v,
-            $"Shared secret for {who}' tokens: at least 32 bytes (HS256, HS384) or 64 (HS512). Setting any key makes tokens mandatory.",
+            $"Shared secret for {who}' tokens: at least 32 bytes (HS256), 48 (HS384) or 64 (HS512). Setting any key makes tokens mandatory.",
             secret: true)
         .Add(
             $"{prefix}.secret-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.SecretFiles, (o, v) => o.SecretFiles = v,
-            "Files with one shared secret each (at least 32 bytes; 64 for HS512). List several for rotation. Reloaded on change.")
+            "Files with one shared secret each (at least 32 bytes; 48 for HS384, 64 for HS512). List several for rotation. Reloaded on change.")
         .Add(
             $"{prefix}.public-key", OptionTypes.AnyText, o => o.PublicKey, (o, v) => o.PublicKey = v,
             "Public keys (RSA, EC) or certificates as PEM text.")

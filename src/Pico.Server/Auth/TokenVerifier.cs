@@ -56,8 +56,16 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     }
 
     /// <summary>The refusal for a token that no key fits.</summary>
-    public static TokenResult UnknownKey(JsonWebToken token) =>
-        TokenResult.Refused(TokenFailure.UnknownKey, $"no key on this server matches the token (alg {token.Alg}, kid '{Cut(token.Kid ?? "")}')");
+    public static TokenResult UnknownKey(JsonWebToken token)
+    {
+        var need = token.Alg switch
+        {
+            "HS384" => "; HS384 requires a secret of at least 48 bytes",
+            "HS512" => "; HS512 requires a secret of at least 64 bytes",
+            _ => "",
+        };
+        return TokenResult.Refused(TokenFailure.UnknownKey, $"no key on this server matches the token (alg {token.Alg}, kid '{Cut(token.Kid ?? "")}'){need}");
+    }
 
     /// <summary>Verifies a parsed token with the keys that are at hand, or only with <paramref name="key"/>, which must be one of them.</summary>
     public async ValueTask<TokenResult> TryVerifyAsync(JsonWebToken token, SecurityKey? key = null)

@@ -74,11 +74,12 @@ internal static class KeyParser
         if (set.Keys.Any(IsSecret))
             return Refuse($"it contains a private or symmetric key; treat that key as leaked, and {Advice}");
         var byHasId = UsableKeys(set, skipped).ToLookup(static key => !string.IsNullOrEmpty(key.KeyId));
-        var keys = byHasId[true].DistinctBy(static key => (key.KeyId, Thumbprint(key))).ToList();
+        var keys = byHasId[true].DistinctBy(static key => (key.KeyId, Thumbprint(key), TokenAlgorithm.FindRestriction(key))).ToList();
         // Some sets list each key a second time without its ID, which is no cause for a warning.
         if (byHasId[false].Select(Thumbprint).Except(keys.Select(Thumbprint)).Any())
             skipped.Add($"a key has no 'kid', and was skipped; {Advice}");
-        return keys.DistinctBy(static key => key.KeyId).Count() < keys.Count ? Refuse("two different keys have the same 'kid'; remove one") : keys;
+        var hasSharedId = keys.GroupBy(static key => key.KeyId).Any(static same => same.DistinctBy(Thumbprint).Count() > 1);
+        return hasSharedId ? Refuse("two different keys have the same 'kid'; remove one") : keys;
 
         List<SecurityKey> Refuse(string problem)
         {
@@ -111,8 +112,7 @@ internal static class KeyParser
     private static List<SecurityKey> UsableKeys(JsonWebKeySet set, ICollection<string> skipped)
     {
         var keys = new List<SecurityKey>();
-        // A key that names an algorithm for encryption, say, is none for signatures, also without 'use'.
-        foreach (var key in set.Keys.Where(k => (k.Use is null or "" or "sig") && !IsForEncryption(k.Alg)))
+        foreach (var key in set.Keys.Where(IsForSignatures))
         {
             try
             {
@@ -126,6 +126,12 @@ internal static class KeyParser
 
         return keys;
     }
+
+    // A key that names an algorithm or only operations for encryption is none for signatures, also without 'use'.
+    private static bool IsForSignatures(JsonWebKey key) =>
+        key.Use is null or "" or "sig"
+        && !IsForEncryption(key.Alg)
+        && (key.KeyOps.Count == 0 || key.KeyOps.Any(static operation => operation is "sign" or "verify"));
 
     // RFC 7518, sections 4.1 and 5.1: RSA-OAEP, RSA1_5, ECDH-ES, A128KW, PBES2-…, dir.
     private static bool IsForEncryption(string? algorithm) => algorithm is ['R', 'S', 'A', '-' or '1', ..] or ['E', 'C', 'D', 'H', ..] or ['A', ..] or ['P', 'B', ..] or "dir";
@@ -142,19 +148,24 @@ internal static class KeyParser
         ? [.. value.EnumerateObject().Where(m => m.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && m.Value.ValueKind == kind).Select(m => m.Value)]
         : [];
 
-    // The library rejects the whole set if one of a key's lists is null or a string, although Pico reads none of them.
+    // The library rejects the whole set if one of a key's lists is null or a string.
     private static string WithoutUnusedMembers(JsonElement key)
     {
         if (key.ValueKind != JsonValueKind.Object)
             return key.GetRawText();
-        var used = key.EnumerateObject().Where(member => member.Value.ValueKind != JsonValueKind.Null && member.Name is not ("key_ops" or "x5c"));
-        return "{" + string.Join(',', used) + "}";
+        var used = key.EnumerateObject().Where(member => member.Value.ValueKind != JsonValueKind.Null && member.Name != "x5c");
+        return "{" + string.Join(',', used.Select(Write)) + "}";
+
+        static string Write(JsonProperty member) =>
+            member is { Name: "key_ops", Value.ValueKind: JsonValueKind.String } ? $"\"key_ops\":[{member.Value.GetRawText()}]" : member.ToString();
     }
 
     private static SecurityKey Key(JsonWebKey key)
     {
         if (!string.IsNullOrEmpty(key.Alg) && !TokenAlgorithm.All.Contains(key.Alg))
             throw new FormatException($"its algorithm {TokenVerifier.Cut(key.Alg)} is not supported; expected one of {string.Join(", ", TokenAlgorithm.All)}");
+        if (key.KeyOps.Count > 0 && !key.KeyOps.Contains("verify"))
+            throw new FormatException("its 'key_ops' do not include 'verify'");
         if (key.Kty == "RSA" && (string.IsNullOrEmpty(key.N) || string.IsNullOrEmpty(key.E)))
             throw new FormatException("it lacks the 'n' and 'e' fields; to use only a certificate (x5c), add it to public-key-files as PEM");
         // The library would take the key from a certificate beside it, as another kind. The members of the key itself are there in any case (RFC 7518 section 6.3.1).
@@ -167,6 +178,8 @@ internal static class KeyParser
         }
 
         converted.KeyId = key.KeyId;
+        if (!string.IsNullOrEmpty(key.Alg))
+            TokenAlgorithm.Restrict(converted, key.Alg);
         return Problem(converted) is { } problem ? throw new FormatException(problem) : converted;
     }
 

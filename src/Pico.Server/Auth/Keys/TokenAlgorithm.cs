@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.IdentityModel.Tokens;
 
 namespace Pico.Server.Auth.Keys;
@@ -5,6 +6,9 @@ namespace Pico.Server.Auth.Keys;
 /// <summary>The nine signature algorithms (RFC 7518, section 3.1) and which key fits which.</summary>
 public static class TokenAlgorithm
 {
+    // The library's keys have no place for a JWK's 'alg'.
+    private static readonly ConditionalWeakTable<SecurityKey, string> OnlyAlgorithms = [];
+
     /// <summary>All of them, as they stand in a token's <c>alg</c>.</summary>
     public static IReadOnlyList<string> All { get; } = ["HS256", "HS384", "HS512", "RS256", "RS384", "RS512", "ES256", "ES384", "ES512"];
 
@@ -27,9 +31,18 @@ public static class TokenAlgorithm
     /// True if <paramref name="key"/> may verify <paramref name="algorithm"/>: the kind must be right (a public key is never taken for a shared secret), and
     /// an EC key must be on the algorithm's curve (RFC 7518, section 3.4).
     /// </summary>
-    internal static bool Fits(SecurityKey key, string algorithm) => algorithm switch
+    internal static bool Fits(SecurityKey key, string algorithm) => IsOfKind(key, algorithm) && (FindRestriction(key) ?? algorithm) == algorithm;
+
+    /// <summary>Lets <paramref name="key"/> verify only <paramref name="algorithm"/> (RFC 8725, section 3.1).</summary>
+    internal static void Restrict(SecurityKey key, string algorithm) => OnlyAlgorithms.AddOrUpdate(key, algorithm);
+
+    /// <summary>The only algorithm that <paramref name="key"/> may verify; null if it has no such limit.</summary>
+    internal static string? FindRestriction(SecurityKey key) => OnlyAlgorithms.TryGetValue(key, out var algorithm) ? algorithm : null;
+
+    private static bool IsOfKind(SecurityKey key, string algorithm) => algorithm switch
     {
-        "HS256" or "HS384" => key is SymmetricSecurityKey,
+        "HS256" => key is SymmetricSecurityKey,
+        "HS384" => key is SymmetricSecurityKey { KeySize: >= 384 },
         "HS512" => key is SymmetricSecurityKey { KeySize: >= 512 },
         "RS256" or "RS384" or "RS512" => key is RsaSecurityKey,
         "ES256" => key is ECDsaSecurityKey { KeySize: 256 },
