@@ -41,18 +41,22 @@ public sealed class ShortLivedCertificateTests : IDisposable
     }
 
     [Theory]
-    [InlineData(13, true)]
-    [InlineData(15, false)]
-    public async Task IntermediateCa_OfAFreshShortCertificate_KeepsItsFourteenDays(int daysLeft, bool isReported)
+    [InlineData(365, 13, true)]
+    [InlineData(365, 15, false)]
+    [InlineData(7, 6.9, false)]
+    [InlineData(7, 1.1, true)]
+    public async Task IntermediateCa_OfAFreshShortCertificate_IsReportedByItsOwnLifetime(int lifetime, double daysLeft, bool isReported)
     {
+        var end = TestCertificate.InDays(daysLeft);
         var root = new TestCertificate("root") { IsAuthority = true, NotAfter = TestCertificate.InDays(100) }.Sign();
-        var issuer = new TestCertificate("issuer") { IsAuthority = true, Issuer = root, NotAfter = TestCertificate.InDays(daysLeft) }.Sign();
-        var certificate = new TestCertificate("pico.test") { IsAuthority = false, Issuer = issuer, NotAfter = TestCertificate.InDays(5) }.Sign();
+        var issuer = new TestCertificate("issuer") { IsAuthority = true, Issuer = root, NotBefore = end.AddDays(-lifetime), NotAfter = end }.Sign();
+        var certificate = new TestCertificate("pico.test") { IsAuthority = false, Issuer = issuer }.Sign();
 
         await using var server = await StartAsync(certificate, issuer);
 
         await server.ShowsAsync("all", isReported ? @"\ncertificate upstream.tls +warning" : @"\Anode:");
         Assert.Equal(isReported, await ReadAsync(server, "remaining") < await ReadAsync(server, "warning_period"));
+        Assert.True(isReported || !$"{_log}".Contains("expires soon", StringComparison.Ordinal), $"{_log}");
     }
 
     private static async Task<double> ReadAsync(TestServer server, string gauge) =>
