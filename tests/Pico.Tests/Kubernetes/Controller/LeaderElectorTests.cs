@@ -50,6 +50,25 @@ public sealed class LeaderElectorTests : IDisposable
         Assert.Equal(["first begins", "first ends", "second begins"], Story());
     }
 
+    [Theory]
+    [InlineData("first", "")]
+    [InlineData("second", "second")]
+    public async Task Leader_ThatStops_AfterAWriteThatItHasNotSeen_GivesBackOnlyItsOwnLease(string holder, string expected)
+    {
+        using var stop = new CancellationTokenSource();
+        var first = Start("first", stop.Token, retrySeconds: 20);
+        await WaitAsync("first begins");
+        var lease = _api.Get(Lease)!;
+        lease["spec"]!["holderIdentity"] = holder;
+        lease["spec"]!["leaseTransitions"] = 7;
+        _api.Put(Lease, lease);
+
+        await stop.CancelAsync();
+        await first.WaitAsync(Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
+
+        Assert.Equal(expected, Holder());
+    }
+
     [Fact]
     public async Task Leader_ThatCannotRenew_StopsItsWork_BeforeAnotherBegins()
     {
