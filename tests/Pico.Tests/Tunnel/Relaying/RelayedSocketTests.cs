@@ -1,6 +1,9 @@
 using System.Globalization;
 using System.Net.Sockets;
+using Pico.Tests.Fixtures.Tunnel;
+using Pico.Tunnel;
 using Pico.Tunnel.Relaying;
+using Pico.Tunnel.Transports;
 using static Pico.Tests.Fixtures.Tunnel.SocketPair;
 
 namespace Pico.Tests.Tunnel.Relaying;
@@ -36,6 +39,20 @@ public sealed class RelayedSocketTests
             relayed.Close();
 
         Assert.Equal(40_000, await CountToEndAsync(pair.Peer));
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task Socket_OfAStreamWithASmallWindow_StillKeepsLittleOnceItHasBegun()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux has this limit.");
+        using var pair = await ConnectAsync();
+        await using var tunnels = await TunnelPair.CreateAsync(TunnelOptions.Default with { InitialWindow = TunnelOptions.Default.MinWindow });
+        var relayed = new RelayedSocket(pair.Near);
+        relayed.FitUnsent((await tunnels.OpenAsync(Stop)).Server);
+
+        relayed.Begin();
+
+        Assert.InRange((int)pair.Near.Read(LinuxOptions.UnsentLowWater)!, 1, RelayedSocket.MaxUnsent / 2);
     }
 
     [Fact(Timeout = 60_000)]
