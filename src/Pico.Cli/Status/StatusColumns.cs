@@ -47,7 +47,7 @@ internal static class StatusColumns
     [
         new("ENDPOINT", r => r.Endpoint) { Least = 20 },
         new("NODE", r => r.Upstream.NodeId) { Least = 12, Rank = 1 },
-        new("AGENT", r => r.Upstream.Description) { Least = 20 },
+        new("AGENT", r => r.Upstream.AgentId.Length > 0 ? r.Upstream.Description : "(on another server)") { Least = 20 },
         new("STATE", r => r.Upstream.State) { Colour = ColourOf },
         new("COUNT", r => ConsoleText.Number(r.Upstream.Count)) { IsNumber = true, Rank = 2 },
         new("IN FLIGHT", r => ConsoleText.Number(r.Upstream.Outstanding)) { IsNumber = true, Rank = 3 },

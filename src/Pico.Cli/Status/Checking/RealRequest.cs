@@ -55,6 +55,8 @@ internal sealed class RealRequest(StatusCheckSettings settings, string token, Se
             if (confirmsPort)
             {
                 using var door = await GetAsync(client, address, NoEndpoint, deadline.Token); // 1.
+                if (address.Scheme == "http" && door.Headers.Location is { IsAbsoluteUri: true, Scheme: "https" })
+                    return Finding.Broken("proxy port", $"port {address.Port} requires TLS", "Use https:// in --proxy.");
                 if (!CodesOfADoor.Contains(CodeOf(door)))
                     return Explain(
                         "not_found",

@@ -9,6 +9,16 @@ namespace Pico.Tests.Cli.Status;
 public sealed class AgentOriginTests
 {
     [Fact]
+    public async Task Endpoint_WhoseAgentIsAtAnotherServer_DoesNotShowThatServerAsItsAgent()
+    {
+        await using var servers = await TestCluster.StartAsync(2);
+        await using var agent = await servers[0].ServeHttpAsync("orders");
+        await servers.KnowAsync("orders", 1);
+
+        await servers[1].ShowsAsync("endpoint orders", @"node-0 +\(on another server\)");
+    }
+
+    [Fact]
     public async Task Status_ShowsAndFindsAgentsByClusterAndNamespace_AndListsTheClustersOfAnEndpoint()
     {
         using var folder = new TempFolder();
