@@ -21,6 +21,7 @@ internal static class UpgradedStream
     public static void Apply(HttpContext context, UpgradeRequest upgrade, in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields)
     {
         context.Response.StatusCode = upgrade.IsExtendedConnect ? StatusCodes.Status200OK : StatusCodes.Status101SwitchingProtocols;
+        var hasOwnKey = upgrade is { IsExtendedConnect: true, HasClientsKey: false };
         var lines = new FieldLines(context.Response.Headers);
         foreach (ref readonly var field in fields)
         {
@@ -28,7 +29,7 @@ internal static class UpgradedStream
             var forClient = field.Known == KnownHeader.Upgrade ? !upgrade.IsExtendedConnect
                 : !HopByHop.IsDropped(field, response.Connection, head, fields)
                     && field.Known is not (KnownHeader.ContentLength or KnownHeader.PicoError)
-                    && !(upgrade.IsExtendedConnect && name.Equals("Sec-WebSocket-Accept", StringComparison.OrdinalIgnoreCase));
+                    && !(hasOwnKey && name.Equals("Sec-WebSocket-Accept", StringComparison.OrdinalIgnoreCase));
             if (forClient)
                 lines.Add(name, Encoding.Latin1.GetString(field.Value(head)));
         }

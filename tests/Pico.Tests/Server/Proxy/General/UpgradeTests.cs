@@ -104,6 +104,22 @@ public sealed class UpgradeTests
     }
 
     [Fact]
+    public async Task WebSocket_OfAGatewayThatKeepsItsClientsKey_HasOnlyThatKey_AndGetsTheAnswerToIt()
+    {
+        await using var service = await TestService.StartAsync(HttpProtocols.Http1, EchoAsync);
+        await using var server = await ProxyTestServer.StartAsync();
+        await server.AddAsync("ws", EndpointProtocol.Http, ProxyTestServer.To(service.Port));
+        using var invoker = new HttpMessageInvoker(new SocketsHttpHandler());
+        using var socket = Create("ws", "2.0");
+        socket.Options.CollectHttpResponseDetails = true;
+        socket.Options.SetRequestHeader("Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ=="); // the example of RFC 6455 1.3
+
+        await socket.ConnectAsync(new Uri($"ws://127.0.0.1:{server.Url.Port}/"), invoker, Cancel);
+
+        Assert.Equal("s3pPLMBiTxaQ9kYGzzhZRbK+xOo=", Assert.Single(socket.HttpResponseHeaders!["Sec-WebSocket-Accept"]));
+    }
+
+    [Fact]
     public async Task WebSocket_ServiceAnswers200_IsNotTakenForAccepted()
     {
         await using var server = await ProxyTestServer.StartAsync();
