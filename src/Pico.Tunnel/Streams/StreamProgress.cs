@@ -11,6 +11,13 @@ public static class StreamProgress
             return stream.Written - stream.Pending.Length;
     }
 
+    /// <summary>How many bytes have arrived for <paramref name="stream"/>, including those that are unread. Any thread.</summary>
+    public static long CountReceived(this TunnelStream stream)
+    {
+        ArgumentNullException.ThrowIfNull(stream);
+        return stream.Granted.Received;
+    }
+
     /// <summary>How many bytes of a pending write the tunnel has not taken. Any thread.</summary>
     public static long CountPending(this TunnelStream stream)
     {

@@ -22,6 +22,7 @@ public static class TcpState
     private const int ProbesAt = 3;
     private const int UnacknowledgedAt = 24;
     private const int SinceLastSentAt = 44;
+    private const int SinceLastReceivedAt = 52;
     private const int SinceLastAcknowledgedAt = 56;
     private const int RoundTripAt = 68;
     private const int JitterAt = 72;
@@ -135,6 +136,21 @@ public static class TcpState
         return TryReadCounters(socket, info)
             ? BinaryPrimitives.ReadInt64LittleEndian(info[AcknowledgedAt..]) + BinaryPrimitives.ReadInt64LittleEndian(info[ReceivedAt..])
             : null;
+    }
+
+    /// <summary>What has arrived from the peer, and when. Null if the kernel does not tell.</summary>
+    public static TcpArrivals? ReadArrivals(Socket socket)
+    {
+        ArgumentNullException.ThrowIfNull(socket);
+        Span<byte> info = stackalloc byte[Size];
+        if (!TryReadCounters(socket, info))
+            return null;
+        var fins = info[0] == ClosedByPeer ? 1 : 0; // a FIN counts as a byte
+        return new(
+            BinaryPrimitives.ReadInt64LittleEndian(info[ReceivedAt..]) - fins,
+            HasEnded: fins > 0 || IsClosed(info),
+            TimeSpan.FromMilliseconds(BinaryPrimitives.ReadUInt32LittleEndian(info[SinceLastReceivedAt..])),
+            TimeSpan.FromMilliseconds(BinaryPrimitives.ReadUInt32LittleEndian(info[SinceLastAcknowledgedAt..])));
     }
 
     /// <summary>True if the oldest unacknowledged segment has timed out more than once. Null if the kernel does not tell.</summary>

@@ -60,7 +60,7 @@ public sealed class FidelityTests(SharedServer shared)
 
         var head = await seen.Task;
         Assert.StartsWith("GET / HTTP/1.1\r\nHost: service.example\r\n", head, StringComparison.Ordinal);
-        Assert.Equal(Values(Lines), Values(head, except: ["host", "x-pico-endpoint", "x-forwarded-", "forwarded", "via"]));
+        Assert.Equal(Values(Lines), Values(head, except: ["host", "x-forwarded-", "forwarded", "via"]));
     }
 
     [Fact(Timeout = 60_000)]

@@ -1,78 +1,202 @@
+using Pico.Options;
 using Pico.Tunnel;
 using Pico.Tunnel.Relaying;
 
 namespace Pico.Server.Proxy.Connections;
 
+/// <summary>What a client's FIN has meant for one try of its request.</summary>
+internal enum FinEffect : byte
+{
+    /// <summary>There was none, or the service has not been told. The stream may serve another client.</summary>
+    None,
+
+    /// <summary>It came with the request, and the service has been told. The client may still be waiting for its response.</summary>
+    PassedOn,
+
+    /// <summary>It came late, so the client has given up. The service may have been told.</summary>
+    ClientLeft,
+}
+
 /// <summary>
-/// Tells a service that its HTTP/1.1 client has left. TCP shows the same FIN for a client that half-closes and for one that closes.
-/// But a half-close comes with the request, while a client that gives up closes later.
-/// So a late FIN is passed on, and the service reacts as it would without Pico. An early FIN is withheld, because many servers would drop the request.
-/// One instance serves all requests of a connection, and allocates nothing. Any thread may call <see cref="Record"/>.
+/// Acts on the FIN of an HTTP/1.1 client. TCP shows the same FIN for a client that half-closes and for one that closes.
+/// But a half-close comes with the request, while a client that gives up closes later:
+/// <code>
+///                               the request is unsent      the service has the request
+///   over HalfCloseTime after    1 it is dropped            2 the FIN is passed on at once
+///   earlier                       it is sent               3 the FIN is passed on HalfCloseTime after the request
+/// </code>
+/// The delay in case 3 lets a quick service answer, since many drop a request at a FIN. One instance serves all requests of a connection.
+/// It allocates only a timer, for the first early FIN or unread body. Any thread.
 /// </summary>
 /// <param name="time">The clock.</param>
-internal sealed class ClientFin(TimeProvider time)
+/// <param name="readInput">Tells when the bytes of a body arrive that nobody reads yet. Null if that is not known.</param>
+/// <param name="drop">Ends an unsent request, and its connection.</param>
+internal sealed class ClientFin(TimeProvider time, Func<ArrivedInput?> readInput, Action drop)
 {
-    /// <summary>A FIN within this time of the request's end is a half-close.</summary>
+    /// <summary>A FIN within this time of the request's last byte is a half-close.</summary>
     public static readonly TimeSpan HalfCloseTime = WaitingClient.HalfCloseTime;
 
-    private const long NotYet = long.MaxValue;
+    /// <summary>No event reports the bytes of a body that nobody reads, or the FIN behind them.</summary>
+    public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    private long _finAt = NotYet;
-    private long _requestEndedAt = NotYet;
-    private object? _service; // the TunnelStream or Action that a late FIN goes to; set while the service has the whole request
+    private const long NotCounted = -1;
 
-    /// <summary>True if the FIN arrived more than <c>HalfCloseTime</c> after the current request's end.</summary>
-    public bool HasClientLeft =>
-        Volatile.Read(ref _finAt) is not NotYet and var finAt
-        && Volatile.Read(ref _requestEndedAt) is not NotYet and var endedAt
-        && time.GetElapsedTime(endedAt, finAt) > HalfCloseTime;
+    private readonly Lock _lock = new(); // guards all fields
+    private ITimer? _timer;
+    private TimeSpan? _finAt;
+    private TimeSpan? _lastByteAt;
+    private long _bytes = NotCounted; // of the connection, at _lastByteAt
+    private bool _isWhole; // the request's last byte has been read
+    private bool _isUnsent;
+    private object? _service; // the TunnelStream or Action that the FIN goes to
+    private TimeSpan? _passAt; // of an early FIN
+    private bool _isPassedOn;
+
+    private bool HasClientLeft => _finAt - _lastByteAt > HalfCloseTime;
+
+    private TimeSpan Now => time.GetElapsedTime(0);
 
     /// <summary>The client's FIN has come.</summary>
-    public void Record()
-    {
-        Interlocked.CompareExchange(ref _finAt, time.GetTimestamp(), NotYet);
-        PassOnIfLate();
-    }
+    public void Record() => Update(hasFin: true);
 
     /// <summary>
     /// Records that a request's head was read at timestamp <paramref name="now"/>. <paramref name="isWhole"/> is true if the request is already complete.
+    /// Does nothing if that request has begun already, and is still unsent.
     /// </summary>
     public void BeginRequest(long now, bool isWhole)
     {
-        Volatile.Write(ref _service, null);
-        Volatile.Write(ref _requestEndedAt, isWhole ? now : NotYet);
+        lock (_lock)
+        {
+            if (_isUnsent)
+                return;
+            _isWhole = isWhole;
+            _lastByteAt = isWhole ? time.GetElapsedTime(0, now) : null;
+            AwaitStream();
+        }
+    }
+
+    /// <summary>The request is unsent again, because it is about to be repeated.</summary>
+    public void BeginRepetition()
+    {
+        lock (_lock)
+            AwaitStream();
+    }
+
+    /// <summary>Call this before the request's first byte is written. False if its client has left, so that it must not be.</summary>
+    public bool TryBeginSending()
+    {
+        lock (_lock)
+        {
+            if (_isUnsent && _bytes != NotCounted)
+                ReadArrivals(hasFin: false);
+            if (HasClientLeft)
+                return false;
+            _isUnsent = false;
+            if (!_isWhole)
+                _lastByteAt = null; // more of the body may come
+            return true;
+        }
     }
 
     /// <summary>
-    /// Call this once the whole request is written to <paramref name="stream"/>. A late FIN, even one already received, then half-closes the stream.
+    /// Call this once the whole request is written to <paramref name="stream"/>, which a FIN then half-closes.
+    /// With <paramref name="isUpgrade"/>, an early FIN is left to the new protocol, since that can have bytes before it.
     /// </summary>
-    public void PassTo(TunnelStream stream) => Follow(stream);
+    public void PassTo(TunnelStream stream, bool isUpgrade) => Follow(stream, passesEarlyFin: !isUpgrade);
 
-    /// <summary>Makes a late FIN call <paramref name="cancel"/>. This is for HTTP/2 services, which have no half-close after a request.</summary>
-    public void PassTo(Action cancel) => Follow(cancel);
+    /// <summary>Makes a FIN call <paramref name="cancel"/>. This is for HTTP/2 services, which have no half-close after a request.</summary>
+    public void PassTo(Action cancel) => Follow(cancel, passesEarlyFin: true);
 
-    /// <summary>Ends the exchange and returns <see cref="HasClientLeft"/>. If false, the stream will not be touched, and may serve another client.</summary>
-    public bool Release()
+    /// <summary>Ends a try, or a request that had none. After <see cref="FinEffect.None"/>, the stream will not be touched.</summary>
+    public FinEffect Release()
     {
-        // Interlocked.Exchange is a fence, so either Record sees no stream, or this method sees the FIN.
-        Interlocked.Exchange(ref _service, null);
-        return HasClientLeft;
+        lock (_lock)
+        {
+            var effect = HasClientLeft ? FinEffect.ClientLeft : _isPassedOn ? FinEffect.PassedOn : FinEffect.None;
+            (_service, _isUnsent, _isPassedOn) = (null, false, false);
+            return effect;
+        }
     }
 
-    private void Follow(object service)
+    private void AwaitStream()
     {
-        if (_requestEndedAt == NotYet)
-            Volatile.Write(ref _requestEndedAt, time.GetTimestamp());
-        Interlocked.Exchange(ref _service, service);
-        PassOnIfLate();
+        (_service, _isUnsent, _bytes) = (null, true, NotCounted);
+        if (!_isWhole)
+            UpdateIn(PollInterval);
     }
 
-    private void PassOnIfLate()
+    private void Follow(object service, bool passesEarlyFin)
     {
-        var service = Volatile.Read(ref _service);
-        if (!HasClientLeft)
+        lock (_lock)
+        {
+            var now = Now;
+            (_service, _isUnsent, _isWhole) = (service, false, true);
+            _lastByteAt ??= now;
+            _passAt = passesEarlyFin ? now + HalfCloseTime : null;
+            if (_finAt is null)
+                return;
+        }
+
+        Update(hasFin: false);
+    }
+
+    // A timer of an earlier request may call this too, which is harmless.
+    private void Update(bool hasFin)
+    {
+        object? told;
+        lock (_lock)
+        {
+            if (_isUnsent)
+                ReadArrivals(hasFin);
+            if (hasFin)
+                _finAt ??= Now;
+            told = _isUnsent ? JudgeUnsent() : JudgeSent();
+        }
+
+        (told as TunnelStream)?.CompleteOutput();
+        (told as Action)?.Invoke();
+    }
+
+    private Action? JudgeUnsent()
+    {
+        if (_finAt is null && _bytes != NotCounted)
+            UpdateIn(PollInterval);
+        return HasClientLeft ? drop : null; // 1
+    }
+
+    private object? JudgeSent()
+    {
+        if (_service is not { } service || _finAt is null)
+            return null;
+        var wait = HasClientLeft ? TimeSpan.Zero : _passAt - Now; // 2, 3
+        if (wait is null)
+            return null;
+        if (wait > TimeSpan.Zero)
+        {
+            UpdateIn(wait.Value);
+            return null;
+        }
+
+        (_service, _isPassedOn) = (null, true);
+        return service;
+    }
+
+    // The kernel's times also hold if this process has stood still, which would make an early FIN look late.
+    private void ReadArrivals(bool hasFin)
+    {
+        if (readInput() is not var (arrivals, closeNotifySize))
             return;
-        (service as TunnelStream)?.CompleteOutput();
-        (service as Action)?.Invoke();
+        var now = Now;
+        var hasMore = _bytes == NotCounted || arrivals.Bytes - _bytes > closeNotifySize;
+        if (hasMore && !_isWhole)
+            (_bytes, _lastByteAt) = (arrivals.Bytes, now - arrivals.SinceLastByte);
+        if (hasFin || arrivals.HasEnded)
+            _finAt ??= now - arrivals.SinceLastSegment;
+    }
+
+    private void UpdateIn(TimeSpan wait)
+    {
+        _timer ??= time.CreateTimer(static fin => ((ClientFin)fin!).Update(hasFin: false), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer.Change(TimerWait.For(wait), Timeout.InfiniteTimeSpan);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class HalfOpenConnection : LentConnection
         : base(inner)
     {
         _time = time;
-        Fin = new ClientFin(time);
+        Fin = new ClientFin(time, () => ArrivedInput.Of(inner), _closed.Cancel);
         Transport = new DuplexPipe(new LateEndReader(inner.Transport.Input), inner.Transport.Output);
         ConnectionClosed = _closed.Token;
         Features.Set(this);

@@ -5,6 +5,7 @@ using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Connections;
 
@@ -36,6 +37,16 @@ internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFe
 
     /// <summary>The bytes that the client has sent, and those that it was sent.</summary>
     public (long In, long Out) Bytes => (Volatile.Read(ref _received), _stream.Written);
+
+    /// <summary>What has arrived on the stream, also if the pipe has no room for it.</summary>
+    public TcpArrivals Arrivals
+    {
+        get
+        {
+            var hasEnded = _stream.IsInputClosed; // first, so that the count includes all that came before the end
+            return new(_stream.CountReceived(), hasEnded);
+        }
+    }
 
     /// <summary>Relays bytes until <paramref name="serving"/> ends, then waits up to <paramref name="patience"/> for the rest to be sent.</summary>
     public async Task RunAsync(Task serving, TimeSpan patience, TimeProvider time)

@@ -20,7 +20,8 @@ internal static class ProblemRemedies
             "Fix the client, or the proxy that repeats the header."),
         ProxyError.BadRequest => (
             "The request has ambiguous framing, control characters, or an invalid target or HTTP version. "
-            + "This also happens if a load balancer sends the PROXY protocol while `proxy.proxy-protocol` is disabled.",
+            + "This also happens if a load balancer sends the PROXY protocol while `proxy.proxy-protocol` is disabled. "
+            + "An `Expect` header other than `100-continue` gets this code with the status 417.",
             "Run `pico log-level debug` to log the reason, then fix the sender."),
         ProxyError.Unauthorized => (
             "The port or the endpoint's [`access`](endpoints.md#access-control) requires a token. The token is missing or revoked, "
@@ -79,7 +80,7 @@ internal static class ProblemRemedies
             "Call the service directly. If it needs more time, set [`response-timeout`](endpoints.md#timeouts)."),
         ProxyError.LoopDetected => (
             "The service routes back to Pico. The request passed through the same endpoint four times, or through sixteen endpoints in total.",
-            "Correct the endpoint's address. If the service is a proxy, it must not forward to its own public hostname, and must remove `x-pico-endpoint`."),
+            "Correct the endpoint's address. If the service is a proxy, it must not forward to its own public hostname."),
         ProxyError.RateLimited => (
             "The request exceeds a [per-client or rate limit](sizing.md#limits), `pico.rateLimit` in the agents' tokens, or a [limit in the job's "
             + "token](door.md#set-rate-and-connection-limits).",

@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.Net.Http.Headers;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
+using Pico.Server.Proxy.General;
 using Pico.Server.Proxy.General.H2c;
 
 namespace Pico.Server.Proxy.Errors;
@@ -61,7 +62,9 @@ internal static class ProblemResponse
         response.ContentType = ContentType;
         response.ContentLength = prepared.Body.Length;
         // Where a malformed request ends is not known, and what is too large is not read to its end.
-        if (error is ProxyError.BadRequest or ProxyError.BodyTooLarge && !HttpProtocol.IsHttp2(context.Request.Protocol))
+        // A client that waits for 100 (Continue) may or may not send its body now.
+        var isEndInDoubt = error is ProxyError.BadRequest or ProxyError.BodyTooLarge || ContextHeaders.MayWaitForContinue(context.Request);
+        if (isEndInDoubt && !HttpProtocol.IsHttp2(context.Request.Protocol))
             response.Headers.Connection = "close";
         return HttpMethods.IsHead(context.Request.Method)
             ? response.CompleteAsync()
@@ -69,8 +72,12 @@ internal static class ProblemResponse
     }
 
     /// <summary>The status that <paramref name="error"/> is answered with in this case.</summary>
-    public static int StatusOf(ProxyError error, ProblemCase problem) =>
-        problem is ProblemCase.AsksForLogin or ProblemCase.RefusesLogin ? StatusCodes.Status407ProxyAuthenticationRequired : ProxyErrors.Status(error);
+    public static int StatusOf(ProxyError error, ProblemCase problem) => problem switch
+    {
+        ProblemCase.AsksForLogin or ProblemCase.RefusesLogin => StatusCodes.Status407ProxyAuthenticationRequired,
+        ProblemCase.UnsupportedExpectation => StatusCodes.Status417ExpectationFailed,
+        _ => ProxyErrors.Status(error),
+    };
 
     private static Prepared Prepare(ProxyError error, in TokenResult token, ProblemCase problem) =>
         problem is ProblemCase.AsksForLogin or ProblemCase.RefusesLogin ? NoLogin

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
@@ -33,6 +35,7 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
     private volatile TunnelStream? _writingTo;
     private Task<ProxyError>? _running;
     private SentBody? _sent;
+    private volatile HeldBody? _held;
 
     /// <summary>The service has not been sent all of the body.</summary>
     public bool HasDiscarded => _discards;
@@ -47,18 +50,28 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
     public bool IsRunning => _running is not null;
 
     /// <summary>Forgets the last request's body.</summary>
-    public void Clear() => _discards = _stops = false;
+    public void Clear() => (_discards, _stops, _held) = (false, false, null);
 
     /// <summary>
     /// Starts sending the remaining body to <paramref name="stream"/>, or discards it if that is null. Copies the sent bytes to
-    /// <paramref name="sent"/>, if given, for a retry.
+    /// <paramref name="sent"/>, if given, for a retry. With <paramref name="held"/>, it first waits for the service's answer to <c>Expect</c>.
     /// </summary>
-    public void Start(TunnelStream? stream, SentBody? sent = null)
+    public void Start(TunnelStream? stream, SentBody? sent = null, HeldBody? held = null)
     {
         _discards = stream is null;
+        _held = held;
         _sent = sent;
         _stops = false;
         _running = RunAsync(stream);
+    }
+
+    /// <summary>Tells a held body what the service has answered so far.</summary>
+    public void RecordAnswer(ResponseRelay response)
+    {
+        if (response.SaidContinue)
+            _held?.RecordAnswer(StatusCodes.Status100Continue, AuthenticationOffer.None);
+        else if (response.IsFinal)
+            _held?.RecordAnswer(response.Status, response.Offer);
     }
 
     /// <summary>From now on what comes is thrown away.</summary>
@@ -85,6 +98,7 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
     {
         if (_running is null)
             return ProxyError.None;
+        _held?.Release();
         var result = await _running;
         _running = null;
         return result;
@@ -109,9 +123,18 @@ internal sealed class RequestBodyPump(PipeReader input, RequestIntake intake, IB
 
     private async ValueTask<ProxyError> PumpAsync(TunnelStream? stream)
     {
+        if (_held is { } held)
+        {
+            await held.WaitAsync();
+            if (_pauses)
+                return ProxyError.None;
+        }
+
         while (true)
         {
             var read = await input.ReadAsync();
+            if (_held is { IsRefused: true })
+                _discards = true;
             var good = intake.Body.TryTake(read.Buffer, out var used);
             var isComplete = intake.Body.IsComplete;
             if (!_discards && intake.IsBodyTooLarge)

@@ -51,8 +51,8 @@ internal sealed class RequestHead(HeaderList fields)
     /// <summary>The client takes trailers (<c>TE: trailers</c>).</summary>
     public bool TakesTrailers { get; private set; }
 
-    /// <summary>The client waits for 100 (Continue) before it sends the body.</summary>
-    public bool ExpectsContinue { get; private set; }
+    /// <summary>What its <c>Expect</c> headers ask for.</summary>
+    public Expectation Expectation { get; private set; }
 
     /// <summary>It has credentials that authenticate the connection to the service, and not the request alone.</summary>
     public bool AuthenticatesConnection { get; private set; }
@@ -194,7 +194,8 @@ internal sealed class RequestHead(HeaderList fields)
             return HeadStatus.Malformed;
 
         _hostIndex = -1;
-        TakesTrailers = ExpectsContinue = HidesAuthorization = AuthenticatesConnection = AsksForEvents = false;
+        Expectation = Expectation.None;
+        TakesTrailers = HidesAuthorization = AuthenticatesConnection = AsksForEvents = false;
         var asksForUpgrade = false;
         var isWebSocket = false;
         var upgradable = true;
@@ -214,8 +215,8 @@ internal sealed class RequestHead(HeaderList fields)
                 case KnownHeader.Te:
                     TakesTrailers |= HopByHop.Lists(field.Value(head), "trailers"u8);
                     break;
-                case KnownHeader.Expect:
-                    ExpectsContinue = !IsHttp10;
+                case KnownHeader.Expect when !IsHttp10:
+                    Expectation = HopByHop.AddExpectations(Expectation, field.Value(head));
                     break;
                 case KnownHeader.Authorization or KnownHeader.ProxyAuthorization:
                     AuthenticatesConnection |= ConnectionAuthentication.IsIn(field.Value(head));

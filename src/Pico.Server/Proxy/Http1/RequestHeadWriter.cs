@@ -109,7 +109,7 @@ internal static class RequestHeadWriter
     {
         var name = field.Name(head);
         var isNamed = (request.Connection & ConnectionOptions.NamesFields) != 0 && HopByHop.IsNamed(name, head, request.Fields);
-        return RequestHeaderRule.Decide(field.Known, name, isNamed, RequestProtocols.Http1) switch
+        return RequestHeaderRule.Decide(field.Known, name, isNamed, RequestProtocols.Http1, request.Expectation) switch
         {
             HeaderAction.Pass => field.Known == KnownHeader.Other || IsUnchanged(field, request, head, target),
             HeaderAction.PassIfTrusted => !trail.TryTake(name, field.Value(head)),

@@ -109,6 +109,18 @@ internal static class HopByHop
         return false;
     }
 
+    /// <summary>Adds the items of an <c>Expect</c> header to what earlier ones have asked for.</summary>
+    public static Expectation AddExpectations(Expectation earlier, ReadOnlySpan<byte> list)
+    {
+        while (earlier != Expectation.Unsupported && TryNext(ref list, out var item))
+        {
+            if (!item.IsEmpty)
+                earlier = Ascii.EqualsIgnoreCase(item, "100-continue"u8) ? Expectation.Continue : Expectation.Unsupported;
+        }
+
+        return earlier;
+    }
+
     /// <summary>
     /// True if Upgrade's <paramref name="protocols"/> may be passed on. HTTP/2 is not upgraded to: it would carry requests past the proxy's eyes
     /// (RFC 9113 3.1 has dropped it anyway). Nor is TLS, which belongs to the connection that the client has here.

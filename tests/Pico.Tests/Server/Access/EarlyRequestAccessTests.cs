@@ -1,14 +1,9 @@
 using Pico.Model.Customers;
 using Pico.Options.Endpoints;
-using Pico.Server.Cluster.Members;
-using Pico.Server.Hosting;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
-using Pico.Server.Upstreams.Opening;
-using Pico.Server.Upstreams.Pooling;
 using Pico.Tests.Fixtures.Server;
-using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Fixtures.Server.PortClients;
 
@@ -17,38 +12,29 @@ namespace Pico.Tests.Server.Access;
 /// <summary>A request can leave with its OPEN, before its stream is watched. No byte of it leaves a node that knows that the client is refused.</summary>
 public sealed class EarlyRequestAccessTests
 {
-    private const string Local = "the only node", ClientsNode = "the client's node", TunnelsNode = "the tunnel's node";
     private const string Harmless = "harmless", Narrower = "narrower access", Revoked = "revoked token", Unlisted = "unlisted account";
     private const string Suspended = "suspended customer", NoSecret = "revoked secret", NoEntry = "removed entry";
 
     // No other timer has this time. It starts after the client's admission and the choice of an upstream, just before OPEN.
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(47);
 
-    private static readonly byte[] Request = "GET / HTTP/1.1\r\nHost: web\r\n\r\n"u8.ToArray();
-
-    public static TheoryData<string, string, string> Rows =>
-    [
-        .. RowsAt(Local, Narrower, Revoked, Unlisted, Suspended, NoSecret, NoEntry),
-        .. RowsAt(ClientsNode, Narrower, Revoked, Unlisted, Suspended),
-        .. RowsAt(TunnelsNode, Suspended, NoSecret, NoEntry),
-    ];
+    // An HTTP/1.1 client takes the lean path, and the others the general one.
+    public static MatrixTheoryData<string, string> Rows { get; } = new(
+        [Narrower, Revoked, Unlisted, Suspended, NoSecret, NoEntry], ["CONNECT HTTP/1.1", "CONNECT HTTP/2"]);
 
     [Theory(Timeout = 180_000)]
     [MemberData(nameof(Rows))]
-    public async Task Access_ThatEndsJustBeforeTheOpen_LetsNoByteLeave(string node, string change, string way) =>
-        Assert.Equal((false, 0), await RequestAsync(node, change, way));
+    public async Task Access_ThatEndsJustBeforeTheOpen_LetsNoByteLeave(string change, string way) =>
+        Assert.Equal((false, 0), await RequestAsync(change, way));
 
     [Fact(Timeout = 180_000)]
     public async Task Access_ThatEndsJustBeforeTheOpen_LetsNoByteLeave_AlsoBeforeOpenStreamsAreReviewed() =>
-        Assert.Equal((false, 0), await RequestAsync(Local, Narrower, "CONNECT HTTP/1.1", holdsReviews: true));
+        Assert.Equal((false, 0), await RequestAsync(Narrower, "CONNECT HTTP/1.1", holdsReviews: true));
 
-    [Theory(Timeout = 180_000)]
-    [InlineData(Local)]
-    [InlineData(ClientsNode)]
-    [InlineData(TunnelsNode)]
-    public async Task Access_ThatWidensJustBeforeTheOpen_LetsTheRequestPass(string node)
+    [Fact(Timeout = 180_000)]
+    public async Task Access_ThatWidensJustBeforeTheOpen_LetsTheRequestPass()
     {
-        var (isServed, sent) = await RequestAsync(node, Harmless, WayIn.Plain);
+        var (isServed, sent) = await RequestAsync(Harmless, WayIn.Plain);
 
         Assert.True(isServed);
         Assert.True(sent > 0);
@@ -83,65 +69,44 @@ public sealed class EarlyRequestAccessTests
         await using var agent = await Fixtures.Tunnel.TunnelPair.CreateAsync();
         Assert.True(EndpointPolicy.TryParse(settings, out var policy, out _));
         Assert.Null(tunnelsNode.Routes.Add(new LocalUpstream(agent.Server, RegistrationWith(settings), PacedClock.Shared) { Policy = policy }));
-        await tunnelsNode.ServeAsync("other");
         clientsNode.MeetEachOther(tunnelsNode);
         clientsNode.Hear(tunnelsNode, "web", EndpointProtocol.Http);
-        clientsNode.Hear(tunnelsNode, "other");
-        Assert.True((await clientsNode.ConnectAsync("other")).IsConnected); // an open that waits for its link carries nothing
-        Assert.True(clientsNode.Routes.TryGet("web", out var endpoint));
 
-        var destination = new Destination(endpoint, Client: default) { EarlyRequest = Request };
-        var result = await clientsNode.Get<UpstreamConnector>().ConnectAsync(destination, StreamReuse.None, client: null, trace: default, Stop);
-
-        Assert.Equal((passes, passes ? Request.Length : 0), (result.IsConnected, agent.Server.Bytes.Sent));
+        Assert.Equal(passes, (await clientsNode.ConnectAsync("web")).IsConnected);
     }
 
     private static Registration RegistrationWith(string settings) => new() { Id = 1, EndpointId = "web", Protocol = EndpointProtocol.Http, Policy = settings };
 
-    // An HTTP/1.1 client takes the lean path, and the others the general one.
-    private static IEnumerable<(string, string, string)> RowsAt(string node, params string[] changes) =>
-        from change in changes
-        from way in new[] { "CONNECT HTTP/1.1", "CONNECT HTTP/2" }
-        select (node, change, way);
-
-    /// <summary>Makes the change at one node, just before that node's OPEN. Returns how many bytes have left that node toward the service.</summary>
-    private static async Task<(bool IsServed, long Sent)> RequestAsync(string node, string change, string way, bool holdsReviews = false)
+    /// <summary>Makes the change just before the OPEN. Returns how many bytes have left the node toward the service.</summary>
+    private static async Task<(bool IsServed, long Sent)> RequestAsync(string change, string way, bool holdsReviews = false)
     {
-        await using var scene = await AccessScene.StartAsync(isRelayed: node != Local, Configure);
+        await using var scene = await AccessScene.StartAsync(isRelayed: false, options => options.Proxy.ConnectTimeout = ConnectTimeout);
         await using var client = new WayIn(scene, way, scene.Token("jobs/sync"));
         Assert.True(await client.TryConnectAsync());
         Assert.True(scene.Door.Server.Get<RouteTable>().TryGet(AccessScene.Web, out var endpoint));
         await Eventually.TrueAsync(() => endpoint.Upstreams[0].Idle.Count > 0);
         endpoint.Upstreams[0].CloseIdle();
-        TunnelConnection[] onward = node == ClientsNode
-            ? [.. scene.Door.Server.Get<PeerDirectory>().All.Select(peer => peer.Link.Current!)]
-            : [.. scene.Door.TunnelNode.Get<AgentTunnels>().All.Where(tunnel => tunnel.Token.Customer == "wiki").Select(tunnel => tunnel.Connection)];
+        var onward = Assert.Single(scene.Door.TunnelNode.Get<AgentTunnels>().All, tunnel => tunnel.Token.Customer == "wiki").Connection;
         using var held = holdsReviews ? await HeldReviews.BeginAsync(scene) : null;
-        var (before, changes) = (Assert.Single(onward).Bytes.Sent, 0);
+        var (before, changes) = (onward.Bytes.Sent, 0);
         scene.Door.Date.CreatingTimer += dueTime =>
         {
             if (dueTime == ConnectTimeout && Interlocked.Increment(ref changes) == 1)
-                Apply(scene, change, node);
+                Apply(scene, change);
         };
 
         var isServed = await client.TryUseAsync();
 
         Assert.NotEqual(0, changes);
-        return (isServed, onward[0].Bytes.Sent - before);
-
-        void Configure(ServerOptions options)
-        {
-            if (options.NodeId == (node == TunnelsNode ? "node-0" : "node-1"))
-                options.Proxy.ConnectTimeout = ConnectTimeout;
-        }
+        return (isServed, onward.Bytes.Sent - before);
     }
 
-    private static void Apply(AccessScene scene, string change, string node)
+    private static void Apply(AccessScene scene, string change)
     {
         if (change == Revoked)
             scene.Door.Options.Proxy.Auth.RevokedFeed.Set("jobs/sync");
         else
-            scene.Change(ChangeOf(change), atTunnelsNode: node != ClientsNode, atClientsNode: node == ClientsNode);
+            scene.Change(ChangeOf(change));
     }
 
     private static Func<CustomerRecord, CustomerRecord> ChangeOf(string change) => change switch

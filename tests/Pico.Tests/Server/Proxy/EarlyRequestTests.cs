@@ -25,7 +25,7 @@ public sealed class EarlyRequestTests : IAsyncDisposable
 
     [Theory(Timeout = 180_000)]
     [MemberData(nameof(Ways))]
-    public async Task Request_IsSentWithItsOpen_OnlyIfItIsSafe_AndArrivesOnce(bool isRelayed, bool isHttp2)
+    public async Task Request_IsSentWithItsOpen_OnlyIfItIsSafeAndLocal_AndArrivesOnce(bool isRelayed, bool isHttp2)
     {
         await StartAsync(isRelayed, isHttp2, agents: 1);
         (HttpRequestMessage Request, bool IsEarly)[] rows =
@@ -53,17 +53,18 @@ public sealed class EarlyRequestTests : IAsyncDisposable
 
             Assert.Equal(HttpStatusCode.NoContent, (await sending).StatusCode);
             Assert.StartsWith($"{request.Method} {request.RequestUri!.PathAndQuery} HTTP/1.1", received, StringComparison.Ordinal);
-            Assert.Equal(isEarly ? received : "", first);
+            Assert.Equal(isEarly && !isRelayed ? received : "", first);
             await Eventually.TrueAsync(() => stream.IsInputClosed);
             Assert.Equal(received.Length, stream.Granted.Received);
         }
     }
 
     [Theory(Timeout = 180_000)]
-    [MemberData(nameof(Ways))]
-    public async Task Request_WhoseOpenIsRefused_ReachesTheNextAgentAfterItsAccept(bool isRelayed, bool isHttp2)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Request_WhoseOpenIsRefused_IsSentAgainAfterAccept(bool isHttp2)
     {
-        await StartAsync(isRelayed, isHttp2, agents: 2);
+        await StartAsync(isRelayed: false, isHttp2, agents: 1);
         var sending = _http.SendAsync(Create("GET", "/a"), Stop);
         var refused = await _offered.Reader.ReadAsync(Stop);
         var request = Encoding.ASCII.GetString(refused.FirstBytes.Span);
@@ -78,7 +79,7 @@ public sealed class EarlyRequestTests : IAsyncDisposable
 
     [Theory(Timeout = 180_000)]
     [MemberData(nameof(Ways))]
-    public async Task Request_WhoseOpenIsNotAnswered_IsServedByTheNextAgent_AndItsFirstCopyIsCancelled(bool isRelayed, bool isHttp2)
+    public async Task Request_WhoseOpenIsNotAnswered_ReachesOnlyTheNextAgent(bool isRelayed, bool isHttp2)
     {
         await StartAsync(isRelayed, isHttp2, agents: 2);
         var sending = _http.SendAsync(Create("GET", "/a"), Stop);
@@ -86,17 +87,39 @@ public sealed class EarlyRequestTests : IAsyncDisposable
 
         var next = await _offered.Reader.ReadAsync(Stop);
 
-        Assert.True(next.FirstBytes.IsEmpty);
-        Assert.Equal(Encoding.ASCII.GetString(slow.FirstBytes.Span), await ServeAsync(next));
+        Assert.StartsWith("GET /a ", await ServeAsync(next), StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.NoContent, (await sending).StatusCode);
         await Eventually.TrueAsync(() => slow.Error == StreamError.Cancelled);
+        Assert.Equal(0, slow.Granted.Received);
     }
 
     [Theory(Timeout = 180_000)]
-    [MemberData(nameof(Ways))]
-    public async Task Response_ThatComesWithAcceptAndAReset_ReachesTheClient(bool isRelayed, bool isHttp2)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Request_ThatWentWithASlowOpen_IsNotSentOnTheAgentsOtherTunnel(bool isHttp2)
     {
-        await StartAsync(isRelayed, isHttp2, agents: 1);
+        await StartAsync(isRelayed: false, isHttp2, agents: 1, tunnels: 2);
+        var sending = _http.SendAsync(Create("GET", "/a"), Stop);
+        var slow = await _offered.Reader.ReadAsync(Stop);
+        Assert.False(slow.FirstBytes.IsEmpty);
+
+        // A later request carries nothing. Its second open shows that the time for one has passed.
+        var posting = _http.SendAsync(Create("POST", "/b"), Stop);
+        await _offered.Reader.ReadAsync(Stop);
+        Assert.StartsWith("POST /b ", await ServeAsync(await _offered.Reader.ReadAsync(Stop)), StringComparison.Ordinal);
+        await posting;
+
+        Assert.StartsWith("GET /a ", await ServeAsync(slow), StringComparison.Ordinal);
+        Assert.Equal(HttpStatusCode.NoContent, (await sending).StatusCode);
+        Assert.Equal(0, _offered.Reader.Count);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Response_ThatComesWithAcceptAndAReset_ReachesTheClient(bool isHttp2)
+    {
+        await StartAsync(isRelayed: false, isHttp2, agents: 1);
         for (var round = 0; round < 50; round++)
         {
             var sending = _http.SendAsync(Create("GET", "/a"), Stop);
@@ -135,26 +158,21 @@ public sealed class EarlyRequestTests : IAsyncDisposable
         return received;
     }
 
-    private async Task StartAsync(bool isRelayed, bool isHttp2, int agents)
+    private async Task StartAsync(bool isRelayed, bool isHttp2, int agents, int tunnels = 1)
     {
         _cluster = await TestCluster.StartAsync(isRelayed ? 2 : 1);
         _proxy = new($"http://{_cluster[isRelayed ? 1 : 0].Server.ProxyAddress}");
         _version = isHttp2 ? HttpVersion.Version20 : HttpVersion.Version11;
-        for (var number = 0; number < agents; number++)
+        for (var number = 0; number < agents * tunnels; number++)
         {
-            var hello = new TunnelHello { Id = $"agent-{number}" };
+            var hello = new TunnelHello { Id = $"agent-{number / tunnels}", AcceptsDuplicate = true };
             var agent = await TestAgent.ConnectAsync(_cluster[0], hello, stream => _offered.Writer.WriteAsync(stream).AsTask());
             agent.Handler.AutoAccept = false;
             _agents.Add(agent);
             Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
         }
 
-        await _cluster.KnowAsync("web", agents);
-
-        // An open that waits for its link carries nothing.
-        var sending = _http.SendAsync(Create("POST", "/"), Stop);
-        await ServeAsync(await _offered.Reader.ReadAsync(Stop));
-        await sending;
+        await _cluster.KnowAsync("web", agents * tunnels);
     }
 
     private HttpRequestMessage Create(string method, string target, (string Name, string Value)? header = null, string? body = null)

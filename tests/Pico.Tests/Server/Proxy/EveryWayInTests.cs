@@ -162,7 +162,7 @@ public sealed class EveryWayInTests
     [InlineData("localhost", "X-Piko-Endpoint: orders", "missing_endpoint", "x-piko-endpoint")]
     [InlineData("nobody.test", "x-piko-endpoint: orders\nx-pico-endpoint: nobody", "no_available_upstreams", "\"detail\":\"No agent")]
     [InlineData("nobody.test", "x-other: orders", "no_available_upstreams", "\"detail\":\"No agent")]
-    [InlineData("orders.test", "CDN-Loop: pico;endpoint=orders, pico;endpoint=orders, pico;endpoint=orders, pico;endpoint=orders", "loop", "x-pico-endpoint")]
+    [InlineData("orders.test", "CDN-Loop: pico;endpoint=orders, pico;endpoint=orders, pico;endpoint=orders, pico;endpoint=orders", "loop", "not to Pico")]
     public async Task Refusal_OnBothPaths_NamesTheHeaderThatMayHaveCausedIt(string host, string fields, string code, string detail)
     {
         await using var ways = await StartAsync(hasAuth: false);

@@ -15,7 +15,7 @@ public sealed class RequestHeadersTests
     [
         ("Accept", "text/html"), ("accept", "*/*"), ("X-Order", "7"), ("x-order", "8"), ("X-Empty", ""), ("X_Under", "1"), ("Cookie", "a=1"), ("Cookie", "b=2"),
         ("Authorization", "AWS4-HMAC-SHA256 Signature=1"), ("Proxy-Authorization", "Digest x"), ("Content-Type", "text/plain"), ("Content-Language", "de"),
-        ("Cache-Control", "no-cache"), ("Date", "Mon, 04 Jan 2027 10:00:00 GMT"), ("Trailer", "X-Sum"), ("Expect", "100-continue"), ("Expect", "x-other"),
+        ("Cache-Control", "no-cache"), ("Date", "Mon, 04 Jan 2027 10:00:00 GMT"), ("Trailer", "X-Sum"), ("Expect", "100-continue"),
         ("Upgrade-Insecure-Requests", "1"), ("Alt-Svc", "clear"), ("Max-Forwards", "5"), ("CDN-Loop", "cdn.example"), ("x-pico-other", "1"),
         ("traceparent", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"), ("tracestate", "a=1"), ("Via", "1.1 gateway"),
     ];
@@ -63,7 +63,7 @@ public sealed class RequestHeadersTests
 
         (string, string)[] expected =
         [
-            ("Host", HeaderScene.Host), ("x-pico-endpoint", "web"), .. EndToEnd, ("CDN-Loop", "pico;endpoint=web"), ("X-Forwarded-For", "127.0.0.1"),
+            ("Host", HeaderScene.Host), .. EndToEnd, ("CDN-Loop", "pico;endpoint=web"), ("X-Forwarded-For", "127.0.0.1"),
             ("X-Forwarded-Proto", "http"), ("X-Forwarded-Host", HeaderScene.Host), ("Forwarded", $"for=127.0.0.1;host={HeaderScene.Host};proto=http"),
             ("Connection", "TE"), ("TE", "trailers"),
         ];

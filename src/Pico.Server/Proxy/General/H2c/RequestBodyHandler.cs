@@ -15,10 +15,16 @@ internal sealed class RequestBodyHandler(HttpMessageHandler inner) : DelegatingH
 
     /// <summary>
     /// The encoding of each field in the head of <paramref name="request"/>. This is the one place where .NET's client asks before it sends a request again that the service refused: it must not
-    /// begin one whose body is gone.
+    /// begin one whose body is gone. It is also the first sign that the request has a connection.
     /// </summary>
-    public static Encoding EncodingOf(HttpRequestMessage request) =>
-        request.Content is BodyContent content && !content.TryBegin() ? throw new RequestRefusedException() : Encoding.Latin1;
+    public static Encoding EncodingOf(HttpRequestMessage request)
+    {
+        if (request.Content is BodyContent content && !content.TryBegin())
+            throw new RequestRefusedException();
+        if (request.Options.TryGetValue(HeadSending.Key, out var sending) && !sending.TryBegin())
+            throw new OperationCanceledException("The client disconnected.");
+        return Encoding.Latin1;
+    }
 
     private sealed class BodyContent : HttpContent
     {

@@ -19,6 +19,13 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
     private readonly PipeReader _input = stream.Input;
     private readonly HeaderList _fields = new();
     private bool _writesChunks;
+    private bool _hasFailedEarly;
+
+    /// <summary>Null unless the request's body waits for the service's answer to <c>Expect</c>.</summary>
+    public HeldBody? Held { get; init; }
+
+    /// <summary>False if the service has refused a held body, or has failed before it answered.</summary>
+    public bool TakesBody => Held is not { IsRefused: true } && !_hasFailedEarly;
 
     /// <summary>True once a byte of the response has come.</summary>
     public bool HasBegun { get; private set; }
@@ -40,6 +47,32 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
 
     /// <summary>True if a part of the request's body was not sent.</summary>
     public bool IsRequestCut { get; set; }
+
+    /// <summary>
+    /// Waits while the body is held. The response's head is read meanwhile, so the caller must await the result in place of <see cref="ReadHeadAsync"/>.
+    /// Returns null at once if no body is held.
+    /// </summary>
+    public async ValueTask<Task<ForwardResult>?> HoldBodyAsync()
+    {
+        if (Held is null)
+            return null;
+        var answering = ReadAnswerAsync();
+        await Held.WaitAsync();
+        return answering;
+
+        async Task<ForwardResult> ReadAnswerAsync()
+        {
+            try
+            {
+                return await ReadHeadAsync(take: null);
+            }
+            finally
+            {
+                _hasFailedEarly = clock.AnsweredAt == 0;
+                Held.Release();
+            }
+        }
+    }
 
     /// <summary>
     /// Reads the head, dropping interim ones, and makes it the client's response, unless <paramref name="take"/> takes it (an accepted upgrade).
@@ -102,6 +135,8 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
             return Malformed(ResponseFault.InHead(head, _fields));
 
         Response = response;
+        if (response.Status == StatusCodes.Status100Continue)
+            Held?.RecordAnswer(response.Status, AuthenticationOffer.None);
         if (response.IsInterim)
             return ForwardResult.Done;
         clock.Answered();
@@ -113,6 +148,10 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
         Offer = ConnectionAuthentication.OfferIn(response.Status, head, _fields.Fields);
         IdleLifetime = IdleTimeout.In(head, _fields.Fields);
         ResponseApplier.Apply(context, response, head, _fields.Fields);
+        Held?.RecordAnswer(response.Status, Offer);
+        // The client may or may not send its body now.
+        if (Held is { IsRefused: true })
+            context.Response.Headers.Connection = context.Response.Headers.Upgrade.Count == 0 ? "close" : "Upgrade, close";
         // Behind a proxy, clients begin a Windows login only if it promises them a connection of their own (RFC 4559 6).
         if (Offer != AuthenticationOffer.None && context.Features.Get<DoorPass>() is { IsPlainRequest: true })
             context.Response.Headers["Proxy-Support"] = "Session-Based-Authentication";

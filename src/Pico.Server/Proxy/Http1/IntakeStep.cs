@@ -1,0 +1,23 @@
+namespace Pico.Server.Proxy.Http1;
+
+/// <summary>What is to be done with a request.</summary>
+internal enum IntakeStep : byte
+{
+    /// <summary>Its head is not there completely.</summary>
+    More,
+
+    /// <summary>The caller must verify <see cref="RequestIntake.Credential"/> and set <see cref="RequestIntake.Token"/>. Nothing was consumed.</summary>
+    Verify,
+
+    /// <summary>Send it to its endpoint.</summary>
+    Relay,
+
+    /// <summary>Answer it with <see cref="RequestIntake.Error"/>.</summary>
+    Refuse,
+
+    /// <summary>It is for the general path; nothing of it was consumed.</summary>
+    HandOver,
+
+    /// <summary>There is none, and none will come.</summary>
+    Close,
+}

@@ -1,0 +1,106 @@
+using System.Collections.Concurrent;
+using System.Net.Security;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Pico.Server.Proxy.Connections;
+using Pico.Tests.Fixtures.Proxy;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using static Pico.Tests.Fixtures.Proxy.ExchangeScene;
+using static Pico.Tests.Fixtures.Server.PortClients;
+using TestService = Pico.Tests.Fixtures.Proxy.TestService;
+
+namespace Pico.Tests.Server.Proxy;
+
+/// <summary>HTTP/1.1 clients that send their FIN, in front of each forwarder and a real service.</summary>
+public sealed class LeavingClientTests
+{
+    private static readonly (string Name, int Length)[] Bodies = [("none", 0), ("small", 100), ("large", 40_000)];
+
+    private readonly ConcurrentBag<string> _arrived = [];
+    private readonly TaskCompletionSource _serviceListens = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public static TheoryData<string, EndpointProtocol> Ways =>
+        [(Lean, EndpointProtocol.Http), (Secure, EndpointProtocol.Http), (HandedOver, EndpointProtocol.Http), (Lean, EndpointProtocol.H2C)];
+
+    [Theory(Timeout = 180_000)]
+    [MemberData(nameof(Ways))]
+    public async Task Request_ThatWaitsForItsService_IsDroppedIfItsClientGivesUp_ButNotIfItClosedAtOnce(string way, EndpointProtocol protocol)
+    {
+        await using var service = await StartServiceAsync(protocol, RecordAsync);
+        await using var scene = await StartAsync(way);
+        var agent = await scene.AddAgentAsync(stream => ServeOnceListeningAsync(stream, service.Port), protocol);
+        agent.Handler.AutoAccept = false;
+        var hasty = await Task.WhenAll(Bodies.Select(body => PostAsync(scene, $"/hasty-{body.Name}", body.Length, closesAtOnce: true)));
+        var leaving = await Task.WhenAll(Bodies.Select(body => PostAsync(scene, $"/leaving-{body.Name}", body.Length, closesAtOnce: false)));
+
+        await Task.Delay(4 * ClientFin.HalfCloseTime, PacedClock.Shared, Stop);
+        foreach (var (client, socket) in leaving)
+        {
+            await CloseAsync(client, socket);
+            await Record.ExceptionAsync(client.ReadToEndAsync);
+        }
+
+        _serviceListens.SetResult();
+
+        foreach (var (client, _) in hasty)
+            await Record.ExceptionAsync(client.ReadToEndAsync);
+        await Eventually.TrueAsync(() => _arrived.Count >= Bodies.Length);
+        Assert.Equal(Bodies.Select(body => $"/hasty-{body.Name} {body.Length}").Order(), _arrived.Order());
+    }
+
+    [Theory(Timeout = 180_000)]
+    [MemberData(nameof(Ways))]
+    public async Task Request_WhoseClientClosedAtOnce_IsCancelledAtASlowService(string way, EndpointProtocol protocol)
+    {
+        var cancelled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var service = await StartServiceAsync(protocol, context =>
+        {
+            context.RequestAborted.Register(cancelled.SetResult);
+            return cancelled.Task;
+        });
+        await using var scene = await StartAsync(way);
+        await scene.AddAgentAsync(ProxyTestServer.To(service.Port), protocol);
+
+        await PostAsync(scene, "/lock", length: 100, closesAtOnce: true);
+
+        await cancelled.Task.WaitAsync(Site.Patience, PacedClock.Shared, Stop);
+    }
+
+    private static Task<TestService> StartServiceAsync(EndpointProtocol protocol, RequestDelegate handler) =>
+        TestService.StartAsync(protocol == EndpointProtocol.Http ? HttpProtocols.Http1 : HttpProtocols.Http2, handler);
+
+    // The body follows its head, as most libraries send it.
+    private static async Task<(DoorCaller Client, Socket Socket)> PostAsync(ExchangeScene scene, string path, int length, bool closesAtOnce)
+    {
+        var (client, socket) = await scene.ConnectAsync();
+        await client.SendAsync(Head($"POST {path}", $"Content-Length: {length}"));
+        await client.SendAsync(new string('x', length));
+        if (closesAtOnce)
+            await CloseAsync(client, socket);
+        return (client, socket);
+    }
+
+    // The server cannot tell this from a close, and the test can still see when the server has finished.
+    private static async Task CloseAsync(DoorCaller client, Socket socket)
+    {
+        if (client.Stream is SslStream tls)
+            await tls.ShutdownAsync();
+        socket.Shutdown(SocketShutdown.Send);
+    }
+
+    private async Task RecordAsync(HttpContext context)
+    {
+        using var body = new StreamReader(context.Request.Body);
+        _arrived.Add($"{context.Request.Path} {(await body.ReadToEndAsync()).Length}");
+    }
+
+    private async Task ServeOnceListeningAsync(TunnelStream stream, int port)
+    {
+        await _serviceListens.Task;
+        stream.Accept();
+        await ProxyTestServer.To(port)(stream);
+    }
+}
