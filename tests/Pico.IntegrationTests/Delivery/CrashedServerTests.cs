@@ -20,7 +20,8 @@ public sealed class CrashedServerTests
         await using var cluster = await ClusterProcesses.StartAsync();
         string[] others = [.. cluster.Nodes.Skip(1).SelectMany(node => new[] { "--server", node.Upstream.GetLeftPart(UriPartial.Authority) })];
         await using var agent = AgentProcess.Launch(cluster.Nodes[0].Upstream, $"queue/http://127.0.0.1:{service.Port}", [.. others, "--connections", "3"]);
-        await agent.Process.WaitUntilAsync("it has a tunnel to each server", async _ => (await ClusterProcesses.NodesWithAllAsync(agent)).Length == 3);
+        await agent.Process.WaitUntilAsync("it has a tunnel to each server", async token =>
+            await Readiness.IsOkAsync(new(agent.Admin, "/ready"), token) && (await ClusterProcesses.NodesWithAllAsync(agent)).Length == 3);
         await using var lost = await ConsumeAsync(cluster.Nodes[0], "/lost");
         await using var kept = await ConsumeAsync(cluster.Nodes[1], "/kept");
 

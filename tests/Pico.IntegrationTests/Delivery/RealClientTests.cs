@@ -96,7 +96,7 @@ public sealed class RealClientTests(SharedServer shared)
     {
         var port = Ports.Free();
         ConcurrentQueue<string> arrived = [];
-        await using var web = await shared.ExposeAsync(port, options: ["--proxy.restart-wait", "1m"]);
+        await using var web = await Deployment.StartAsync($"web/http://127.0.0.1:{port}", server: ["--proxy.restart-wait", "1m"]);
         await using var balancer = isBalanced ? await HAProxyService.StartAsync(web.Server, Patience, Patience, lines: "option abortonclose") : null;
         await using (await StartServiceAsync())
             (await PutAsync("/before", seconds: 60)).Succeeded();
@@ -113,7 +113,7 @@ public sealed class RealClientTests(SharedServer shared)
             WebService.StartAsync(app => app.MapPut("/{name}", (HttpRequest request) => arrived.Enqueue(request.Path)), port: port);
 
         Task<CurlResponse> PutAsync(string path, int seconds) =>
-            Curl.RunAsync(["-H", web.Header, "-X", "PUT", "-d", "x", "--max-time", $"{seconds}", $"{new Uri(balancer?.Proxy ?? web.Proxy, path)}"]);
+            Curl.RunAsync(["-H", "Host: web.example", "-X", "PUT", "-d", "x", "--max-time", $"{seconds}", $"{new Uri(balancer?.Proxy ?? web.Proxy, path)}"]);
     }
 
     private static async Task<double> CountInFlightAsync(ServerProcess server)

@@ -71,7 +71,7 @@ public sealed class AuthorityExpiryTests : IDisposable
     [Fact]
     public async Task OldRoot_ThatHasCrossSignedTheNewOne_CountsUntilItExpires()
     {
-        using TestAuthority old = new("old", days: 5), current = new("new", days: 500);
+        using TestAuthority old = new("old", days: 1), current = new("new", days: 500);
         var certificate = current.Issue("pico.test", TestCertificate.InDays(365));
         await using var server = await StartAsync(certificate, old.CrossSign(current, TestCertificate.InDays(400)), current.Certificate, old.Certificate);
         await server.ShowsAsync("all --output wide", "The CA 'CN=old'");

@@ -213,7 +213,7 @@ public static class HostileRequests
         },
         {
             "POST / HTTP/1.1\r\nConnection: Host, Content-Length, x-pico-endpoint, close\r\nHost: orders.test\r\nContent-Length: 5\r\nx-pico-endpoint: orders\r\n\r\nhello",
-            "POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 5\r\nx-pico-endpoint: orders\r\n~\r\nhello"
+            "POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 5\r\n~\r\nhello"
         },
         {
             "POST / HTTP/1.1\r\nConnection: Transfer-Encoding\r\nHost: orders.test\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
@@ -245,7 +245,7 @@ public static class HostileRequests
         },
         {
             "GET / HTTP/1.1\r\nHost: victim.test\r\nx-pico-endpoint: ORDERS\r\n\r\n",
-            "GET / HTTP/1.1\r\nHost: victim.test\r\nx-pico-endpoint: ORDERS\r\n~\r\n"
+            "GET / HTTP/1.1\r\nHost: victim.test\r\n~\r\n"
         },
         {
             "GET //victim.test/../x?y=http://victim.test/ HTTP/1.1\r\nHost: orders.test\r\n\r\n",
