@@ -44,7 +44,7 @@ jobs:
       - run: sudo tests/tools --try --packages cluster
       # Pods reach Services only with this module. Docker does not always load it, and K3s cannot from its container.
       - run: sudo modprobe br_netfilter
-      - run: make test-images EARLIER_RELEASES=
+      - run: make test-images LAST_RELEASE=
       - run: make test-cluster NATIVE=0 ARGS="--filter-class '*.SidecarTests'"
 
   # What Wine cannot show: certificate checks, client certificates, who may read the secret, and traffic by Windows's own TLS and TCP.

@@ -15,15 +15,13 @@ public sealed class ClientChartTests
 
         Assert.Equal(audience, rendering.Variable("pico-server", Variable));
         Assert.Equal(audience, rendering.Option("pico-controller", "agent.client-audience"));
-        // An older server that restarts during the roll reads the new file, and would refuse the option.
-        Assert.DoesNotContain("client-audience", rendering.Get("ConfigMap", "pico-server").Json.ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Audiences_OfTwoReleasesInOneNamespace_Differ() => Assert.Equal(
         "pico-clients.pico.second", (await Helm.RenderWithAsync("fullnameOverride: second")).Variable("second-server", Variable));
 
-    /// <summary>The values of earlier releases have only that name for a public certificate.</summary>
+    /// <summary>Stored values may have only that name for a public certificate.</summary>
     [Fact]
     public async Task Sidecars_WithoutAProxyServerName_ExpectTheNameOfTheTests() => Assert.Equal(
         "p.example.com",

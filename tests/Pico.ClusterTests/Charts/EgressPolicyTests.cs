@@ -6,7 +6,6 @@ namespace Pico.ClusterTests.Charts;
 /// <summary>What the release's pods may connect to with <c>networkPolicy.egress</c>.</summary>
 public sealed class EgressPolicyTests
 {
-    private const string Released = "600ad58";
     private const string Workload = "server: {enabled: false}\n";
 
     private static readonly string[] Enabled = ["--set", "networkPolicy.egress.enabled=true"];
@@ -60,11 +59,11 @@ public sealed class EgressPolicyTests
     [InlineData(ValueSets.Default)]
     [InlineData(ValueSets.Everything)]
     [InlineData(ValueSets.Workload)]
-    public async Task ValuesOfTheLastVersionWithoutEgress_RenderTheSamePolicies(string set)
+    public async Task ValuesOfTheLastRelease_RenderTheSamePolicies(string set)
     {
         using var folder = new TempFolder();
-        var chart = await Helm.ExportAsync(Released, folder);
-        var file = $"{Released}:{Path.GetRelativePath(Repository.Root, ValueSets.File(set))}";
+        var chart = await Helm.ExportReleasedAsync(folder);
+        var file = $"{LastRelease.Commit}:{Path.GetRelativePath(Repository.Root, ValueSets.File(set))}";
         var values = folder.Write("values.yaml", (await Command.RunAsync(Tool.Git, "-C", Repository.Root, "show", file)).Succeeded().Text);
 
         var before = await RenderAsync(chart);

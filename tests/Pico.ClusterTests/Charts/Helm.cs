@@ -60,11 +60,11 @@ internal static class Helm
     /// <summary>A text as one line, however it was wrapped.</summary>
     public static string Unwrapped(string text) => string.Join(' ', text.Split('\n', StringSplitOptions.TrimEntries));
 
-    /// <summary>Saves the chart of the commit <paramref name="released"/> in <paramref name="folder"/>, and returns its path.</summary>
-    public static async Task<string> ExportAsync(string released, TempFolder folder)
+    /// <summary>Writes the chart of the last release into <paramref name="folder"/>, and returns its path.</summary>
+    public static async Task<string> ExportReleasedAsync(TempFolder folder)
     {
         var chart = folder.File("pico.tgz");
-        (await Command.RunAsync(Tool.Git, "-C", Repository.Root, "archive", "--output", chart, $"{released}:charts")).Succeeded();
+        (await Command.RunAsync(Tool.Git, "-C", Repository.Root, "archive", "--output", chart, $"{LastRelease.Commit}:charts")).Succeeded();
         return chart;
     }
 

@@ -98,7 +98,6 @@ public sealed class NotesTests
 
     [Theory]
     [InlineData("server: {tls: {upstreamIssuerRef: {name: a}}}", "server: {tls: {upstreamServerName: a.example.com}}", "no public issuer signs")]
-    [InlineData("images: {agent: {tag: 0.3.0}}", "images: {agent: {tag: 0.30.0}}", "pico.dev/forward cannot start")]
     public async Task Notes_WarnOfValues_WithWhichSidecarsCannotWork(string values, string remedy, string warning)
     {
         using var folder = new TempFolder();

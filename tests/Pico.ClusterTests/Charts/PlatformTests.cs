@@ -96,20 +96,6 @@ public sealed class PlatformTests
         Assert.Contains("--server-tls.server-name=a.example.com", Texts(rendering.Get("Pod", "pico-test-status").Spec["containers"]![0]!["args"]));
     }
 
-    /// <summary>With <c>--reuse-values</c>, an upgrade from the first release has none of the values that came later.</summary>
-    [Fact]
-    public async Task ValuesOfTheFirstRelease_GiveTheDefaults()
-    {
-        var reused = await RenderAsync("""
-            {enabled: null, hooks: null, fixedIds: null, gke: null, ipFamilyPolicy: null,
-             server: {minReadySeconds: null, tls: {upstreamIssuerRef: null, upstreamServerName: null, proxyServerName: null}},
-             podSecurityContext: null, securityContext: null, images: {copyAgentPullSecrets: null},
-             controller: {serviceRefs: null, checkAgents: null, hostNetwork: null}, injector: {annotations: null, sidecarMode: null, failurePolicy: null}}
-            """);
-
-        Assert.Equal((await RenderAsync("{}")).Objects.Select(o => o.Json.ToJsonString()), reused.Objects.Select(o => o.Json.ToJsonString()));
-    }
-
     /// <summary>Helm 4 drops the nulls in an umbrella chart's values, so only Helm 3 can remove the IDs that way.</summary>
     [Theory]
     [InlineData(4, "fixedIds: false")]

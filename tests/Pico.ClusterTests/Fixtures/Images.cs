@@ -20,6 +20,9 @@ internal static class Images
 
     public static string Agent { get; } = Name("pico-agent", Version);
 
+    /// <summary>The agent of the last release.</summary>
+    public static string ReleasedAgent { get; } = Name("pico-agent", LastRelease.Commit);
+
     /// <summary>The service behind endpoints (tests/Pico.TestService).</summary>
     public static string Service { get; } = Name("pico-test-service", "dev");
 
@@ -28,6 +31,10 @@ internal static class Images
 
     /// <summary>What tells the chart.</summary>
     public static IReadOnlyList<string> ChartValues { get; } = [$"images.registry={Registry}", $"images.server.tag={Version}", $"images.agent.tag={Version}"];
+
+    /// <summary>The same for the images of the last release.</summary>
+    public static IReadOnlyList<string> ReleasedChartValues { get; } =
+        [$"images.registry={Registry}", $"images.server.tag={LastRelease.Commit}", $"images.agent.tag={LastRelease.Commit}"];
 
     private static string Name(string image, string tag) => Registry.Length == 0 ? $"{image}:{tag}" : $"{Registry}/{image}:{tag}";
 }

@@ -46,6 +46,25 @@ internal static class Manifests
             readinessProbe: {httpGet: {path: /ready, port: 8080}, periodSeconds: 1, timeoutSeconds: 5}
         """;
 
+    /// <summary>
+    /// A pod as Istio leaves it. Nothing listens at the proxy's port: so it is for the kubelet before the proxy has started, and under STRICT mTLS.
+    /// </summary>
+    public static string MeshedPod(string name, string endpointId) =>
+        $$$"""
+        apiVersion: v1
+        kind: Pod
+        metadata: {name: {{{name}}}, annotations: {pico.dev/endpoints: {{{endpointId}}}/8080}}
+        spec:
+          initContainers:
+            - name: istio-init
+              image: {{{Images.Clients}}}
+              command: [iptables, -t, nat, -A, PREROUTING, -p, tcp, -j, REDIRECT, --to-ports, "15006"]
+              securityContext: {runAsUser: 0, capabilities: {add: [NET_ADMIN, NET_RAW]}}
+          containers:
+            - {name: service, image: {{{Images.Service}}} }
+            - {name: istio-proxy, image: {{{Images.Service}}}, env: [{name: PORTS, value: "15090"}]}
+        """;
+
     /// <summary>A PicoEndpoint for pods <c>app: NAME</c>.</summary>
     public static string Endpoint(string name, string endpointId, string app, int port = 8080) =>
         $$$"""

@@ -96,16 +96,15 @@ public sealed class PicoRelease : IAsyncDisposable
         Path.Combine(Repository.Root, "charts", "pico"),
         Images.ChartValues.Concat(values).SelectMany(v => (string[])["--set", v]).Concat(file is null ? [] : ["--values", file]));
 
-    /// <summary>Installs the chart and the images of the release of the commit <paramref name="released"/>.</summary>
-    internal async Task InstallReleasedAsync(string released, params IEnumerable<string> values)
+    /// <summary>Installs the chart and the images of the last release.</summary>
+    internal async Task InstallReleasedAsync(params IEnumerable<string> values)
     {
         using var folder = new TempFolder();
-        var chart = await Charts.Helm.ExportAsync(released, folder);
+        var chart = await Charts.Helm.ExportReleasedAsync(folder);
         (await HelmAsync(
         [
             "install", Name, chart, "--namespace", Namespace, "--create-namespace", "--wait",
-            "--set", $"images.registry={Images.Registry}", "--set", $"images.server.tag={released}", "--set", $"images.agent.tag={released}",
-            .. values.SelectMany(value => (string[])["--set", value]),
+            .. Images.ReleasedChartValues.Concat(values).SelectMany(value => (string[])["--set", value]),
         ])).Succeeded();
         await UntilLedAsync();
     }

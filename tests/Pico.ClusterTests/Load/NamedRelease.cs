@@ -16,15 +16,15 @@ internal sealed class NamedRelease(TestNamespace place) : IAsyncDisposable
 
     public TestNamespace Place => place;
 
-    /// <summary>Installs the release of the commit <paramref name="released"/>. Its agents connect to the shared installation.</summary>
-    public async Task InstallAsync(string released)
+    /// <summary>Installs the last release. Its agents connect to the shared installation.</summary>
+    public async Task InstallAsync()
     {
         using var folder = new TempFolder();
         var upstream = (await place.Kubectl.FindAsync(PicoRelease.Namespace, "service/pico-upstream"))!["spec"]!["clusterIP"];
         _values = ["server.enabled=false", "clusterName=hq", $"injector.agent.server=ws://{upstream}:8001", "injector.failurePolicy=Fail"];
         await place.Kubectl.RunAsync("label", "namespace", place.Name, $"pico.dev/release={_release.ClusterName}");
-        _release.Chart = await Helm.ExportAsync(released, folder);
-        (await _release.UpgradeAsync([.. _values, $"images.server.tag={released}", $"images.agent.tag={released}"], "--wait")).Succeeded();
+        _release.Chart = await Helm.ExportReleasedAsync(folder);
+        (await _release.UpgradeAsync([.. _values, .. Images.ReleasedChartValues], "--wait")).Succeeded();
         _release.Chart = Helm.Chart;
 
         await place.ApplyAsync(Manifests.Endpoint("selected", "$(CLUSTER_NAME)-selected", "web"));

@@ -98,7 +98,7 @@ public sealed class ServiceAccountClientTests(PicoRelease pico)
 
     [Fact]
     [Trait(UnderLoad.Trait, UnderLoad.Runs)]
-    public async Task Pod_OutlastsItsTokenARollAndAnOutageOfTheServers_AndARollbackOpensNothing()
+    public async Task Pod_OutlastsItsTokenARollAndAnOutageOfTheServers()
     {
         string[] values =
         [
@@ -106,7 +106,6 @@ public sealed class ServiceAccountClientTests(PicoRelease pico)
             "controller.extraEnv[0].name=PICO_AGENT_TOKEN_LIFETIME", "controller.extraEnv[0].value=10m",
         ];
         await pico.ClusterWithoutItAsync();
-        await pico.InstallReleasedAsync("28da831");
         await pico.InstallAsync(values);
         await pico.UntilServersAsync(3);
         await using var scene = new AccountScene(pico);
@@ -134,18 +133,6 @@ public sealed class ServiceAccountClientTests(PicoRelease pico)
         await scene.StartPodAsync("early");
         Assert.NotEqual(0, (await scene.TryAsync("early", Query)).ExitCode);
         await scene.Kubectl.RunAsync("scale", "deployment/pico-server", "--namespace", Home, "--replicas", "3");
-        await scene.UntilReachedAsync("early");
-
-        await pico.RollBackAsync();
-        await pico.UntilServersAsync(3);
-        await scene.UntilReadyAsync("acme");
-        Assert.NotEqual(0, (await scene.TryAsync("early", Query)).ExitCode);
-        Assert.Null(await scene.Kubectl.FindAsync(Home, "service/acme-db"));
-
-        await pico.InstallAsync(values);
-        await pico.UntilServersAsync(3);
-        await scene.ApplyRecordAsync("acme");
-        Assert.Contains("PostgreSQL", await scene.RunJobAsync(), StringComparison.Ordinal);
         await scene.UntilReachedAsync("early");
         await pico.ClusterWithoutItAsync();
     }

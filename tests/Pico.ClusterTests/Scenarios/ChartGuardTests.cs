@@ -7,9 +7,6 @@ namespace Pico.ClusterTests.Scenarios;
 /// <summary>How the chart keeps pods from running without a working sidecar.</summary>
 public sealed class ChartGuardTests(PicoRelease pico)
 {
-    /// <summary>The commit of 0.8.0, the last release without <c>server.enabled</c>.</summary>
-    private const string BeforeWorkloadClusters = "4f1a9a1";
-
     [Fact]
     public async Task Injector_ThatFailsClosed_RefusesOnlyPodsThatAskForASidecar()
     {
@@ -80,7 +77,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
     {
         await using var scene = await pico.CreateNamespaceAsync();
         using var folder = new TempFolder();
-        await using var release = new SmallRelease(scene) { Chart = await Helm.ExportAsync(BeforeWorkloadClusters, folder) };
+        await using var release = new SmallRelease(scene) { Chart = await Helm.ExportReleasedAsync(folder) };
         (await release.UpgradeAsync(NoPods)).Succeeded();
         release.Chart = Helm.Chart;
 

@@ -4,12 +4,11 @@ using Pico.ClusterTests.Fixtures;
 
 namespace Pico.ClusterTests.Scenarios;
 
-/// <summary>Endpoint IDs keep their owners from 0.8.0 on, the last release that ranks PicoEndpoints by creation.</summary>
+/// <summary>Endpoint IDs keep their owners through an upgrade from the last release, and a rollback to it.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(2)]
 public sealed class ClaimUpgradeTests(PicoRelease pico)
 {
-    private const string Released = "4f1a9a1";
     private const string Closed = "\n  access: {networks: [192.0.2.0/24]}";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly string[] Small = ["server.replicas=1", "server.drainDelay=0s", "controller.replicas=1"];
@@ -22,25 +21,23 @@ public sealed class ClaimUpgradeTests(PicoRelease pico)
         await using var b = await TestNamespace.CreateAsync(pico);
         try
         {
-            await pico.InstallReleasedAsync(Released, Small);
-            await b.ApplyAsync(string.Join("\n---\n", ((string[])["taker", "old1", "old2", "old3"]).Select(name => Manifests.Endpoint(name, name, "b"))));
+            await pico.InstallReleasedAsync(Small);
+            await b.ApplyAsync(string.Join("\n---\n", ((string[])["old1", "old2", "old3"]).Select(name => Manifests.Endpoint(name, name, "b"))));
             // Each rollout also separates the creation timestamps, which count whole seconds.
             await b.DeployAsync(Manifests.Service("b", "pico.dev/inject: \"true\""), "b");
-            await a.ApplyAsync(Manifests.Endpoint("lost", "lost", "a"));
             await a.ApplyAsync(Manifests.Endpoint("open", "open", "a"));
             await a.ApplyAsync(Manifests.Endpoint("closed", "closed", "a") + Closed);
             await a.DeployAsync(Manifests.Service("a", "pico.dev/endpoints: free/8080"), "a");
             await b.ApplyAsync(Manifests.Endpoint("waiting", "waiting", "b"));
             await b.ApplyAsync(Manifests.Endpoint("waiting", "open", "b"));
-            await b.ApplyAsync(Manifests.Endpoint("taker", "lost", "b"));
-            await UntilSettledAsync(isRecorded: false, "waiting");
+            await UntilSettledAsync("waiting");
 
             await pico.InstallAsync(Small);
-            await UntilSettledAsync(isRecorded: true, "waiting");
+            await UntilSettledAsync("waiting");
             await pico.RollBackAsync();
-            await UntilSettledAsync(isRecorded: false, "waiting");
+            await UntilSettledAsync("waiting");
             await pico.InstallAsync(Small);
-            await UntilSettledAsync(isRecorded: true, "waiting");
+            await UntilSettledAsync("waiting");
 
             await kubectl.RunAsync("scale", "deployment/pico-controller", "--replicas=0", "--namespace", PicoRelease.Namespace);
             await pico.UntilNoControllersAsync();
@@ -55,10 +52,10 @@ public sealed class ClaimUpgradeTests(PicoRelease pico)
             await kubectl.RunAsync("rollout", "restart", "deployment/pico-server", "--namespace", PicoRelease.Namespace);
             await UntilOwnersAnswerAsync();
             await kubectl.RunAsync("scale", "deployment/pico-controller", "--replicas=1", "--namespace", PicoRelease.Namespace);
-            await UntilSettledAsync(isRecorded: true, "waiting", "old1", "old2");
+            await UntilSettledAsync("waiting", "old1", "old2");
 
             await kubectl.RunAsync("delete", "pep/open", "--namespace", a.Name);
-            await UntilJudgedAsync(b, isRecorded: true, "old1", "old2");
+            await UntilJudgedAsync(b, "old1", "old2");
             await UntilAnsweredByAsync("open", "b-");
         }
         finally
@@ -66,12 +63,12 @@ public sealed class ClaimUpgradeTests(PicoRelease pico)
             await pico.ClusterWithoutItAsync();
         }
 
-        async Task UntilSettledAsync(bool isRecorded, params string[] conflictsOfB)
+        async Task UntilSettledAsync(params string[] conflictsOfB)
         {
             await kubectl.UntilRolledOutAsync(PicoRelease.Namespace, "pico-controller", Patience);
             await pico.UntilLedAsync();
-            await UntilJudgedAsync(a, isRecorded, "lost");
-            await UntilJudgedAsync(b, isRecorded, conflictsOfB);
+            await UntilJudgedAsync(a);
+            await UntilJudgedAsync(b, conflictsOfB);
             await UntilOwnersAnswerAsync();
         }
 
@@ -79,7 +76,6 @@ public sealed class ClaimUpgradeTests(PicoRelease pico)
         {
             await pico.UntilServersAsync(1);
             await UntilAnsweredByAsync("open", "a-");
-            await UntilAnsweredByAsync("lost", "b-");
             await UntilClosedAsync("closed");
         }
 
@@ -88,10 +84,10 @@ public sealed class ClaimUpgradeTests(PicoRelease pico)
         Task UntilClosedAsync(string id) => a.UntilAllAnswerAsync(id, Patience, (status, _) => status == HttpStatusCode.Forbidden);
     }
 
-    private static async Task UntilJudgedAsync(TestNamespace team, bool isRecorded, params string[] conflicts)
+    private static async Task UntilJudgedAsync(TestNamespace team, params string[] conflicts)
     {
-        var wish = $"only {string.Join(", ", conflicts)} report a conflict";
-        await team.Kubectl.UntilAsync(wish, team.Name, "picoendpoints", Patience, all => all.All(pep => IsJudged(pep) && (!isRecorded || HasRecord(pep))));
+        var wish = $"those that report a conflict are [{string.Join(", ", conflicts)}]";
+        await team.Kubectl.UntilAsync(wish, team.Name, "picoendpoints", Patience, all => all.All(pep => IsJudged(pep) && HasRecord(pep)));
 
         bool IsJudged(JsonNode pep) =>
             conflicts.Contains($"{pep["metadata"]!["name"]}") ? Conditions.IsFalse(pep, "Accepted", "Conflict") : Conditions.IsTrue(pep, "Accepted");

@@ -96,28 +96,11 @@ public sealed class InjectionTests(PicoRelease pico)
             .Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
     }
 
-    /// <summary>
-    /// As Istio leaves a pod. Nothing listens at the proxy's port: so it is for the kubelet before the proxy has started, and under STRICT mTLS.
-    /// </summary>
     [Fact]
     public async Task Pod_WhoseMeshTakesAllIncomingConnections_Starts_Serves_AndStops()
     {
         await using var scene = await pico.CreateNamespaceAsync();
-        await scene.ApplyAsync(
-            $$$"""
-            apiVersion: v1
-            kind: Pod
-            metadata: {name: meshed, annotations: {pico.dev/endpoints: {{{scene.Endpoint("meshed")}}}/8080}}
-            spec:
-              initContainers:
-                - name: istio-init
-                  image: {{{Images.Clients}}}
-                  command: [iptables, -t, nat, -A, PREROUTING, -p, tcp, -j, REDIRECT, --to-ports, "15006"]
-                  securityContext: {runAsUser: 0, capabilities: {add: [NET_ADMIN, NET_RAW]}}
-              containers:
-                - {name: service, image: {{{Images.Service}}} }
-                - {name: istio-proxy, image: {{{Images.Service}}}, env: [{name: PORTS, value: "15090"}]}
-            """);
+        await scene.ApplyAsync(Manifests.MeshedPod("meshed", scene.Endpoint("meshed")));
 
         await scene.Kubectl.UntilAsync("it is ready", scene.Name, "pod/meshed", Starts, pod => Conditions.IsTrue(pod, "Ready"));
         await scene.UntilAllServeAsync(scene.Endpoint("meshed"), Starts);

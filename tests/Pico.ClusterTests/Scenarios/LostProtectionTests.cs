@@ -10,9 +10,6 @@ public sealed class LostProtectionTests(PicoRelease pico)
 {
     private const string DryRun = "--dry-run=server";
 
-    /// <summary>The commit of 0.13.0, the last release without this warning.</summary>
-    private const string Before = "e77ae29";
-
     private const string Guarded = """
         server:
           tls: {proxySecret: a, upstreamSecret: a, adminSecret: a}
@@ -32,7 +29,7 @@ public sealed class LostProtectionTests(PicoRelease pico)
         using var folder = new TempFolder();
         var clients = $"--values={folder.Write("clients.yaml", Page.Yaml("docs/ingress.md", "clients.yaml"))}";
         await using var scene = await CreateNamespaceAsync();
-        await using var release = new SmallRelease(scene) { Program = program, Chart = await Helm.ExportAsync(Before, folder) };
+        await using var release = new SmallRelease(scene) { Program = program, Chart = await Helm.ExportReleasedAsync(folder) };
         await FindLossAsync(release, clients, "--set=networkPolicy.enabled=true");
         release.Chart = Helm.Chart;
 

@@ -5,14 +5,12 @@ using Pico.ClusterTests.Load;
 
 namespace Pico.ClusterTests.Workload;
 
-/// <summary>A workload cluster in the <c>auth.issuers</c> of 0.9.0 becomes a PicoWorkloadCluster. The nodes need that release's images.</summary>
+/// <summary>A workload cluster in the <c>auth.issuers</c> of the last release is upgraded, and then becomes a PicoWorkloadCluster.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(2)]
 public sealed class IssuerMigrationTests(PicoRelease pico)
 {
-    private const string BeforeTheResource = "0867d03";
     private const string Home = PicoRelease.Namespace;
-    private const string Crd = "crd/picoworkloadclusters.pico.dev";
     private const int Servers = 2;
     private const int RequestsPerSecond = 5;
 
@@ -21,7 +19,7 @@ public sealed class IssuerMigrationTests(PicoRelease pico)
     private readonly ClusterKey _key = new();
 
     [Fact]
-    public async Task Issuer_UpgradedWithoutCrdAndPermissions_AndThenMigrated_FailsNoRequest()
+    public async Task Issuer_UpgradedAndThenMigrated_FailsNoRequest()
     {
         var kubectl = await pico.ClusterWithoutItAsync();
         await using var scene = await TestNamespace.CreateAsync(pico);
@@ -31,17 +29,12 @@ public sealed class IssuerMigrationTests(PicoRelease pico)
             await using var client = await LoadClient.StartAsync(scene, Home);
             await using var load = await client.BeginAsync("edge-web", RequestsPerSecond);
 
-            // The old roles stay, as if an administrator managed them. Another cluster's keys are lost, which must stop no server.
-            await AnnotateRolesAsync("helm.sh/resource-policy=keep");
+            // Another cluster's keys are lost, which must stop no server.
             await kubectl.RunAsync("delete", "configmap/west-keys", "--namespace", Home);
-            var notes = await UpgradeAsync("--set", string.Join(',', [.. Images.ChartValues, "crd.install=false", "rbac.create=false"]));
+            var notes = await UpgradeAsync("--set", string.Join(',', Images.ChartValues));
             Assert.Contains("west refers to the ConfigMap west-keys, which does not exist", notes, StringComparison.Ordinal);
-            Assert.Null(await kubectl.FindAsync("", Crd));
             await pico.UntilLedAsync();
-            await scene.ApplyAsync(Manifests.Endpoint("web", scene.Endpoint("web"), "web"));
-            await kubectl.UntilAsync("the new controller works", scene.Name, "pep/web", Patience, (JsonNode pep) => Conditions.IsTrue(pep, "Accepted"));
 
-            await UpgradeAsync("--set", "crd.install=true,rbac.create=true");
             await kubectl.ApplyAsync(Home, _key.Resource("edge"));
             await UntilAsync("the resource waits for the name", cluster => Conditions.IsFalse(cluster, "Accepted", "NameInUse"));
 
@@ -54,7 +47,6 @@ public sealed class IssuerMigrationTests(PicoRelease pico)
         }
         finally
         {
-            await AnnotateRolesAsync("helm.sh/resource-policy-");
             await pico.ClusterWithoutItAsync();
             await kubectl.TryAsync("delete", "pwc/edge", "--namespace", Home);
             await kubectl.TryAsync("delete", "configmap", "edge-keys", "west-keys", "--namespace", Home);
@@ -64,7 +56,6 @@ public sealed class IssuerMigrationTests(PicoRelease pico)
     private async Task InstallReleasedAsync(TestNamespace scene)
     {
         var kubectl = scene.Kubectl;
-        await kubectl.RunAsync("delete", Crd, "--ignore-not-found");
         await kubectl.TryAsync("create", "namespace", Home);
         List<string> values = [$"server.replicas={Servers}", "controller.replicas=1"];
         foreach (var (index, name, key) in new[] { (0, "edge", _key), (1, "west", new ClusterKey()) })
@@ -76,9 +67,9 @@ public sealed class IssuerMigrationTests(PicoRelease pico)
 
         await scene.ApplyAsync(Manifests.Service("web", ""));
         await kubectl.RunAsync("expose", "deployment/web", "--port", "8080", "--namespace", scene.Name);
-        await pico.InstallReleasedAsync(BeforeTheResource, values);
+        await pico.InstallReleasedAsync(values);
         await kubectl.RunAsync(
-            "run", "agent", "--namespace", scene.Name, $"--image={Images.Agent.Replace(Images.Version, BeforeTheResource, StringComparison.Ordinal)}", "--",
+            "run", "agent", "--namespace", scene.Name, $"--image={Images.ReleasedAgent}", "--",
             "agent", "--server", $"ws://pico-upstream.{Home}.svc:8001", "--token", _key.MintToken(), "--endpoints", "edge-web/web:8080");
     }
 
@@ -88,9 +79,6 @@ public sealed class IssuerMigrationTests(PicoRelease pico)
         await pico.UntilServersAsync(Servers);
         return Helm.Unwrapped(notes);
     }
-
-    private Task<string> AnnotateRolesAsync(string annotation) => pico.Kubectl.RunAsync(
-        "annotate", "roles,rolebindings,clusterroles,clusterrolebindings", "--selector=app.kubernetes.io/instance=pico", "--namespace", Home, annotation);
 
     private Task<JsonNode> UntilAsync(string wish, Func<JsonNode, bool> condition) => pico.Kubectl.UntilAsync(wish, Home, "pwc/edge", Patience, condition);
 }

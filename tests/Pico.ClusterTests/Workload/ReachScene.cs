@@ -3,7 +3,7 @@ using Pico.ClusterTests.Fixtures;
 namespace Pico.ClusterTests.Workload;
 
 /// <summary>
-/// A <see cref="WorkloadScene"/> with the samples of docs/reach-clusters.md. Its servers were upgraded from 0.10.0, whose images the nodes need.
+/// A <see cref="WorkloadScene"/> with the samples of docs/reach-clusters.md. Its servers were upgraded from the last release, whose images the nodes need.
 /// </summary>
 public sealed class ReachScene : IAsyncDisposable
 {
@@ -24,8 +24,6 @@ public sealed class ReachScene : IAsyncDisposable
     /// <summary>The time-out of every wait.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
-    private const string BeforeItems = "2336ede";
-
     private readonly Lazy<Task> _started;
     private readonly Lazy<Task> _apiReached;
     private bool _hasObjects;
@@ -40,7 +38,7 @@ public sealed class ReachScene : IAsyncDisposable
     {
         Clusters = isHardened
             ? new(pico) { IsHardened = true, BeforeConnecting = HardenJobsAsync }
-            : new(pico) { EarlierRelease = BeforeItems, BeforeConnecting = StartWorkerAsync };
+            : new(pico) { IsUpgraded = true, BeforeConnecting = StartWorkerAsync };
         _started = new(DeploySamplesAsync);
         _apiReached = new(ReachApiAsync);
     }

@@ -65,8 +65,8 @@ public sealed class WorkloadScene : IAsyncDisposable
     /// <summary>What the guide's <c>pico status clusters</c> has printed.</summary>
     internal string Clusters { get; private set; } = "";
 
-    /// <summary>The commit of a release that the servers are upgraded from, so that a test can roll them back. By default, they are installed anew.</summary>
-    internal string? EarlierRelease { get; init; }
+    /// <summary>If true, the servers are upgraded from the last release, so that a test can roll them back. By default, they are installed anew.</summary>
+    internal bool IsUpgraded { get; init; }
 
     /// <summary>
     /// If true, the namespaces deny all traffic by default, and have only what the manual gives for that.
@@ -257,10 +257,10 @@ public sealed class WorkloadScene : IAsyncDisposable
         // The page's commands with Helm need an installed release.
         foreach (var command in DocumentedCommand.Of(ProductionPage).TakeWhile(c => !c.Text.Contains("helm ", StringComparison.Ordinal)))
             await _terminal.RunAsync(command);
-        if (EarlierRelease is { } commit)
+        if (IsUpgraded)
         {
-            var images = $"images.registry={Images.Registry},images.server.tag={commit},images.agent.tag={commit}";
-            await RunAsync($"helm -n pico install pico '{await Helm.ExportAsync(commit, _folder)}' -f values.yaml --set {images}");
+            var images = string.Join(',', Images.ReleasedChartValues);
+            await RunAsync($"helm -n pico install pico '{await Helm.ExportReleasedAsync(_folder)}' -f values.yaml --set {images}");
         }
 
         await RunAsync("helm -n pico upgrade --install pico pico-$VERSION.tgz -f values.yaml --wait");

@@ -3,12 +3,10 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.AspNetCore.Authentication.Negotiate;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.AspNetCore;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.AspNetCore;
 
@@ -70,21 +68,6 @@ public sealed class NegotiateTests(SharedServer shared)
             BaseAddress = server.Proxy,
             DefaultRequestHeaders = { { "x-pico-endpoint", app.Id } },
         };
-    }
-
-    [Fact]
-    [Slow]
-    public async Task Node_OfTheFirstRelease_SharesEveryStream_SoNoLoginCanBeKeptOnOne()
-    {
-        var released = await ReleasedPrograms.GetAsync(ReleasedPrograms.First);
-        string[] options = ["--cluster.bind-addr", "127.0.0.1:0"];
-        await using var server = ServerProcess.Launch(ServerAddresses.Free(options), released, options);
-        await server.WaitUntilReadyAsync();
-        await using var app = await TunneledApp.ConnectAsync(
-            server, web => web.MapGet("/", (HttpContext context) => context.Features.Get<IConnectionItemsFeature>() is null ? "none" : "kept"));
-        using var client = app.Through(server);
-
-        Assert.Equal("none", await client.GetStringAsync("/"));
     }
 
     private static string NameOf(HttpContext context) => context.User.Identity?.Name?.TrimEnd('\0') ?? "nobody";

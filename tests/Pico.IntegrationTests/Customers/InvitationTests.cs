@@ -12,7 +12,7 @@ public sealed class InvitationTests(ITestOutputHelper output)
     {
         await using var postgres = await PostgresService.StartAsync();
         await using var vendor = new Vendor();
-        await vendor.StartAsync(1, ["acme-db"], release: null, "--log.level", "debug", "--proxy.access-log.enabled");
+        await vendor.StartAsync(1, ["acme-db"], "--log.level", "debug", "--proxy.access-log.enabled");
         var began = TimeProvider.System.GetTimestamp();
 
         await vendor.InviteAsync("acme", $"db/tcp://127.0.0.1:{postgres.Port}");
@@ -38,12 +38,11 @@ public sealed class InvitationTests(ITestOutputHelper output)
         Assert.DoesNotContain(secret[20..60], seen + await LookAsync(vendor) + vendor.Log + record, StringComparison.Ordinal);
     }
 
-    [Theory(Timeout = 900_000)]
+    [Fact(Timeout = 900_000)]
     [Slow(OnlyWaits = true)]
-    [MemberData(nameof(ReleasedPrograms.Releases), MemberType = typeof(ReleasedPrograms))]
-    public async Task Agent_OfARelease_ConnectsWithASecret_AndIsDisconnected(string release)
+    public async Task Agent_OfARelease_ConnectsWithASecret_AndIsDisconnected()
     {
-        var programs = await ReleasedPrograms.GetAsync(release);
+        var programs = await ReleasedPrograms.GetAsync();
         await using var web = await WebService.StartAsync(app => app.MapGet("/", () => "ok"));
         await using var vendor = new Vendor();
         await vendor.StartAsync(1, ["acme-web"]);

@@ -27,11 +27,11 @@ internal sealed class Vendor : IAsyncDisposable
 
     private string Servers => string.Join(',', _nodes.Select(node => node.Upstream.GetLeftPart(UriPartial.Authority)));
 
-    /// <summary>Starts <paramref name="count"/> nodes. With <paramref name="release"/>, one more is of that release, and knows no customers.</summary>
-    public async Task StartAsync(int count, string[] endpoints, Surroundings? release = null, params string[] options)
+    /// <summary>Starts <paramref name="count"/> nodes.</summary>
+    public async Task StartAsync(int count, string[] endpoints, params string[] options)
     {
         _tls = TestCertificate.WriteSelfSigned(Folder, "localhost");
-        var gossip = Enumerable.Range(0, count + (release is null ? 0 : 1)).Select(_ => $"127.0.0.1:{Ports.Free()}").ToArray();
+        var gossip = Enumerable.Range(0, count).Select(_ => $"127.0.0.1:{Ports.Free()}").ToArray();
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         string[] auth =
         [
@@ -44,12 +44,11 @@ internal sealed class Vendor : IAsyncDisposable
             [
                 "--node-id", $"node-{node}", "--cluster.bind-addr", address, "--cluster.join", string.Join(',', gossip), "--cluster.key", key,
                 "--upstream.tls.certificate-file", _tls.Certificate, "--upstream.tls.key-file", _tls.Key,
-                "--proxy.tls-passthrough-bind-addr", $"127.0.0.1:{_ports[(node, "")] = Ports.Free()}",
-                .. node < count ? auth : [],
-                .. node < count ? endpoints.SelectMany(id => new[] { "--proxy.ports", $"{id}=127.0.0.1:{_ports[(node, id)] = Ports.Free()}" }) : [],
+                .. auth,
+                .. endpoints.SelectMany(id => new[] { "--proxy.ports", $"{id}=127.0.0.1:{_ports[(node, id)] = Ports.Free()}" }),
                 .. options,
             ];
-            _nodes.Add(ServerProcess.Launch(ServerAddresses.Free(all), node < count ? Surroundings.Here : release!, all));
+            _nodes.Add(ServerProcess.Launch(ServerAddresses.Free(all), Surroundings.Here, all));
         }
 
         await ServerProcess.WaitUntilJoinedAsync(_nodes);
@@ -65,8 +64,6 @@ internal sealed class Vendor : IAsyncDisposable
     }
 
     public int PortOf(int node, string endpoint) => _ports[(node, endpoint)];
-
-    public int PassthroughOf(int node) => _ports[(node, "")];
 
     /// <summary>Runs <c>pico invite</c>, and keeps the record that it prints. The customer's file is <see cref="FileOf"/>.</summary>
     public async Task InviteAsync(string customer, params string[] arguments) => Records[customer] =
@@ -104,9 +101,9 @@ internal sealed class Vendor : IAsyncDisposable
     /// <summary>Asks the endpoint's own port at a node, and throws unless it answers with success.</summary>
     public Task<string> GetAsync(int node, string endpoint) => _http.GetStringAsync($"http://127.0.0.1:{PortOf(node, endpoint)}/");
 
-    /// <summary>Waits until the endpoint's own port answers at every node that has one.</summary>
+    /// <summary>Waits until the endpoint's own port answers at every node.</summary>
     public Task WaitUntilServedAsync(string endpoint) => UntilAsync($"{endpoint} is served", async node =>
-        !_ports.ContainsKey((node, endpoint)) || await Record.ExceptionAsync(() => GetAsync(node, endpoint)) is null);
+        await Record.ExceptionAsync(() => GetAsync(node, endpoint)) is null);
 
     /// <summary>Waits until <paramref name="condition"/> holds for every node.</summary>
     public async Task UntilAsync(string what, Func<int, Task<bool>> condition)
@@ -136,11 +133,7 @@ internal sealed class Vendor : IAsyncDisposable
     private void Replace(string name, string text)
     {
         File.Move(Folder.Write("new", text), Folder.File(name), overwrite: true);
-        // A release would end at the signal.
-        foreach (var (node, server) in _nodes.Index())
-        {
-            if (_ports.Keys.Any(port => port.Node == node && port.Endpoint.Length > 0))
-                server.Process.Reload();
-        }
+        foreach (var server in _nodes)
+            server.Process.Reload();
     }
 }

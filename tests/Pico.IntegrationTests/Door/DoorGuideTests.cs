@@ -17,7 +17,7 @@ public sealed class DoorGuideTests
         await using var network = await DoorNetwork.StartAsync("acme");
         var tls = TestCertificate.WriteSelfSigned(network.Vendor.Folder, "pico.example.com");
         File.Copy(tls.Certificate, network.Vendor.Folder.File("ca.pem"));
-        await network.AddNodeAsync("secure", "127.0.0.2:443", release: null, "--proxy.tls.certificate-file", tls.Certificate, "--proxy.tls.key-file", tls.Key);
+        await network.AddNodeAsync("secure", "127.0.0.2:443", "--proxy.tls.certificate-file", tls.Certificate, "--proxy.tls.key-file", tls.Key);
         var (acme, agent) = await network.AddCustomerAsync("acme");
         await StartSshAsync(network, acme);
 

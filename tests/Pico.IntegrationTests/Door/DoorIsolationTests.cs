@@ -1,5 +1,3 @@
-using Pico.IntegrationTests.MixedVersions;
-
 namespace Pico.IntegrationTests.Door;
 
 /// <summary>Customers with the same subnet and the same names, behind one door.</summary>
@@ -41,41 +39,6 @@ public sealed class DoorIsolationTests
 
         await globexAgent.WaitUntilAsync("globex has recorded its token's two connections", () => CountConnections(globexAgent) >= 2);
         Assert.Equal(2, CountConnections(globexAgent));
-    }
-
-    [Fact(Timeout = 900_000)]
-    public async Task AgentAndNode_OfTheLastRelease_AreNoWayThroughTheDoor_AndTheLogSaysWhy()
-    {
-        var release = await ReleasedPrograms.GetAsync(ReleasedPrograms.Third);
-        await using var network = await DoorNetwork.StartAsync("acme", "globex", "initech");
-        var oldUpstreamPort = await network.AddNodeAsync("old", "127.0.0.1:8200", release);
-        await network.AddCustomerAsync("acme");
-        var (_, atOldNode) = await network.AddCustomerAsync("globex", oldUpstreamPort);
-        var (_, oldAgent) = await network.AddCustomerAsync("initech", release: release);
-        var (ofAcme, ofOthers) = (await network.MintAsync("--endpoints acme-net"), await network.MintAsync("--endpoints globex-net,initech-net"));
-        Assert.Equal("acme ", (await network.RunAsync($"curl -sS {BySocks("acme-net")}", ofAcme)).Succeeded().Text);
-
-        foreach (var endpoint in new[] { "globex-net", "initech-net" })
-        {
-            Assert.Equal("503", await ConnectStatusAsync(network, endpoint, ofOthers));
-            Assert.Equal(ProxyError, (await network.RunAsync($"curl -sS {BySocks(endpoint)}", ofOthers)).ExitCode);
-            await network.Door.WaitForLogAsync($"The agents of '{endpoint}', or the servers that hold their tunnels, are older than 0.3.0");
-            Assert.Equal("407", await ConnectStatusAsync(network, endpoint, ofAcme));
-            Assert.Equal("400", await ConnectStatusAsync(network, endpoint, ofAcme, port: 8200));
-        }
-
-        // pico forward is the old node's only way to a TCP endpoint. It still serves both, but not for acme's token.
-        foreach (var (port, endpoint, token) in new[] { (1080, "globex-net", ofAcme), (1081, "globex-net", ofOthers), (1082, "initech-net", ofOthers) })
-        {
-            await network.Vendor.StartAsync(
-                "", release.Programs!.Agent!, "forward", $"{port}", endpoint, "--server", "ws://127.0.0.1:8200", "--token", token);
-            await network.UntilAsync("pico forward listens", $"ss -ltn | grep :{port}");
-        }
-
-        Assert.Equal(ProxyError, (await network.RunAsync("curl -sS -x socks5h://127.0.0.1:1080 http://wiki.corp")).ExitCode);
-        Assert.Equal((0, 0), (CountConnections(atOldNode), CountConnections(oldAgent)));
-        var served = await network.RunAsync("for port in 1081 1082; do curl -sS -x socks5h://127.0.0.1:$port http://wiki.corp; done");
-        Assert.Equal("globex initech ", served.Succeeded().Text);
     }
 
     private static string BySocks(string user, string token = "$TOKEN") => $"-x socks5h://{user}:{token}@pico-proxy.pico:8000 http://wiki.corp";

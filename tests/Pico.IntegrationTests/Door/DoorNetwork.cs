@@ -54,8 +54,8 @@ internal sealed class DoorNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a node without waiting for it, of <paramref name="release"/> if one is given. Returns its upstream port.</summary>
-    public async Task<int> AddNodeAsync(string name, string proxyAddress, Surroundings? release = null, params string[] options)
+    /// <summary>Starts a node without waiting for it.</summary>
+    public async Task AddNodeAsync(string name, string proxyAddress, params string[] options)
     {
         var first = 8000 + (100 * _nodes.Count);
         var documented = Guide.Blocks("Enable client authentication")[^1].Trim().Split(' ');
@@ -63,17 +63,16 @@ internal sealed class DoorNetwork : IAsyncDisposable
         var process = await Vendor.StartAsync(
             "",
             [
-                .. release?.Programs?.Pico ?? PicoProgram.Pico, .. documented[1..], "--node-id", name, "--proxy.bind-addr", proxyAddress,
+                .. PicoProgram.Pico, .. documented[1..], "--node-id", name, "--proxy.bind-addr", proxyAddress,
                 "--upstream.bind-addr", $":{first + 1}", "--cluster.bind-addr", $"127.0.0.1:{first + 2}", "--admin.bind-addr", $"127.0.0.1:{first + 3}",
                 "--cluster.join", string.Join(',', gossip), "--cluster.key", _gossipKey,
                 "--upstream.auth.customers-file", "customers.yaml", "--proxy.auth.revoked-file", "revoked.txt", .. options,
             ]);
         _nodes.Add((process, first + 3));
-        return first + 1;
     }
 
     /// <summary>Starts a customer's wiki, which answers with the customer's name, and its agent with the endpoint of the guide.</summary>
-    public async Task<(Site Site, BackgroundProcess Agent)> AddCustomerAsync(string name, int upstreamPort = HubPort, Surroundings? release = null)
+    public async Task<(Site Site, BackgroundProcess Agent)> AddCustomerAsync(string name)
     {
         var hosts = "10.2.0.5 wiki.corp db.corp build.corp\n" + string.Join('\n', MongoAddresses.Select((address, i) => $"{address} m{i}.mongo.corp"));
         var site = await Site.CreateAsync(hosts, ["10.2.0.5", .. MongoAddresses]);
@@ -93,14 +92,12 @@ internal sealed class DoorNetwork : IAsyncDisposable
         await site.StartAsync("event method", nginx);
 
         var file = $"""
-            server: ws://{await Vendor.ConnectAsync(site)}:{upstreamPort}
+            server: ws://{await Vendor.ConnectAsync(site)}:{HubPort}
             token: {_secrets[name]}
             connection-log: stdout
             {Guide.Blocks("Add a proxy endpoint", "yaml")[0].Replace("acme-net", $"{name}-net", StringComparison.Ordinal)}
             """;
-        var agent = release?.Programs?.Agent is { } program
-            ? await site.StartAsync("Registered ", program, "agent", "--config", site.Folder.Write("agent.yaml", file))
-            : await site.StartAgentAsync(file);
+        var agent = await site.StartAgentAsync(file);
         var isKnown = string.Join(
             " && ", _nodes.Select(node => $"curl -sf localhost:{node.AdminPort}/ready && curl -sf localhost:{node.AdminPort}/status/endpoints/{name}-net"));
         await UntilAsync($"all nodes know {name}-net", isKnown);

@@ -11,14 +11,14 @@ namespace Pico.IntegrationTests.Door;
 public sealed class ProxyUrlTests
 {
     [Theory(Timeout = 900_000)]
-    [InlineData(ReleasedPrograms.Fourth)]
-    [InlineData(null)]
-    public async Task Prometheus_WithATokenABasicLoginOrNeither_GetsTheSameFromEachVersion(string? release)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Prometheus_WithATokenABasicLoginOrNeither_GetsTheSameFromEachVersion(bool isServerOld)
     {
         using var folder = new TempFolder();
         using var issuer = new TokenIssuer("clients");
         await using var server = ServerProcess.Launch(
-            ServerAddresses.Free([]), release is null ? Surroundings.Here : await ReleasedPrograms.GetAsync(release),
+            ServerAddresses.Free([]), isServerOld ? await ReleasedPrograms.GetAsync() : Surroundings.Here,
             "--proxy.auth.public-key-files", folder.Write("clients.pub", TokenIssuer.Pem(issuer)), "--proxy.open-endpoints", "open");
         await server.WaitUntilReadyAsync();
         await using var service = await WebService.StartAsync(

@@ -23,7 +23,7 @@ public sealed class GivingUpTests(SharedServer shared, ITestOutputHelper output)
     [InlineData(true)]
     public async Task Client_ThatGivesUp_IsNoticedByItsService_AndItsPostIsNotRepeated(bool isAgentReleased)
     {
-        var programs = isAgentReleased ? await ReleasedPrograms.GetAsync(ReleasedPrograms.Fourth) : Surroundings.Here;
+        var programs = isAgentReleased ? await ReleasedPrograms.GetAsync() : Surroundings.Here;
         using var folder = new TempFolder();
         var certificate = TestCertificate.WriteSelfSigned(folder, "pico.example");
         var (noticed, posts) = (new ConcurrentDictionary<string, TaskCompletionSource<long>>(), new ConcurrentQueue<string>());

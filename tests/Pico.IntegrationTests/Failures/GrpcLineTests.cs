@@ -80,18 +80,13 @@ public sealed class GrpcLineTests
     }
 
     [Theory(Timeout = 900_000)]
-    [InlineData("", ReleasedPrograms.Eleventh, true)]
-    [InlineData("agent", ReleasedPrograms.Eleventh, true)]
-    [InlineData("agent", ReleasedPrograms.First, false)]
-    [InlineData("agent's server", ReleasedPrograms.Twelfth, true)]
-    [InlineData("agent's server", ReleasedPrograms.Thirteenth, true)]
-    [InlineData("agent's server", ReleasedPrograms.Fourteenth, true)]
-    [InlineData("agent's server", ReleasedPrograms.Fifteenth, true)]
-    [InlineData("agent's server", ReleasedPrograms.Eleventh, false)]
-    [InlineData("client's server", ReleasedPrograms.Eleventh, false)]
-    public async Task RelayedCall_AfterAPause_KeepsItsConnection_UnlessAPeerIsTooOld(string oldPeer, string release, bool isKept)
+    [InlineData("")]
+    [InlineData("agent")]
+    [InlineData("agent's server")]
+    [InlineData("client's server")]
+    public async Task RelayedCall_AfterAPause_KeepsItsConnection(string oldPeer)
     {
-        var old = await ReleasedPrograms.GetAsync(release);
+        var old = await ReleasedPrograms.GetAsync();
         Surroundings Of(string peer) => peer == oldPeer ? old : Surroundings.Here;
         await using var service = await StartServiceAsync();
         Surroundings[] places = [Of("agent's server"), Of("client's server"), Surroundings.Here];
@@ -104,7 +99,7 @@ public sealed class GrpcLineTests
         await Task.Delay(TimeSpan.FromSeconds(8), TimeProvider.System, Cancel);
 
         Assert.Equal(StatusCode.OK, await EchoAsync(client));
-        Assert.Equal(isKept ? 1 : 2, _connections.Distinct().Count());
+        Assert.Single(_connections.Distinct());
     }
 
     [Theory(Timeout = 300_000)]

@@ -19,18 +19,16 @@ public sealed class RefusedNodeTests
         Assert.Contains("Give each server a unique node-id, and check this host's clock", replaced.Process.Log, StringComparison.Ordinal);
     }
 
-    [Theory(Timeout = 900_000)]
+    [Fact(Timeout = 900_000)]
     [Slow(OnlyWaits = true)]
-    [InlineData(ReleasedPrograms.First, "the same gossip key")]
-    [InlineData(ReleasedPrograms.Second, "has a different gossip key")]
-    public async Task Node_WithAnotherKeyThanAReleasedNode_IsNotReady(string release, string message)
+    public async Task Node_WithAnotherKeyThanAReleasedNode_IsNotReady()
     {
-        await using var first = Launch(await ReleasedPrograms.GetAsync(release), _first, "1s", "--cluster.key", BalancedCluster.NewKey());
+        await using var first = Launch(await ReleasedPrograms.GetAsync(), _first, "1s", "--cluster.key", BalancedCluster.NewKey());
         await first.WaitUntilReadyAsync();
         // Longer than a key check that times out, after which the node would serve alone.
         await using var wrong = Launch(Surroundings.Here, "127.0.0.1:0", "8s", "--cluster.key", BalancedCluster.NewKey());
 
-        await wrong.Process.WaitUntilAsync("it names the key", () => wrong.Process.Log.Contains(message, StringComparison.Ordinal));
+        await wrong.Process.WaitUntilAsync("it names the key", () => wrong.Process.Log.Contains("has a different gossip key", StringComparison.Ordinal));
         Assert.False(await Readiness.IsOkAsync(new(wrong.Admin, "/ready"), TestContext.Current.CancellationToken));
     }
 

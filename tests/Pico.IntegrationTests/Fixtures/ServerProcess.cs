@@ -65,8 +65,8 @@ internal sealed class ServerProcess : IAsyncDisposable
     public async Task<string[]> ReadNodeStatesAsync() =>
         [.. JsonNode.Parse(await Readiness.GetAsync(new(Admin, "/status")))!["nodes"]!.AsArray().Select(node => (string)node!["state"]!)];
 
-    /// <summary>From its next start on the server is of the version under test.</summary>
-    public void Upgrade() => Surroundings = Surroundings with { Programs = null };
+    /// <summary>From its next start on, the server runs the programs of <paramref name="version"/>.</summary>
+    public void UseProgramsOf(Surroundings version) => Surroundings = Surroundings with { Programs = version.Programs };
 
     /// <summary>Starts the server (again) at the same addresses, once the last one has ended, and waits until it is ready.</summary>
     public async Task RestartAsync()

@@ -23,20 +23,12 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
     private ForwardProcess _forward = null!;
 
     [Theory(Timeout = 900_000)]
-    [InlineData(null, null)]
-    [InlineData(ReleasedPrograms.Seventh, null)]
-    [InlineData(ReleasedPrograms.Eighth, null)]
-    [InlineData(ReleasedPrograms.Ninth, null)]
-    [InlineData(ReleasedPrograms.Tenth, null)]
-    [InlineData(ReleasedPrograms.Eleventh, null)]
-    [InlineData(ReleasedPrograms.Twelfth, null)]
-    [InlineData(ReleasedPrograms.Thirteenth, null)]
-    [InlineData(ReleasedPrograms.Fourteenth, null)]
-    [InlineData(ReleasedPrograms.Fifteenth, null)]
-    [InlineData(null, ReleasedPrograms.Fifth)]
-    public async Task Renewals_UnderAPoolAndADump_CutNothing(string? serverRelease, string? agentRelease)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task Renewals_UnderAPoolAndADump_CutNothing(bool isServerOld, bool isAgentOld)
     {
-        await StartAsync(settings: "", serverRelease, agentRelease);
+        await StartAsync(settings: "", isServerOld, isAgentOld);
         var (dump, expected, buffer) = (await RenewAndConnectAsync(), new Pattern(), new byte[64 * 1024]);
         await dump.SendAsync(Dump);
 
@@ -47,8 +39,7 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
             await ReadDumpAsync(256 * 1024);
         }
 
-        // An agent of 0.4.0 knows no sessions. Its connections cannot move, so each keeps its tunnel.
-        await WaitForTunnelsAsync(count => agentRelease is null ? count <= MaxTunnels : count == Renewals + 1);
+        await WaitForTunnelsAsync(count => count <= MaxTunnels);
         await ReadDumpAsync(64 << 20); // more than all buffers on the way hold
         await Task.WhenAll(_pool.Select(EchoAsync));
         Assert.Equal(Renewals + 1, _service.Connections);
@@ -68,7 +59,7 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
     [Fact(Timeout = 900_000)]
     public async Task IdleTimeout_WhileRenewalsGoOn_EndsASessionThatHasMoved()
     {
-        await StartAsync("?idle-timeout=15s", serverRelease: null, agentRelease: null);
+        await StartAsync("?idle-timeout=15s", isServerOld: false, isAgentOld: false);
         while (_pool.Count < Renewals)
             await GrowAndUsePoolAsync();
         await WaitForTunnelsAsync(count => count <= MaxTunnels);
@@ -119,15 +110,14 @@ public sealed class ManyRenewalsTests : IAsyncDisposable
         Assert.Equal("e", await connection.ReadTextAsync(1));
     }
 
-    private static async Task<Surroundings> SurroundingsOfAsync(string? release) =>
-        release is null ? Surroundings.Here : await ReleasedPrograms.GetAsync(release);
+    private static async Task<Surroundings> SurroundingsOfAsync(bool isOld) => isOld ? await ReleasedPrograms.GetAsync() : Surroundings.Here;
 
-    private async Task StartAsync(string settings, string? serverRelease, string? agentRelease)
+    private async Task StartAsync(string settings, bool isServerOld, bool isAgentOld)
     {
         string[] options = ["--cluster.bind-addr", "127.0.0.1:0", "--proxy.auth.public-key-files", _folder.Write("clients.pub", TokenIssuer.Pem(_issuer))];
-        _owned.Add(_server = ServerProcess.Launch(ServerAddresses.Free([]), await SurroundingsOfAsync(serverRelease), options));
+        _owned.Add(_server = ServerProcess.Launch(ServerAddresses.Free([]), await SurroundingsOfAsync(isServerOld), options));
         await _server.WaitUntilReadyAsync();
-        _owned.Add(AgentProcess.Launch(_server.Upstream, $"db/tcp://127.0.0.1:{_service.Port}{settings}", await SurroundingsOfAsync(agentRelease)));
+        _owned.Add(AgentProcess.Launch(_server.Upstream, $"db/tcp://127.0.0.1:{_service.Port}{settings}", await SurroundingsOfAsync(isAgentOld)));
         await _server.Process.WaitForLogAsync("registered db");
         _owned.Add(_forward = await ForwardProcess.StartAsync(_server.Proxy, "db", "--token-file", WriteToken()));
     }

@@ -9,11 +9,10 @@ namespace Pico.IntegrationTests.MixedVersions;
 [Slow(OnlyWaits = true)]
 public sealed class MixedStatusTests
 {
-    [Theory(Timeout = 900_000)]
-    [MemberData(nameof(ReleasedPrograms.Releases), MemberType = typeof(ReleasedPrograms))]
-    public async Task Status_InAClusterWithAReleasedNode_ShowsWhatHappensThere(string release)
+    [Fact(Timeout = 900_000)]
+    public async Task Status_InAClusterWithAReleasedNode_ShowsWhatHappensThere()
     {
-        var old = await ReleasedPrograms.GetAsync(release);
+        var old = await ReleasedPrograms.GetAsync();
         var gossip = Ports.Free();
         string[] shared = ["--cluster.key", Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))];
         await using var today = await ServerProcess.StartAsync([.. StatusPageTests.Options("today", gossip, gossip), .. shared]);

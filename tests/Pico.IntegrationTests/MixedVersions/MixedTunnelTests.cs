@@ -4,17 +4,18 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.MixedVersions;
 
-/// <summary>The first two releases know neither RETURN nor resuming, and the third knows no RECLAIM. Today's programs use only what a release knows.</summary>
+/// <summary>Flow control and resuming between the last release and today's programs.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class MixedTunnelTests
 {
     private const int Kill = 9;
 
     [Theory(Timeout = 900_000)]
-    [MemberData(nameof(MixedVersionsTests.Pairs), MemberType = typeof(MixedVersionsTests))]
-    public async Task Tunnel_WithARelease_CarriesDataAfterAPause_AndOutlivesItsConnectionOnlyIfTheReleaseResumes(string release, bool isServerOld)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Tunnel_WithARelease_CarriesDataAfterAPause_AndOutlivesItsConnection(bool isServerOld)
     {
-        var old = await ReleasedPrograms.GetAsync(release);
+        var old = await ReleasedPrograms.GetAsync();
         await using var services = await TrafficServices.StartAsync();
         await using var server = ServerProcess.Launch(
             ServerAddresses.Free([]), isServerOld ? old : Surroundings.Here, "--cluster.bind-addr", isServerOld ? "127.0.0.1:0" : "");
@@ -37,13 +38,6 @@ public sealed class MixedTunnelTests
 
         var (killed, todays) = isServerOld ? (server.Process, agent.Process) : (agent.Process, server.Process);
         killed.Signal(Kill);
-        if (release is not (ReleasedPrograms.First or ReleasedPrograms.Second))
-        {
-            await todays.WaitForLogAsync("lost its connection");
-            return;
-        }
-
-        await todays.WaitForLogAsync(isServerOld ? " closed: " : "TransportLost");
-        Assert.DoesNotContain("lost its connection", todays.Log, StringComparison.Ordinal);
+        await todays.WaitForLogAsync("lost its connection");
     }
 }

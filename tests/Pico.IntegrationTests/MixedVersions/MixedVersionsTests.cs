@@ -1,26 +1,20 @@
 using System.Net.Http.Headers;
 using System.Security.Cryptography;
-using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.MixedVersions;
 
-/// <summary>Programs of each release beside today's, as they meet while somebody upgrades.</summary>
+/// <summary>Programs of the last release beside today's, as they meet while somebody upgrades.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class MixedVersionsTests
 {
-    public static MatrixTheoryData<string, bool> Pairs { get; } = new(ReleasedPrograms.All, [true, false]);
-
-    public static MatrixTheoryData<string, string> Commands { get; } = new(
-        ReleasedPrograms.All,
-        ["server", "agent --endpoints web/localhost:4000", "controller --agent.server ws://pico-upstream.pico.svc:8001", "forward 5432 orders"]);
-
     [Theory(Timeout = 900_000)]
-    [MemberData(nameof(Pairs))]
-    public async Task AgentAndServer_OfDifferentVersions_CarryEveryKindOfTraffic(string release, bool isServerOld)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task AgentAndServer_OfDifferentVersions_CarryEveryKindOfTraffic(bool isServerOld)
     {
-        var old = await ReleasedPrograms.GetAsync(release);
+        var old = await ReleasedPrograms.GetAsync();
         await using var services = await TrafficServices.StartAsync();
         await using var server = ServerProcess.Launch(ServerAddresses.Free([]), isServerOld ? old : Surroundings.Here, "--cluster.bind-addr", isServerOld ? "127.0.0.1:0" : "");
         await server.WaitUntilReadyAsync();
@@ -45,11 +39,10 @@ public sealed class MixedVersionsTests
         }
     }
 
-    [Theory(Timeout = 900_000)]
-    [MemberData(nameof(ReleasedPrograms.Releases), MemberType = typeof(ReleasedPrograms))]
-    public async Task Status_OfTheRelease_ReadsTodaysServer(string release)
+    [Fact(Timeout = 900_000)]
+    public async Task Status_OfTheRelease_ReadsTodaysServer()
     {
-        var old = await ReleasedPrograms.GetAsync(release);
+        var old = await ReleasedPrograms.GetAsync();
         await using var services = await TrafficServices.StartAsync();
         await using var deployment = await Deployment.StartAsync($"web/{services.Web}");
         var admin = deployment.Server.Admin.GetLeftPart(UriPartial.Authority);
@@ -59,39 +52,6 @@ public sealed class MixedVersionsTests
             var status = await PicoProgram.RunAsync(old, "status", [.. view.Split(' '), "--server", admin, "--timeout", "60s"]);
             Assert.True(status.ExitCode == 0, $"pico status {view}: {status.Error}{status.Text}");
             Assert.Contains(view == "nodes" ? "ready" : "web", status.Text, StringComparison.Ordinal);
-        }
-    }
-
-    [Theory(Timeout = 900_000)]
-    [MemberData(nameof(Commands))]
-    public async Task Configuration_WithEveryOptionOfTheRelease_MeansTheSame(string release, string command)
-    {
-        var (verb, arguments) = (command.Split(' ')[0], command.Split(' ')[1..]);
-        var old = await ReleasedPrograms.GetAsync(release);
-        using var folder = new TempFolder();
-        var then = (await PicoProgram.RunAsync(old, verb, [.. arguments, "--print-config"])).Succeeded().Text;
-        var set = string.Join('\n', then.Split('\n').Where(line => !line.Contains(": ''", StringComparison.Ordinal))); // what is empty was not set
-        set = Regex.Replace(set, @"^\S+:\n(?! )", "", RegexOptions.Multiline); // nor is a group that has nothing left
-
-        var now = (await PicoProgram.RunAsync(Surroundings.Here, verb, [.. arguments, "--config", folder.Write("pico.yaml", set), "--print-config"])).Succeeded().Text;
-
-        Assert.Subset(Values(now).ToHashSet(), Values(set).ToHashSet());
-    }
-
-    // Each option with its groups, as "a.b: 'value'", without the source.
-    private static IEnumerable<string> Values(string yaml)
-    {
-        var groups = new Stack<(int Indent, string Name)>();
-        var lines = yaml.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(l => !l.TrimStart().StartsWith('#')); // an unset option is a comment
-        foreach (var line in lines.Select(l => l.Split("  # ")[0]))
-        {
-            var indent = line.Length - line.TrimStart().Length;
-            while (groups.Count > 0 && groups.Peek().Indent >= indent)
-                groups.Pop();
-            if (line.EndsWith(':'))
-                groups.Push((indent, line.Trim()));
-            else
-                yield return string.Concat(groups.Reverse().Select(g => g.Name)) + line.Trim();
         }
     }
 }

@@ -8,7 +8,7 @@ public sealed class ReleasedProgramsTests
     [Fact]
     public async Task Release_AskedForByAQuickTest_FailsThatTest()
     {
-        var failure = await Assert.ThrowsAsync<TrueException>(() => ReleasedPrograms.GetAsync(ReleasedPrograms.First));
+        var failure = await Assert.ThrowsAsync<TrueException>(ReleasedPrograms.GetAsync);
 
         Assert.Contains("[Slow]", failure.Message, StringComparison.Ordinal);
     }

@@ -3,21 +3,24 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.MixedVersions;
 
-/// <summary>A cluster of a release becomes one of today's, node by node, while its traffic goes on.</summary>
+/// <summary>A cluster of the last release is upgraded and rolled back, server by server, while its traffic goes on.</summary>
 [Collection(nameof(Alone))]
 public sealed class UpgradedClusterTests(ITestOutputHelper output)
 {
-    [Theory(Timeout = 900_000)]
-    [MemberData(nameof(ReleasedPrograms.Releases), MemberType = typeof(ReleasedPrograms))]
-    public async Task Cluster_RolledFromTheReleaseToToday_LosesNothing(string release)
+    [Fact(Timeout = 900_000)]
+    public async Task Cluster_UpgradedAndRolledBack_LosesNothing()
     {
-        await using var busy = await BusyCluster.StartAsync(await ReleasedPrograms.GetAsync(release), "web,tcp", "web,tcp,solo");
+        var old = await ReleasedPrograms.GetAsync();
+        await using var busy = await BusyCluster.StartAsync(old, "web,tcp", "web,tcp,solo");
 
-        foreach (var node in busy.Cluster.Nodes)
+        foreach (var version in (Surroundings[])[Surroundings.Here, old])
         {
-            node.Upgrade();
-            await busy.Cluster.RestartAsync(node);
-            await ClusterProcesses.WaitForTunnelsAsync([.. busy.Agents]);
+            foreach (var node in busy.Cluster.Nodes)
+            {
+                node.UseProgramsOf(version);
+                await busy.Cluster.RestartAsync(node);
+                await ClusterProcesses.WaitForTunnelsAsync([.. busy.Agents]);
+            }
         }
 
         await busy.Traffic.StopAsync();

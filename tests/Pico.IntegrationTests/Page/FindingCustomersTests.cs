@@ -19,7 +19,7 @@ public sealed class FindingCustomersTests(Browser browser, ITestOutputHelper out
     public async Task Vendor_AmongManyCustomers_FindsTheBusiestAndThoseWithOldAgents()
     {
         var (nodes, records, troubled) = BalancedRestartTests.IsFullSize ? (3, 1000, 50) : (2, 30, 6);
-        var released = await ReleasedPrograms.GetAsync(ReleasedPrograms.Third);
+        var released = await ReleasedPrograms.GetAsync();
         var current = records - OldAgents - (troubled / 2);
         await using var fleet = await Fleet.StartAsync(nodes, records, current);
         string[] old = [.. Enumerable.Range(current, OldAgents).Select(Fleet.NameOf).Order(StringComparer.Ordinal)];

@@ -24,23 +24,14 @@ public sealed class VerdictTableTests(Browser browser)
         new("paused", Suspend, "suspended", "suspended", "0/1", "Suspended", "Connected=False Suspended 0/1 NotConnected"),
         new("expired", Expire, "offline", "no_credential", "0/1", "no currently valid secret", "Connected=False NoCredential 0/1 NotConnected"),
         new("dead", FailAsync, "degraded", "service_unreachable", "0/1", "dead-web is", "Connected=True ServiceUnreachable 0/1 ServiceUnreachable"),
-        new("half", FailOneOfTwoAsync, "(connected|degraded)", "(requests_fail)?", "1/1", "gateway|half-web is degraded", Ready) { NeedsNewController = true },
-        new("empty", Mistype, "offline", "not_registered", "0/1", "was not registered", "Connected=False NotRegistered 0/1 NotConnected")
-        {
-            NeedsNewController = true,
-        },
+        new("half", FailOneOfTwoAsync, "(connected|degraded)", "(requests_fail)?", "1/1", "gateway|half-web is degraded", Ready),
+        new("empty", Mistype, "offline", "not_registered", "0/1", "was not registered", "Connected=False NotRegistered 0/1 NotConnected"),
         new("token", (s, n) => s.Connect(n, s.Nodes[0].Upstream, byToken: true).WhenReady, "connected", "served_by_token", "1/1", "served with a token",
-            $"{Ready} ServedByToken") { NeedsNewController = true },
-        new("late", UseExpiringSecretAsync, "connected", "credential_expiring", "1/1", "credential expiring", $"{Ready} CredentialExpiring")
-        {
-            NeedsNewController = true,
-        },
-        new("cloned", CloneAsync, "connected", "cloned_agent", "1/1", "cloned agent", $"{Ready} ClonedAgent") { NeedsNewController = true },
-        new("old", LaunchOldAsync, "connected", "old_agent", "1/1", "old agent", $"{Ready} OldAgent") { NeedsNewController = true },
-        new("resumed", ResumeAsync, "offline", "record_changed", "0/1", "suspension was lifted", "Connected=False NotConnected 0/1 NotConnected")
-        {
-            NeedsNewController = true,
-        },
+            $"{Ready} ServedByToken"),
+        new("late", UseExpiringSecretAsync, "connected", "credential_expiring", "1/1", "credential expiring", $"{Ready} CredentialExpiring"),
+        new("cloned", CloneAsync, "connected", "cloned_agent", "1/1", "cloned agent", $"{Ready} ClonedAgent"),
+        new("old", LaunchOldAsync, "connected", "old_agent", "1/1", "old agent", $"{Ready} OldAgent"),
+        new("resumed", ResumeAsync, "offline", "record_changed", "0/1", "suspension was lifted", "Connected=False NotConnected 0/1 NotConnected"),
     ];
 
     // These are facts of the second node, and the first is asked. They change no resource, which the rows above show.
@@ -63,7 +54,7 @@ public sealed class VerdictTableTests(Browser browser)
         await AssertRoutesAsync(scene, node: 0);
         await AssertRoutesAsync(scene, node: 1);
         await AssertCommandAndMetricsAsync(scene);
-        await AssertResourcesAsync(scene, Customers);
+        await AssertResourcesAsync(scene);
         foreach (var row in Customers)
         {
             var line = page.Page.Locator($"#customers tbody tr:has(a:text-is('{row.Name}'))");
@@ -96,13 +87,13 @@ public sealed class VerdictTableTests(Browser browser)
     [InlineData(true)]
     public async Task Facts_WhileOneNodeIsOfTheLastRelease_ReadAsWithoutIt(bool isControllerReleased)
     {
-        var released = await ReleasedPrograms.GetAsync(ReleasedPrograms.Third);
+        var released = await ReleasedPrograms.GetAsync();
         await using var scene = new VerdictScene();
         await ArrangeAsync(scene, released, isControllerReleased ? released : Surroundings.Here);
 
         await AssertRoutesAsync(scene, node: 0);
         await AssertCommandAndMetricsAsync(scene);
-        await AssertResourcesAsync(scene, Customers.Where(row => !(isControllerReleased && row.NeedsNewController)));
+        await AssertResourcesAsync(scene);
         foreach (var row in Customers)
             await UntilAsync($"^{row.State}$", async () => $"{(await scene.GetAsync($"/status/customers?customer={row.Name}", 1))["items"]![0]!["state"]}");
     }
@@ -140,7 +131,7 @@ public sealed class VerdictTableTests(Browser browser)
         var lines = Customers.Select(row => $@"(?=(?s:.*)\n{row.Name} +{row.State} +\S+ +\d+ +{row.Endpoints} )");
         await UntilAsync($@"\A{string.Concat(lines)}", () => StatusAsync(scene, "customers"));
         await UntilAsync(
-            @"\ACUSTOMER[^\n]*\nold [^\n]*The agent lacks these features: [^\n]*\n\z", () => StatusAsync(scene, "customers", "--cause", "old_agent"));
+            @"\ACUSTOMER[^\n]*\nold [^\n]*is older than the servers' version[^\n]*\n\z", () => StatusAsync(scene, "customers", "--cause", "old_agent"));
         var metrics = await Readiness.GetAsync(new(scene.Nodes[0].Admin, "/metrics"));
         foreach (var row in Customers)
         {
@@ -150,9 +141,9 @@ public sealed class VerdictTableTests(Browser browser)
         }
     }
 
-    private static async Task AssertResourcesAsync(VerdictScene scene, IEnumerable<Row> rows)
+    private static async Task AssertResourcesAsync(VerdictScene scene)
     {
-        foreach (var row in rows)
+        foreach (var row in Customers)
         {
             await UntilAsync($"^{row.InKubernetes}$", () =>
             {
@@ -217,12 +208,12 @@ public sealed class VerdictTableTests(Browser browser)
     private static Task CloneAsync(VerdictScene scene, string name) =>
         Task.WhenAll(scene.Connect(name, scene.Nodes[0].Upstream).WhenReady, scene.Connect(name, scene.Elsewhere()).WhenReady);
 
-    private static async Task LaunchOldAsync(VerdictScene scene, string name) => scene.Launch(name, await ReleasedPrograms.GetAsync(ReleasedPrograms.Third));
+    private static async Task LaunchOldAsync(VerdictScene scene, string name) => scene.Launch(name, await ReleasedPrograms.GetAsync());
 
     private static async Task ResumeAsync(VerdictScene scene, string name)
     {
         await Suspend(scene, name);
-        var agent = scene.Launch(name, await ReleasedPrograms.GetAsync(ReleasedPrograms.Third));
+        var agent = scene.Launch(name, await ReleasedPrograms.GetAsync());
         await HasAsync(scene, name, "is suspended;");
         await agent.Process.DisposeAsync();
         scene.Put(name);
@@ -230,11 +221,7 @@ public sealed class VerdictTableTests(Browser browser)
 
     /// <summary>A customer's facts, and patterns for the words of each reader.</summary>
     private sealed record Row(
-        string Name, Func<VerdictScene, string, Task> Arrange, string State, string Cause, string Endpoints, string OnThePage, string InKubernetes)
-    {
-        /// <summary>True if the controller of 0.2.0 judges it otherwise, or knows no such warning.</summary>
-        public bool NeedsNewController { get; init; }
-    }
+        string Name, Func<VerdictScene, string, Task> Arrange, string State, string Cause, string Endpoints, string OnThePage, string InKubernetes);
 
     private sealed record ClusterRow(string Kind, string Name, string State, string Reason, string Metric);
 }

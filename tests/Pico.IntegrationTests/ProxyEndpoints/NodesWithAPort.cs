@@ -6,11 +6,11 @@ namespace Pico.IntegrationTests.ProxyEndpoints;
 /// <summary>Three nodes at 127.0.0.1, 127.0.0.2 and 127.0.0.3, each of which gives the endpoint <c>net</c> a port at its own address.</summary>
 internal sealed class NodesWithAPort : IAsyncDisposable
 {
-    private NodesWithAPort(Surroundings first)
+    private NodesWithAPort()
     {
         var (proxy, upstream, admin, gossip) = (Ports.Free(), Ports.Free(), Ports.Free(), Ports.Free());
         var key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
-        Surroundings[] places = [first, new() { Host = "127.0.0.2" }, new() { Host = "127.0.0.3" }];
+        Surroundings[] places = [Surroundings.Here, new() { Host = "127.0.0.2" }, new() { Host = "127.0.0.3" }];
         Nodes = Array.ConvertAll(places, place => ServerProcess.Launch(
             ServerAddresses.Of(place.Host, proxy, upstream, admin), place, "--node-id", $"node-{place.Host[^1]}", "--cluster.key", key,
             "--cluster.bind-addr", $"{place.Host}:{gossip}", "--cluster.join", "127.0.0.1,127.0.0.2", "--proxy.ports", $"net={place.Host}:{Port}"));
@@ -22,10 +22,10 @@ internal sealed class NodesWithAPort : IAsyncDisposable
     /// <summary>The nodes, by address.</summary>
     public ServerProcess[] Nodes { get; }
 
-    /// <summary>Starts the nodes, the first one with the programs of <paramref name="first"/>, and waits until they have joined.</summary>
-    public static async Task<NodesWithAPort> StartAsync(Surroundings first)
+    /// <summary>Starts the nodes, and waits until they have joined.</summary>
+    public static async Task<NodesWithAPort> StartAsync()
     {
-        var cluster = new NodesWithAPort(first);
+        var cluster = new NodesWithAPort();
         await ServerProcess.WaitUntilJoinedAsync(cluster.Nodes);
         return cluster;
     }

@@ -42,7 +42,7 @@ public sealed class ProxyFailoverTests
     {
         await using var ofFirst = Start();
         await using var ofSecond = Start();
-        await using var cluster = await NodesWithAPort.StartAsync(Surroundings.Here);
+        await using var cluster = await NodesWithAPort.StartAsync();
         var (port, closed, forbidden) = (cluster.Port, Ports.Free(), Ports.Free());
         await using var first = await AgentProcess.StartAsync(
             cluster.Nodes[0].Upstream, $"net/proxy://?allow=127.0.0.1:{ofFirst.Port}+127.0.0.1:{closed}", "--server", $"{cluster.Nodes[2].Upstream}");

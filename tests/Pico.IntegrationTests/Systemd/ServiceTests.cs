@@ -193,23 +193,11 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("cp acme.yaml other.yaml; ./pico-agent install other.yaml; pico-agent uninstall other; pico-agent status");
     }
 
-    [Theory]
-    [InlineData(ReleasedPrograms.Third)]
-    [InlineData(ReleasedPrograms.Fourth)]
-    [InlineData(ReleasedPrograms.Fifth)]
-    [InlineData(ReleasedPrograms.Sixth)]
-    [InlineData(ReleasedPrograms.Seventh)]
-    [InlineData(ReleasedPrograms.Ninth)]
-    [InlineData(ReleasedPrograms.Tenth)]
-    [InlineData(ReleasedPrograms.Eleventh)]
-    [InlineData(ReleasedPrograms.Twelfth)]
-    [InlineData(ReleasedPrograms.Thirteenth)]
-    [InlineData(ReleasedPrograms.Fourteenth)]
-    [InlineData(ReleasedPrograms.Fifteenth)]
-    public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay(string release)
+    [Fact]
+    public async Task Agent_OfARelease_IsAskedStoppedAndUpgraded_AndItsLimitsStay()
     {
         const string Installed = "/etc/pico-agent/acme.yaml";
-        var released = (await ReleasedPrograms.GetAsync(release)).Programs!;
+        var released = (await ReleasedPrograms.GetAsync()).Programs!;
         File.Copy(released.Agent!, _root.File("/root/released"));
         (await PicoProgram.RunAsync(
             Surroundings.Here with { Programs = released }, "invite",
@@ -242,7 +230,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
     public async Task Agent_OfTheLastRelease_IsUpgradedAndRolledBack_WithItsFileUnchanged()
     {
         const string Installed = "/etc/pico-agent/acme.yaml";
-        File.Copy((await ReleasedPrograms.GetAsync(ReleasedPrograms.Fifteenth)).Programs!.Agent!, _root.File("/root/released"));
+        File.Copy((await ReleasedPrograms.GetAsync()).Programs!.Agent!, _root.File("/root/released"));
         WriteFile($"token: {_secret}");
         await RunAsync($"./released install acme.yaml; cp {Installed} first.yaml");
 
@@ -251,6 +239,26 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
             await RunAsync($"{program} install {Installed}; {program} status; cmp first.yaml {Installed}");
             await RunAsync($"cmp {program} /proc/$(systemctl show --value --property MainPID pico-agent@acme)/exe");
             await RequestAsync();
+        }
+    }
+
+    [Fact]
+    public async Task Installation_OfEachStoredFormat_RunsTodaysAgent_AndIsUpdatedAndRemoved()
+    {
+        const string Installed = "/etc/pico-agent/acme.yaml";
+        const string Unit = "/etc/systemd/system/pico-agent@acme.service";
+        var edits = $"s/localhost:8001/localhost:{_server.Upstream.Port}/; s/:8080/:{_web.Port}/; s/^token: .*/token: {_secret}/; /id: acme-net/,$d";
+        foreach (var format in StoredData.FormatsFrom(3))
+        {
+            File.Copy(StoredData.PathOf(format, $"installed{Installed}"), _root.File("/root/acme.yaml"), overwrite: true);
+            File.Copy(StoredData.PathOf(format, $"installed{Unit}"), _root.File(Unit));
+            await RunAsync($"sed -i '{edits}' acme.yaml; install -D -m 600 acme.yaml {Installed}; cp pico-agent /usr/local/bin/pico-agent@acme");
+            await RunAsync("systemctl daemon-reload; systemctl enable --now pico-agent@acme; until ./pico-agent status >/dev/null 2>&1; do sleep 0.2; done");
+            await RequestAsync();
+
+            await RunAsync($"./pico-agent install {Installed} --if-wider refuse; cmp acme.yaml {Installed}");
+            await RequestAsync();
+            await RunAsync($"./pico-agent uninstall acme; test ! -e /etc/pico-agent; test ! -e {Unit}");
         }
     }
 

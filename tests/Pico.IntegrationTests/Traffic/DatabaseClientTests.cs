@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.Traffic;
 
@@ -82,20 +81,5 @@ public sealed class DatabaseClientTests
             await watch.WaitForLogAsync("PUT");
             return watch;
         }
-    }
-
-    [Fact(Timeout = 900_000)]
-    [Slow(OnlyWaits = true)]
-    public async Task SessionsByAddress_AtANodeOfTheSecondRelease_AreSkippedAndTheAccessRuleHolds()
-    {
-        await using var web = await WebService.StartAsync(app => app.Run(_ => Task.CompletedTask));
-        await using var old = ServerProcess.Launch(ServerAddresses.Free([]), await ReleasedPrograms.GetAsync(ReleasedPrograms.Second));
-        await old.WaitUntilReadyAsync();
-        var address = $"127.0.0.1:{web.Port}?session=address";
-
-        await using var agent = await AgentProcess.StartAsync(old.Upstream, $"open/{address}&access=127.9.9.9/8,closed/{address}&access=192.0.2.7/24");
-
-        Assert.Equal(200, (await Curl.RunAsync(["-H", "x-pico-endpoint: open", old.Proxy.ToString()])).Status);
-        (await Curl.RunAsync(["-H", "x-pico-endpoint: closed", old.Proxy.ToString()])).IsPicoError(403, "address_not_permitted");
     }
 }

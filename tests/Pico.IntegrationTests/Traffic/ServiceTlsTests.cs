@@ -8,7 +8,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.Traffic;
 
@@ -45,14 +44,6 @@ public sealed class ServiceTlsTests(SharedServer shared)
     }
 
     [Fact(Timeout = 120_000)]
-    public Task Kestrel_WhichComparesTheSchemeWithItsTransport_TakesEveryMethod() => AssertEveryMethodAsync(Surroundings.Here);
-
-    [Fact(Timeout = 900_000)]
-    [Slow(OnlyWaits = true)]
-    public async Task Kestrel_BehindAServerOfTheFirstRelease_TakesEveryMethod() =>
-        await AssertEveryMethodAsync(await ReleasedPrograms.GetAsync(ReleasedPrograms.First));
-
-    [Fact(Timeout = 120_000)]
     public async Task Nginx_WithOnlyAnOlderCipherSuite_IsReachedWithTheSettingThatTheLogNames()
     {
         using var folder = new TempFolder();
@@ -68,13 +59,14 @@ public sealed class ServiceTlsTests(SharedServer shared)
         Assert.Equal("ECDHE-ECDSA-AES128-SHA", (await Curl.RunAsync(["-H", "x-pico-endpoint: old-legacy", $"{server.Proxy}"])).Succeeded().Text);
     }
 
-    private static async Task AssertEveryMethodAsync(Surroundings surroundings)
+    [Fact(Timeout = 120_000)]
+    public async Task Kestrel_WhichComparesTheSchemeWithItsTransport_TakesEveryMethod()
     {
         using var folder = new TempFolder();
         var files = TestCertificate.WriteSelfSigned(folder, "rpc.example");
         var port = Ports.Free();
         await using var service = await StartKestrelAsync(port, files);
-        await using var server = ServerProcess.Launch(ServerAddresses.Free([]), surroundings, "--cluster.bind-addr", "127.0.0.1:0");
+        await using var server = ServerProcess.Launch(ServerAddresses.Free([]), Surroundings.Here, "--cluster.bind-addr", "127.0.0.1:0");
         await server.WaitUntilReadyAsync();
         await using var agent = await AgentProcess.StartAsync(server.Upstream, $"rpc/h2://127.0.0.1:{port}?ca={files.Certificate}", "--connections", "1");
         var body = new string('x', 300_000);

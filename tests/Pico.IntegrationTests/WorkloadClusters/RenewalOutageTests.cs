@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.MixedVersions;
 using Pico.IntegrationTests.Page;
 
 namespace Pico.IntegrationTests.WorkloadClusters;
@@ -45,7 +44,7 @@ public sealed class RenewalOutageTests(Browser browser, ITestOutputHelper output
     {
         var postgres = _scene.Own(await PostgresService.StartAsync());
         var databasePort = Ports.Free();
-        await StartAsync(Surroundings.Here, $"db/tcp://127.0.0.1:{postgres.Port}", "--proxy.ports", $"db=127.0.0.1:{databasePort}?open=true");
+        await StartAsync($"db/tcp://127.0.0.1:{postgres.Port}", "--proxy.ports", $"db=127.0.0.1:{databasePort}?open=true");
         var forward = _scene.Own(await ForwardProcess.StartAsync(_server.Proxy, "db"));
         await using var calls = await LongCalls.OpenAsync(_server, _tcpPort);
         var commit = new TaskCompletionSource();
@@ -72,7 +71,7 @@ public sealed class RenewalOutageTests(Browser browser, ITestOutputHelper output
     [Fact(Timeout = Patience)]
     public async Task Gateway_ThatAnswers403_EndsTheTunnelWithItsToken()
     {
-        await StartAsync(Surroundings.Here);
+        await StartAsync();
         await using var calls = await LongCalls.OpenAsync(_server, _tcpPort);
         await RenewAsync(TimeSpan.FromSeconds(45));
 
@@ -87,7 +86,7 @@ public sealed class RenewalOutageTests(Browser browser, ITestOutputHelper output
     [Fact(Timeout = Patience)]
     public async Task UnknownKey_IsNamedInTheStatus_AndAddingItCutsNothing()
     {
-        await StartAsync(Surroundings.Here);
+        await StartAsync();
         await using var calls = await LongCalls.OpenAsync(_server, _tcpPort);
         var next = new ClusterSigner();
 
@@ -107,18 +106,6 @@ public sealed class RenewalOutageTests(Browser browser, ITestOutputHelper output
         Trust(_key, next);
         await _agent.Process.WaitUntilAsync("the token is adopted", _ => Task.FromResult(CountAdopted() == 1), TimeSpan.FromMinutes(3));
         await calls.AssertOpenAsync();
-        Assert.Equal(("connected", null), await ReadStoreAsync());
-    }
-
-    [Fact(Timeout = Patience)]
-    public async Task ReleasedAgent_WithAnUnknownKey_RaisesNothing()
-    {
-        await StartAsync(await ReleasedPrograms.GetAsync(ReleasedPrograms.Thirteenth));
-        await RenewAsync(TimeSpan.FromHours(1));
-
-        WriteToken(new(), TimeSpan.FromHours(1));
-        await WhenLoggedAsync("was rejected");
-
         Assert.Equal(("connected", null), await ReadStoreAsync());
     }
 
@@ -146,7 +133,7 @@ public sealed class RenewalOutageTests(Browser browser, ITestOutputHelper output
         (await Psql(postgres.Port, input => SendAsync(input, "select count(*) from pg_stat_activity where state = 'idle in transaction'")).RunAsync(Stop)).Text;
 
     // HAProxy passes TLS on. Once its list of denied paths has an entry, it sends new connections to its own gateway, which denies them.
-    private async Task StartAsync(Surroundings agent, string? database = null, params string[] options)
+    private async Task StartAsync(string? database = null, params string[] options)
     {
         Trust(_key);
         using var certificate = _authority.Issue("agents.test");
@@ -164,7 +151,7 @@ public sealed class RenewalOutageTests(Browser browser, ITestOutputHelper output
         WriteToken(_key, TimeSpan.FromHours(1), reloads: false);
         var endpoints = database is null ? _scene.Endpoints : $"{_scene.Endpoints},{database}";
         _agent = _scene.Own(AgentProcess.Launch(
-            new($"wss://127.0.0.1:{port}"), endpoints, agent,
+            new($"wss://127.0.0.1:{port}"), endpoints,
             "--token-file", _scene.Folder.File("token"), "--connections", "1", "--server-tls.ca-file", _authority.WriteTo(_scene.Folder)));
         await WhenLoggedAsync("is up");
         await ServerProcess.WaitUntilKnownAsync([_server], endpoints.Split(',').Select(endpoint => endpoint.Split('/')[0]));

@@ -67,14 +67,11 @@ public sealed class RolloutProcessTests(ITestOutputHelper output) : IAsyncLifeti
     }
 
     [Theory(Timeout = 900_000)]
-    [InlineData(ReleasedPrograms.Twelfth, false)]
-    [InlineData(ReleasedPrograms.Twelfth, true)]
-    [InlineData(ReleasedPrograms.Thirteenth, false)]
-    [InlineData(ReleasedPrograms.Fourteenth, false)]
-    [InlineData(ReleasedPrograms.Fifteenth, false)]
-    public async Task Upgrade_AndItsRollback_AreNotHeld(string release, bool isIssuerAway)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Upgrade_AndItsRollback_AreNotHeld(bool isIssuerAway)
     {
-        var released = await ReleasedPrograms.GetAsync(release);
+        var released = await ReleasedPrograms.GetAsync();
         var old = await RunAsync("old1", released, joinTimeout: "1s");
         await old.Process.WaitForLogAsync("(this cluster's issuer): 1 key is in use");
         _issuer.Jwks = isIssuerAway ? null : _jwks;

@@ -6,9 +6,9 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.MixedVersions;
 
-/// <summary>Up to 0.14.0, no program knows the first bytes of OPEN. It would skip them, and the request would be lost.</summary>
+/// <summary>Servers of the last release and of today relay to each other, in both directions.</summary>
 [Slow(OnlyWaits = true)]
-public sealed class MixedEarlyRequestTests
+public sealed class MixedRelayTests
 {
     public static MatrixTheoryData<bool, bool> Ages { get; } = new([false, true], [false, true]);
 
@@ -16,7 +16,7 @@ public sealed class MixedEarlyRequestTests
     [MemberData(nameof(Ages))]
     public async Task Get_OnANewStream_ArrivesOnce_ThroughOldAndNewServers(bool isTunnelsServerOld, bool isAgentOld)
     {
-        var old = await ReleasedPrograms.GetAsync(ReleasedPrograms.Fifteenth);
+        var old = await ReleasedPrograms.GetAsync();
         var arrived = new ConcurrentQueue<string>();
         await using var service = await WebService.StartAsync(app => app.Run(context =>
         {

@@ -1,21 +1,21 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
-using Pico.IntegrationTests.Customers;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Tests.Fixtures.Kubernetes;
 
-namespace Pico.IntegrationTests.MixedVersions;
+namespace Pico.IntegrationTests.Customers;
 
-/// <summary>From 0.4.0 on, a record lists the ServiceAccounts that may reach its customer. Today's servers admit the same ones.</summary>
+/// <summary>A stored record lists the ServiceAccounts that may reach its customer. Today's servers admit the same ones.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class StoredClientsTests
 {
     private const string Audience = "pico-clients.pico.pico";
 
-    [Fact(Timeout = 900_000)]
-    public async Task Clients_ThatTheFifthReleaseWrote_AloneReachTheirCustomer_ByTheDoorAndByItsForward()
+    [Theory(Timeout = 900_000)]
+    [InlineData(5)]
+    [InlineData(12)]
+    public async Task Clients_OfAStoredRecord_AloneReachTheirCustomer_ByTheDoorAndByForward(int format)
     {
-        var old = await ReleasedPrograms.GetAsync(ReleasedPrograms.Fifth);
         using var cluster = new TokenIssuer("cluster");
         var keys = JsonNode.Parse(TokenIssuer.Jwks(cluster))!.AsObject();
         using var api = new FakeApiServer { Intercept = request => request.RequestUri!.AbsolutePath == "/openid/v1/jwks" ? FakeApiServer.Json(keys) : null };
@@ -23,25 +23,23 @@ public sealed class StoredClientsTests
         await using var web = await WebService.StartAsync(app => app.MapGet("/", () => "ok"));
         await using var vendor = new Vendor();
         var kubeConfig = vendor.Folder.Write("kubeconfig", apiPort.KubeConfig);
-        await vendor.StartAsync(1, ["acme-web"], release: null, "--proxy.client-audience", Audience, "--kube-config", kubeConfig);
+        await vendor.StartAsync(1, ["acme-web"], "--proxy.client-audience", Audience, "--kube-config", kubeConfig);
         var node = vendor.Nodes[0];
-        string[] invitation =
-        [
-            "acme", $"web/127.0.0.1:{web.Port}", "--client", "jobs/sync", "--client", "reports/*",
-            "--server", $"wss://localhost:{node.Upstream.Port}", "--out", vendor.FileOf("acme"),
-        ];
-        vendor.Records["acme"] = (await PicoProgram.RunAsync(old, "invite", invitation)).Succeeded().Text;
+        vendor.Records["acme"] = StoredData.Read(format, "acme-record.yaml");
+        var invitation = StoredData.Read(format, "acme.yaml")
+            .Replace("localhost:8001", $"localhost:{node.Upstream.Port}", StringComparison.Ordinal)
+            .Replace("127.0.0.1:8080", $"127.0.0.1:{web.Port}", StringComparison.Ordinal);
 
         vendor.Apply();
         (await PicoProgram.RunAsync("check-customers", vendor.Folder.File("customers.yaml"))).Succeeded();
-        vendor.StartAgent(old, "--config", vendor.FileOf("acme"));
+        vendor.StartAgent("--config", vendor.Folder.Write("acme.yaml", invitation));
 
         await vendor.UntilAsync("the listed account gets in", async _ => await AskAsync("jobs", "sync") == "200");
         Assert.Equal("200", await AskAsync("reports", "monthly"));
         Assert.Equal("407", await AskAsync("jobs", "other"));
         Assert.Equal("407", await AskAsync("shop", "sync"));
         var token = vendor.Folder.Write("token", cluster.MintForAccount("jobs", "sync", Audience));
-        await using var sidecar = await ForwardProcess.StartAsync(node.Proxy, "acme-web", old, "--token-file", token);
+        await using var sidecar = await ForwardProcess.StartAsync(node.Proxy, "acme-web", "--token-file", token);
         Assert.Equal("ok", (await Command.RunAsync(Tool.Curl, "--silent", "--noproxy", "*", $"http://127.0.0.1:{sidecar.Port}/")).Succeeded().Text);
 
         async Task<string> AskAsync(string @namespace, string account)

@@ -1,0 +1,8 @@
+namespace Pico.TestSupport;
+
+/// <summary>The release that the tests mix with today's programs, upgrade from and roll back to.</summary>
+public static class LastRelease
+{
+    /// <summary>The commit of 0.15.0, which is also the tag of its test images. The Makefile reads this line.</summary>
+    public const string Commit = "9267a1a";
+}
