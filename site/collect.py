@@ -13,8 +13,6 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
 INDEX = DOCS / "README.md"
-# Only a released program names this page, so the index does not list it.
-SIGNPOST = DOCS / "overview.md"
 NOT_SOURCES = {"bin", "obj", "packages.lock.json"}
 
 # Code comes first, so that what only looks like a link inside it stays as it is.
@@ -86,7 +84,7 @@ def collect(folder: Path) -> None:
         waiting |= linked - done
         if path == INDEX:
             text += navigation(text)
-        elif path == SIGNPOST or not path.is_relative_to(DOCS):
+        elif not path.is_relative_to(DOCS):
             # Such a page is in no table of contents. Only prose is worth finding by the search.
             text = f"---\norphan: true\n{'' if path.suffix == '.md' else 'nosearch: true'}\n---\n{text}"
         target.write_text(text, encoding="utf-8")

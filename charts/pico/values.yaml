@@ -48,7 +48,7 @@ images:
     repository: pico-agent
     # -- Default: the chart's appVersion.
     tag: ""
-    # -- Overrides the tag. If the agent and controller versions differ, also set `tag`, so the controller knows the agent's version.
+    # -- Overrides the tag.
     digest: ""
     pullPolicy: IfNotPresent
 

@@ -9,7 +9,7 @@ namespace Pico.Kubernetes.AgentPods;
 /// <param name="Obstacle">Why it cannot have it; null if it can.</param>
 internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
 {
-    /// <summary>The annotation by which the injector of the second release marked a pod whose namespace had no room for its agent.</summary>
+    /// <summary>An annotation that stored pods may have, and that the injector no longer writes: their namespace had no room for the agent.</summary>
     public const string Skipped = PicoNames.Prefix + "skipped";
 
     private const string OsLabel = "kubernetes.io/os";

@@ -5,7 +5,7 @@ namespace Pico.Benchmarks.Distance;
 /// <param name="Goal">The least ratio to the direct rate; null if the figure only informs.</param>
 internal sealed record LossCase(int Count, double? Goal) : DistanceCase($"loss-{Count}{(Goal is null ? "-cubic" : "")}", new(50, 50, LossPercent: 1))
 {
-    /// <summary>The Mbit/s of version 0.3.0, whose BBR gave way to nobody. The line sets this figure, not the machine.</summary>
+    /// <summary>The Mbit/s of a BBR that gives way to nobody. The line sets this figure, not the machine.</summary>
     private const double Unbraked = 46;
 
     /// <summary>Sharing a line fairly may cost no more than a fifth of that.</summary>
@@ -26,7 +26,7 @@ internal sealed record LossCase(int Count, double? Goal) : DistanceCase($"loss-{
         return
         [
             Figure.AtLeast(what, rates[0], rates[1], goal),
-            new($"– of the {Unbraked} Mbit/s of version 0.3.0, %", null, percent, $"≥ {LeastPercent}", percent >= LeastPercent),
+            new($"– of the {Unbraked} Mbit/s of an unbraked BBR, %", null, percent, $"≥ {LeastPercent}", percent >= LeastPercent),
         ];
     }
 

@@ -69,7 +69,7 @@ internal sealed record ScaleSizes
     /// <summary>The sizes of the quiet fleet.</summary>
     public IReadOnlyList<int> QuietTunnels { get; init; } = [200, 2_000];
 
-    /// <summary>How long a pool rests before it is measured. A node of 0.2.0 probes a tunnel more often for 90 s after its last use.</summary>
+    /// <summary>How long a pool rests before it is measured. The recorded figures were measured after this long.</summary>
     public TimeSpan QuietSettling { get; init; } = TimeSpan.FromSeconds(95);
 
     /// <summary>Agents with a tunnel each.</summary>

@@ -64,8 +64,7 @@ public sealed partial class DocsTests
     public void Readme_LeadsToTheIndex_AndThatToEveryPage()
     {
         var index = File.ReadAllText(Path.Combine(Repository.Root, "docs", "README.md"));
-        var pages = Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md").Select(Path.GetFileName)
-            .Except(["README.md", "overview.md"]); // only a released program names the latter
+        var pages = Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md").Select(Path.GetFileName).Except(["README.md"]);
 
         Assert.Contains("(docs/README.md)", File.ReadAllText(Path.Combine(Repository.Root, "README.md")), StringComparison.Ordinal);
         Assert.All(pages, page => Assert.Matches($@"(?m)^(\*|\d\.) \[[^\]]+\]\({Regex.Escape(page!)}\)", index));
@@ -92,44 +91,10 @@ public sealed partial class DocsTests
         Assert.All(addresses, AssertIsInTheManual);
     }
 
-    /// <summary>The addresses come from the programs, charts and archives of all releases.</summary>
-    [Theory]
-    [InlineData("aspnetcore.md benchmarks.md chart.md concepts.md configuration.md customers.md door.md endpoints.md expose.md getting-started.md")]
-    [InlineData("ingress.md kubernetes.md metrics.md observability.md operations.md overview.md permissions.md picoendpoint.md protocol.md")]
-    [InlineData("records.md remote-services.md rolls.md security.md sidecars.md sign-up.md tcp-balancer.md windows.md workers.md workload-clusters.md")]
-    [InlineData("clustering.md#join-a-single-server customers.md#what-is-recorded observability.md#dashboards-and-alerts")]
-    [InlineData("operations.md#configure-a-server-and-an-agent operations.md#read-files-again operations.md#reload-files")]
-    [InlineData("chart.md#gitops-with-argo-cd-or-flux kubernetes.md#network-policies workload-clusters.md#test-the-connection")]
-    [InlineData("kubernetes.md#default-deny-namespaces")]
-    public void Address_ThatAReleasePrints_IsStillInTheManual(string addresses) => Assert.All(addresses.Split(' '), AssertIsInTheManual);
-
-    [Theory]
-    [InlineData("missing_endpoint invalid_endpoint bad_request unauthorized token_expired endpoint_not_permitted address_not_permitted request_timeout")]
-    [InlineData("body_too_large head_too_large protocol_mismatch no_available_upstreams upstream_unreachable upstream_protocol_error upstream_timeout")]
-    [InlineData("destination_forbidden destination_unreachable loop_detected rate_limited overloaded client_gone")]
-    [InlineData("picoagentcloned picoagentfewtunnels picoagentnotconnected picoagentregistrationrefused picoagentserviceunhealthy picoagentslost")]
-    [InlineData("picoagenttokenexpires picocertificateended picocertificateending picoclustersplit picocontrollernoleader picocontrollerproblem")]
-    [InlineData("picocustomeroffline picoendpointdown picoendpointerrors picoendpointslow picoendpointunavailable picogossipdropped picoinjectionfails")]
-    [InlineData("picolimitreached picolistbroken picolistsdiffer piconodedrainslong piconodefailed piconodenotready piconoserver picopodsmissed")]
-    [InlineData("picoreconcilesfail picorequestsfornobody picotokensrefused picowebhookcertificateexpires picoconnectionscut picoconnectionsfail")]
-    [InlineData("a-node-cannot-join an-agent-is-not-connected an-endpoint-is-refused the-certificate-of-an-ingress the-controller-reports-a-problem")]
-    [InlineData("a-server-cannot-join-the-cluster an-agent-cannot-register-an-endpoint an-ingress-certificate-is-expiring troubleshoot-a-customer")]
-    [InlineData("picocredentialexpiring picoworkloadclusterinvalid picoworkloadclusteroffline")]
-    public void Runbook_HasTheSectionsThatReleasedStatusPagesAndAlertsName(string anchors) =>
-        Assert.All(anchors.Split(' '), anchor => AssertIsInTheManual($"runbook.md#{anchor}"));
-
-    [Theory]
-    [InlineData("chart.md", "permissions")]
-    [InlineData("door.md", "limit-a-job set-rate-and-connection-limits")]
-    [InlineData("endpoints.md", "access access-control addresses host-and-origin proxy-endpoints rewrite-the-host-and-origin-headers settings time-outs timeouts")]
-    [InlineData("public-url.md", "3-publish-the-ports 3-publish-the-proxy-port")]
-    [InlineData("records.md", "clients grant-access-to-pods private-endpoints rotate-a-secret")]
-    [InlineData("remote-services.md", "find-a-mistake")]
-    [InlineData("rolls.md", "configure-an-extended-drain connections-of-forward forwarded-connections keep-sessions-through-a-roll")]
-    [InlineData("security.md", "a-signing-key a-token jwt-authentication rotate-a-signing-key rotate-a-token tokens")]
-    [InlineData("sizing.md", "limits when-resources-run-out")]
-    public void Page_HasTheSectionsThatReleasedRemediesLinkTo(string page, string anchors) =>
-        Assert.All(anchors.Split(' '), anchor => AssertIsInTheManual($"{page}#{anchor}"));
+    /// <summary>The list has the addresses in the programs, the chart and the manifests of 0.15.0, and those that its status page makes of error codes.</summary>
+    [Fact]
+    public void Address_ThatAReleasePrints_IsStillInTheManual() =>
+        Assert.All(File.ReadAllLines(Path.Combine(Repository.Root, "tests/Pico.Tests/Compatibility/released-links.txt")), AssertIsInTheManual);
 
     private static void AssertIsInTheManual(string address)
     {

@@ -62,7 +62,7 @@ internal sealed partial class QuietFleet(ScaleContext context, int tunnels) : IA
                 _agents.Add(BackgroundProcess.StartDaemon($"agent {agent}", ["nice", "-n", "19", context.Pico.Agent, .. arguments]));
             }
 
-            // One group may lag: an agent of 0.2.0 waits before it takes a second tunnel to the same node.
+            // One group may lag, so that the next one starts while it connects.
             await Node.WaitForMetricAsync("pico_tunnels", _agents.Count - StartedAtOnce, Patience, cancellation);
         }
 

@@ -62,7 +62,7 @@ internal static class QuietPart
         var sessions = await fleet.OpenPoolAsync(cancellation);
         var pool = await CaseAsync(Pool, context.Sizes.QuietSettling);
         var ended = await fleet.ClosePoolAsync(sessions, cancellation);
-        // The fleet is overloaded, as one of 0.2.0 with 2,000 tunnels is on two cores. Its requests would fail, and end the run without any figure.
+        // The fleet is overloaded. Its requests would fail, and end the run without any figure.
         if (ended > 0)
             return [idle, pool with { Ended = ended }];
 
