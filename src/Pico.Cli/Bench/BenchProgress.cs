@@ -19,7 +19,7 @@ internal static class BenchProgress
             while (!run.IsCompleted)
             {
                 bar.Value = 100 * pace.Progress;
-                await Task.WhenAny(run, Task.Delay(Step, TimeProvider.System));
+                await ((Task)run).WaitAsync(Step, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         });
         return await run;

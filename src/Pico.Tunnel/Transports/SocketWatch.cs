@@ -41,6 +41,7 @@ public sealed class SocketWatch(SocketWatcher watcher, Socket socket, Action<Exc
 
     internal bool IsEnded => _isEnded;
 
+    /// <summary>True while the kernel holds bytes that the peer has not acknowledged.</summary>
     public bool HasUndelivered => !TcpState.HasTakenAll(socket);
 
     /// <summary>Is called at each poll that finds the reader still paused by back-pressure since the previous poll.</summary>

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Pico.ClusterTests.Fixtures;
 
 namespace Pico.ClusterTests.Load;

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
 using Pico.Server.Admin.Status;

@@ -35,7 +35,7 @@ internal static class KubeJson
     /// <summary>Reads an object from a part of a document.</summary>
     public static T Deserialize<T>(JsonElement json) => json.Deserialize(TypeOf<T>())!;
 
-    private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
+    private static JsonTypeInfo<T> TypeOf<T>() => Options.GetTypeInfo<T>();
 }
 
 /// <summary>Every kind that Pico reads or writes. A new <see cref="ResourceType{T}"/> needs a line here.</summary>

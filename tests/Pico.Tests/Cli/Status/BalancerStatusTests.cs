@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Issuers;

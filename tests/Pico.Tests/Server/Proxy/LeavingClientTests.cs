@@ -8,6 +8,7 @@ using Pico.Tests.Fixtures.Proxy;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
+using Pico.Tunnel.Tls;
 using static Pico.Tests.Fixtures.Proxy.ExchangeScene;
 using static Pico.Tests.Fixtures.Server.PortClients;
 using TestService = Pico.Tests.Fixtures.Proxy.TestService;
@@ -87,7 +88,7 @@ public sealed class LeavingClientTests
     private static async Task CloseAsync(DoorCaller client, Socket socket)
     {
         if (client.Stream is SslStream tls)
-            await tls.ShutdownAsync();
+            await tls.HalfCloseAsync();
         socket.Shutdown(SocketShutdown.Send);
     }
 

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Admin.Status;
 using Pico.Server.Cluster;

@@ -265,11 +265,12 @@ public sealed class Http1FailureTests
     {
         var time = new TestClock();
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var over = new TaskCompletionSource();
         await using var harness = await Http1Harness.StartAsync(async stream =>
         {
             await stream.ReadHeadAsync();
             asked.SetResult();
-            await stream.ReadToEndAsync();
+            await over.Task; // it ignores the half-close
         }, time: time);
         var client = harness.Connect();
         await client.SendAsync(Get);
@@ -284,7 +285,8 @@ public sealed class Http1FailureTests
         for (var i = 0; i < 8; i++)
             time.Advance(TimeSpan.FromSeconds(1));
 
-        Assert.Equal(StreamError.Cancelled, Assert.IsType<StreamException>(await harness.ServiceFault.Task.WaitAsync(Patience, PacedClock.Shared)).Error);
+        await Eventually.TrueAsync(harness.HasResetServiceAsync);
+        over.SetResult();
         Assert.True(await client.Served);
         Assert.Equal(0, harness.Upstream.Outstanding);
         Assert.Equal(0, harness.Metrics.InFlight);

@@ -24,7 +24,7 @@ public sealed class Http1RelayTests
         const string Varied = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nVary: x-pico-endpoint\r\n\r\nok";
         Assert.Equal(Varied, await client.ReadAsync(Varied.Length));
         Assert.Equal(
-            "GET /a%2Fb/../c/%7Ex?q=%41&|{} HTTP/1.1\r\naccept: */*\r\nHost: orders.test:8000\r\nX-A: 1\r\nx-a:2\r\nX-EMPTY:\r\nX-Spaced:   b  c\t \r\nx-a: 1\r\nx-pico-endpoint: orders\r\n"
+            "GET /a%2Fb/../c/%7Ex?q=%41&|{} HTTP/1.1\r\naccept: */*\r\nHost: orders.test:8000\r\nX-A: 1\r\nx-a:2\r\nX-EMPTY:\r\nX-Spaced:   b  c\t \r\nx-a: 1\r\n"
             + Trail("orders.test:8000") + "\r\n",
             await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared));
     }

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using Pico.Model;
 using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Admin.Fleet.Reports;

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Text.RegularExpressions;
 using Pico.Model;
 using Pico.Server.Admin.Fleet.Problems;
