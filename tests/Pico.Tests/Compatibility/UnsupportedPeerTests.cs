@@ -9,6 +9,7 @@ using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
+using Pico.Tunnel.Connections;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Transports;
 
@@ -94,6 +95,24 @@ public sealed class UnsupportedPeerTests
         var goAway = isAgent ? afterHello[Pico.Tunnel.Resuming.RecordHeader.Size..] : afterHello;
         Assert.Equal((TunnelError.VersionMismatch, Refusal), ReadGoAway(goAway));
         Assert.Equal(isAgent ? Frames.Record(goAway, position: 0)[TunnelTransport.Headroom..] : goAway, afterHello);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Peer_ThatHangsUpDuringItsRefusal_IsStillReportedForItsVersion()
+    {
+        var (near, far) = MemoryTransport.CreateStreams(capacity: 8); // the refusal does not fit, so it is still being sent
+        using var requestAborted = new CancellationTokenSource();
+        var receiving = new Handshake(new StreamTransport(near, "client"), TunnelOptions.Default, PacedClock.Shared).ReceiveAsync(requestAborted.Token);
+        await using (far)
+        {
+            await far.WriteAsync(Convert.FromHexString(OfForwarder), Stop);
+            await far.ReadExactlyAsync(new byte[1], Stop);
+            await requestAborted.CancelAsync();
+        }
+
+        var refused = await Assert.ThrowsAsync<TunnelException>(() => receiving);
+
+        Assert.Equal((TunnelError.VersionMismatch, Refusal), (refused.Error, refused.Message));
     }
 
     [Theory]
