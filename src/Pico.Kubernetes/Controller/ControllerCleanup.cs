@@ -104,7 +104,7 @@ public sealed partial class ControllerCleanup : IDisposable
         async Task FindMakersAsync(ListQuery managed) => others.AddRange((await _client.ListAllAsync(ResourceTypes.Deployments, managed, cancellationToken))
             .Where(d => Release.MarkOf(d.Metadata).Length == 0).Select(d => Release.Behind(d) is { Length: > 0 } name ? new Release(name, default, [d.Metadata.NamespaceProperty], null) : null));
 
-        // An object without a mark may belong to any release of an older version.
+        // A stored object without a mark may belong to any release.
         bool IsOurs(V1ObjectMeta item)
         {
             if (!knowsOthers && Release.MarkOf(item).Length == 0)

@@ -91,7 +91,7 @@ public sealed partial class DocsTests
         Assert.All(addresses, AssertIsInTheManual);
     }
 
-    /// <summary>The list has the addresses in the programs, the chart and the manifests of 0.15.0, and those that its status page makes of error codes.</summary>
+    /// <summary>The list has the addresses in the programs, chart and manifests of 0.15.0, and its status page's links for error codes.</summary>
     [Fact]
     public void Address_ThatAReleasePrints_IsStillInTheManual() =>
         Assert.All(File.ReadAllLines(Path.Combine(Repository.Root, "tests/Pico.Tests/Compatibility/released-links.txt")), AssertIsInTheManual);

@@ -8,7 +8,9 @@ namespace Pico.Server.Admin.Customers;
 /// <summary>Pages of the cluster's customers: filtered, searched and sorted.</summary>
 internal sealed class CustomerPages(CustomerReporter customers)
 {
-    /// <summary>The name that page cursors use for sorting by state. It must not change, because a server of another version may serve a client's next page.</summary>
+    /// <summary>
+    /// The name that page cursors use for sorting by state. It must not change, because a server of another version may serve a client's next page.
+    /// </summary>
     private const string ByState = "customer";
 
     private static readonly HashSet<string> ProblemCodes = [.. FindingTable.OfCustomers.Where(static kind => kind.IsProblem).Select(static kind => kind.Code)];

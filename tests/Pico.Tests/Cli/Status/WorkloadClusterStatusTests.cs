@@ -29,7 +29,8 @@ public sealed class WorkloadClusterStatusTests : IDisposable
         await using var other = await ConnectAsync(servers[1], "far-east", "pod-c", "0.15.10", "catalog");
 
         await servers[0].ShowsAsync(
-            "clusters", @"\neast +connected +\w+ +2 +3 +pico/0\.15\.9,pico/0\.15\.10 .*\nfar-east +connected .*\nunused +offline .*\n.*--search cluster=east\n");
+            "clusters",
+            @"\neast +connected +\w+ +2 +3 +pico/0\.15\.9,pico/0\.15\.10 .*\nfar-east +connected .*\nunused +offline .*\n.*--search cluster=east\n");
         await servers[0].ShowsAsync("agents --search cluster=east", @"\AAGENT.*\npod-a .*\npod-b .*\n\z");
         await servers[0].ShowsAsync("all", @"\Anode:(?s:.*)clusters: +3, of which 0 offline, 0 invalid");
         Assert.Equal(["connected east 1", "connected far-east 1", "pending unused 1"], await servers[0].SeriesAsync(Metric));

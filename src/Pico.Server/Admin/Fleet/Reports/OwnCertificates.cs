@@ -72,7 +72,8 @@ internal sealed class OwnCertificates
     private void Record(VerifiedToken token, string address, DateTimeOffset? reported, DateTimeOffset? start)
     {
         var own = _ports.GetValueOrDefault(ServerPort.Upstream.Name)?.Current.NotAfter;
-        // A gateway may remove the header. Assume that the agent saw the port's own certificate, so that one customer's TLS-inspecting proxy does not form the majority.
+        // A gateway may remove the header. Assume that the agent saw the port's own certificate,
+        // so that one customer's TLS-inspecting proxy does not form the majority.
         reported ??= own;
         var end = reported is not null && reported == own ? SeenCertificate.Own : reported;
         _witnesses.Record(token, AgentHistory.HostOf(address), end, start);

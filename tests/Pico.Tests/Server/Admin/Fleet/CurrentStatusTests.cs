@@ -84,7 +84,14 @@ public sealed class CurrentStatusTests
     {
         await using var scene = await FleetScene.StartAsync();
         var tunnel = (await scene.ConnectAsync(1, "acme", "web")).Tunnel;
-        var registration = new Registration { Id = 100, EndpointId = "acme-db", Protocol = EndpointProtocol.Tcp, Reach = EndpointReach.OneService, IsUnreachable = true };
+        var registration = new Registration
+        {
+            Id = 100,
+            EndpointId = "acme-db",
+            Protocol = EndpointProtocol.Tcp,
+            Reach = EndpointReach.OneService,
+            IsUnreachable = true,
+        };
         var cancel = TestContext.Current.CancellationToken;
 
         Assert.Null(await tunnel.RegisterAsync(registration, cancel));
