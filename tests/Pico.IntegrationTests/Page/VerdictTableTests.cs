@@ -54,7 +54,7 @@ public sealed class VerdictTableTests(Browser browser)
         await AssertRoutesAsync(scene, node: 0);
         await AssertRoutesAsync(scene, node: 1);
         await AssertCommandAndMetricsAsync(scene);
-        await AssertResourcesAsync(scene);
+        await AssertResourcesAsync(scene, Customers);
         foreach (var row in Customers)
         {
             var line = page.Page.Locator($"#customers tbody tr:has(a:text-is('{row.Name}'))");
@@ -93,7 +93,8 @@ public sealed class VerdictTableTests(Browser browser)
 
         await AssertRoutesAsync(scene, node: 0);
         await AssertCommandAndMetricsAsync(scene);
-        await AssertResourcesAsync(scene);
+        // To a controller of the last release, that release's agent is not old.
+        await AssertResourcesAsync(scene, Customers.Where(row => !(isControllerReleased && row.Cause == "old_agent")));
         foreach (var row in Customers)
             await UntilAsync($"^{row.State}$", async () => $"{(await scene.GetAsync($"/status/customers?customer={row.Name}", 1))["items"]![0]!["state"]}");
     }
@@ -141,9 +142,9 @@ public sealed class VerdictTableTests(Browser browser)
         }
     }
 
-    private static async Task AssertResourcesAsync(VerdictScene scene)
+    private static async Task AssertResourcesAsync(VerdictScene scene, IEnumerable<Row> rows)
     {
-        foreach (var row in Customers)
+        foreach (var row in rows)
         {
             await UntilAsync($"^{row.InKubernetes}$", () =>
             {

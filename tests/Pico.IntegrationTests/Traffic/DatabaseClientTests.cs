@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Builder;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Traffic;

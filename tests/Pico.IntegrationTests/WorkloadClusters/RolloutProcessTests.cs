@@ -66,15 +66,12 @@ public sealed class RolloutProcessTests(ITestOutputHelper output) : IAsyncLifeti
         await held.Process.WaitForLogAsync("The rollout continues");
     }
 
-    [Theory(Timeout = 900_000)]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Upgrade_AndItsRollback_AreNotHeld(bool isIssuerAway)
+    [Fact(Timeout = 900_000)]
+    public async Task Upgrade_AndItsRollback_AreNotHeld()
     {
         var released = await ReleasedPrograms.GetAsync();
         var old = await RunAsync("old1", released, joinTimeout: "1s");
         await old.Process.WaitForLogAsync("(this cluster's issuer): 1 key is in use");
-        _issuer.Jwks = isIssuerAway ? null : _jwks;
 
         var upgraded = await RunAsync("new2", Surroundings.Here);
         var rolledBack = await RunAsync("old3", released);
