@@ -26,7 +26,8 @@ public sealed class GossipKey
         ArgumentNullException.ThrowIfNull(text);
         key = null;
         Span<byte> secret = stackalloc byte[Length + 1];
-        if (!Convert.TryFromBase64String(text.Trim(), secret, out var length) || length != Length)
+        // In a key from a password generator, the two bits before the padding may be set, which .NET refuses. So they go into a spare byte.
+        if (text.Trim() is not [.. var digits, '='] || !Convert.TryFromBase64String($"{digits}A", secret, out var length) || length != secret.Length)
             return false;
         key = new GossipKey(secret[..Length]);
         CryptographicOperations.ZeroMemory(secret);
