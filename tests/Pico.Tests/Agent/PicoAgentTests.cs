@@ -276,7 +276,9 @@ public sealed class PicoAgentTests
         var stream = await tunnel.OpenAsync(new StreamOpen { RegistrationId = registration.Id, Protocol = registration.Protocol }, Soon);
 
         var stopped = agent.StopAsync();
+        var leaving = await handler.Registered.Reader.ReadAsync(Soon);
         Assert.Equal(registration.Id, await handler.Deregistered.Reader.ReadAsync(Soon));
+        tunnel.EndRegistration(leaving.Id, "another agent serves the endpoint");
         await handler.GoneAway.Task.WaitAsync(Soon);
         await stream.WriteAsync("last words"u8.ToArray(), Soon);
         stream.CompleteOutput();

@@ -8,7 +8,7 @@ namespace Pico.Tests.Kubernetes.RemoteEndpoints;
 
 public sealed class ServerMessagesTests
 {
-    private const string Status = "event: status\ndata: " + """{"servicePorts":"1-9","items":[{"endpoint":"a"},{"endpoint":"b"}],"customers":[]}""" + "\n\n";
+    private static readonly string Status = "event: status\ndata: " + $$"""{"servicePorts":"1-9","items":[{{Port("a", 0)}},{{Port("b", 0)}}]}""" + "\n\n";
 
     private readonly Channel<byte[]> _body = Channel.CreateUnbounded<byte[]>();
     private readonly Channel<PortChanges> _answers = Channel.CreateUnbounded<PortChanges>();
@@ -18,8 +18,8 @@ public sealed class ServerMessagesTests
     public async Task Changes_InAnyPieces_ReplaceWhatTheyName_AndOtherMessagesAreSkipped()
     {
         var text = "retry: 2000\n\n" + Status + ":\n\nevent: problem\ndata: {}\n\n"
-            + Change("""{"servicePorts":"1-9","items":[{"endpoint":"c","port":3}],"removed":["a"],"customers":[{"name":"acme","agents":[]}]}""")
-            + Change("""{"servicePorts":"1-5","items":[{"endpoint":"c","port":4}],"removedCustomers":["acme"]}""");
+            + Change($$"""{"servicePorts":"1-9","items":[{{Port("c", 3)}}],"removed":["a"],"customers":[{"name":"acme","agents":[]}]}""")
+            + Change($$"""{"servicePorts":"1-5","items":[{{Port("c", 4)}}],"removedCustomers":["acme"]}""");
         foreach (var piece in Encoding.UTF8.GetBytes(text).Chunk(7))
             _body.Writer.TryWrite(piece);
         _body.Writer.Complete();
@@ -58,6 +58,10 @@ public sealed class ServerMessagesTests
 
         await Assert.ThrowsAsync<TimeoutException>(() => reading);
     }
+
+    private static string Port(string endpoint, int port) => $$"""
+        {"endpoint":"{{endpoint}}","port":{{port}},"address":"","source":"","state":"","protocol":"","connections":0,"upstreams":0,"agents":[]}
+        """;
 
     private static string Change(string json) => $"event: change\ndata: {json}\n\n";
 
