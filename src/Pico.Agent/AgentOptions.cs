@@ -7,7 +7,7 @@ using Pico.Options.Addresses;
 namespace Pico.Agent;
 
 /// <summary>Everything that can be set on an agent. One object, bound by the command line (docs/configuration.md).</summary>
-public sealed class AgentOptions
+internal sealed class AgentOptions
 {
     /// <summary>The endpoints that this agent serves as long as it runs. <see cref="EndpointSpecParser"/> reads them from text. Default: none.</summary>
     public IReadOnlyList<EndpointSpec> Endpoints { get; set; } = [];

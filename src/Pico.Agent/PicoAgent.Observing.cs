@@ -4,7 +4,7 @@ using Pico.Agent.Tunnels;
 
 namespace Pico.Agent;
 
-public sealed partial class PicoAgent
+internal sealed partial class PicoAgent
 {
     /// <summary>The tunnels, for an application that reports the agent's state itself.</summary>
     internal TunnelSet Tunnels => _tunnels;

@@ -19,7 +19,7 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Agent;
 
 /// <summary>An agent: serves endpoints to a Pico server through tunnels that it opens (docs/architecture.md).</summary>
-public sealed partial class PicoAgent : IAsyncDisposable
+internal sealed partial class PicoAgent : IAsyncDisposable
 {
     /// <summary>Where a server takes tunnels.</summary>
     internal const string TunnelPath = "/pico/v1/tunnel";

@@ -8,7 +8,7 @@ using Pico.Options.Types;
 namespace Pico.AgentCommands;
 
 /// <summary>Everything that can be set on <c>pico agent</c>.</summary>
-public sealed class AgentSettings
+internal sealed class AgentSettings
 {
     /// <summary>The option that holds the servers' authorities as text.</summary>
     public const string ServerCa = "server-tls.ca";

@@ -9,7 +9,7 @@ using Pico.Options;
 namespace Pico.AgentCommands;
 
 /// <summary><c>agent</c>: serves endpoints through tunnels to a server.</summary>
-public static class AgentVerb
+internal static class AgentVerb
 {
     /// <summary>How long a second signal waits for the last lines of the connection log.</summary>
     internal static readonly TimeSpan HaltTimeout = TimeSpan.FromSeconds(10);

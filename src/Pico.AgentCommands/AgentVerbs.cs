@@ -6,7 +6,7 @@ using Pico.Configuration.Commands;
 namespace Pico.AgentCommands;
 
 /// <summary>What <c>pico-agent</c> can do.</summary>
-public static class AgentVerbs
+internal static class AgentVerbs
 {
     private const string Name = "pico-agent";
 

@@ -6,7 +6,7 @@ using Pico.Options.Types;
 namespace Pico.AgentCommands;
 
 /// <summary><c>completion</c>: the script by which a shell completes this program's command lines.</summary>
-public static class CompletionVerb
+internal static class CompletionVerb
 {
     private static readonly OptionType<string> Shell = OptionTypes.Choice<string>(("bash", "bash"), ("zsh", "zsh"), ("fish", "fish"));
 

@@ -4,7 +4,7 @@ using Pico.Options.Types;
 namespace Pico.AgentCommands;
 
 /// <summary>Everything that can be set on <c>pico-agent drain</c>.</summary>
-public sealed class DrainSettings
+internal sealed class DrainSettings
 {
     /// <summary>The options of the verb.</summary>
     public static OptionSet<DrainSettings> Definitions { get; } = new OptionSet<DrainSettings>()

@@ -3,7 +3,7 @@ using Pico.Configuration.Commands;
 namespace Pico.AgentCommands;
 
 /// <summary><c>drain</c>: asks the agent on this host (in this pod) to drain, and waits.</summary>
-public static class DrainVerb
+internal static class DrainVerb
 {
     /// <summary>Makes the verb for <paramref name="program"/>.</summary>
     public static Verb Create(string program) => new Verb<DrainSettings>(

@@ -9,7 +9,7 @@ using Pico.Options.Types;
 namespace Pico.AgentCommands;
 
 /// <summary>Everything that can be set on <c>pico forward</c>.</summary>
-public sealed class ForwardSettings
+internal sealed class ForwardSettings
 {
     /// <summary>The options of the verb.</summary>
     public static OptionSet<ForwardSettings> Definitions { get; } = new OptionSet<ForwardSettings>()

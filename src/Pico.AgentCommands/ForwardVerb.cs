@@ -10,7 +10,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.AgentCommands;
 
 /// <summary><c>forward</c>: local ports that lead to endpoints.</summary>
-public static class ForwardVerb
+internal static class ForwardVerb
 {
     private static readonly OptionType<string> Endpoint =
         OptionTypes.Matching(

@@ -4,7 +4,7 @@ using Pico.Options.Types;
 namespace Pico.AgentCommands;
 
 /// <summary>Everything that can be set on <c>pico-agent probe</c>.</summary>
-public sealed class ProbeSettings
+internal sealed class ProbeSettings
 {
     /// <summary>The options of the command.</summary>
     public static OptionSet<ProbeSettings> Definitions { get; } = new OptionSet<ProbeSettings>()

@@ -3,7 +3,7 @@ using Pico.Configuration.Commands;
 namespace Pico.AgentCommands;
 
 /// <summary><c>probe</c>: the agent's liveness and readiness as an exit code.</summary>
-public static class ProbeVerb
+internal static class ProbeVerb
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 

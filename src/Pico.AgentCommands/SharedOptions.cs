@@ -6,7 +6,7 @@ using Pico.Options.Types;
 namespace Pico.AgentCommands;
 
 /// <summary>Options that verbs have alike: how a server is reached.</summary>
-public static class SharedOptions
+internal static class SharedOptions
 {
     /// <summary>A server's URL (<see cref="ServerUrl"/>).</summary>
     public static OptionType<Uri> Server { get; } = OptionTypes.Parsed(

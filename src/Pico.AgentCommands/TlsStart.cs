@@ -5,7 +5,7 @@ using Pico.Options.Net;
 namespace Pico.AgentCommands;
 
 /// <summary>Reports problems with the machine's <c>openssl.cnf</c> at the start of a program that will use TLS.</summary>
-public static partial class TlsStart
+internal static partial class TlsStart
 {
     /// <summary>True if the options show that <paramref name="server"/> or the HTTP proxy uses TLS.</summary>
     public static bool IsNeededFor(Uri server, HttpProxySettings proxy)

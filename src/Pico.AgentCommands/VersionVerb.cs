@@ -6,7 +6,7 @@ using Pico.Options.Definitions;
 namespace Pico.AgentCommands;
 
 /// <summary><c>version</c>: what this executable is.</summary>
-public static class VersionVerb
+internal static class VersionVerb
 {
     /// <summary>The version of Pico.</summary>
     public static string Version { get; } =

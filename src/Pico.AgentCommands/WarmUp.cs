@@ -10,7 +10,7 @@ using Pico.Tunnel.Transports;
 namespace Pico.AgentCommands;
 
 /// <summary>Prepares the process for its first requests.</summary>
-public static class WarmUp
+internal static class WarmUp
 {
     private const int Descriptors = 4096;
     private const int DuplicateAtOrAbove = 1030; // F_DUPFD_CLOEXEC

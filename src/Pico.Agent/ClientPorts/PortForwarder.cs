@@ -26,7 +26,7 @@ namespace Pico.Agent.ClientPorts;
 /// port. All ports share one tunnel. It is opened when the first connection needs it, and again when it was lost.
 /// The ports of <c>PORT=*</c> come and go while it runs (<see cref="TargetPorts"/>).
 /// </summary>
-public sealed partial class PortForwarder : IAsyncDisposable
+internal sealed partial class PortForwarder : IAsyncDisposable
 {
     private const string ForwardPath = "/pico/v1/forward";
     private const int MaxConnections = 10_000;

@@ -6,7 +6,7 @@ using Pico.Options.Addresses;
 namespace Pico.Agent.ClientPorts;
 
 /// <summary>Everything that can be set on <c>pico forward</c>.</summary>
-public sealed class PortForwarderOptions
+internal sealed class PortForwarderOptions
 {
     /// <summary>Where to listen; port 0 takes a free one. <see cref="TryParseListen"/> reads it from text.</summary>
     public IPEndPoint Listen { get; set; } = new(IPAddress.Loopback, 0);

@@ -3,7 +3,7 @@ using Pico.Options.Net;
 namespace Pico.Agent.Dialing;
 
 /// <summary>How HTTP proxies on the way to the servers are found and trusted.</summary>
-public sealed record HttpProxySettings
+internal sealed record HttpProxySettings
 {
     /// <summary>The value of <see cref="Url"/> for no proxy at all.</summary>
     public const string None = ProxyChoice.None;

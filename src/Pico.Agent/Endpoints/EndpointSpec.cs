@@ -6,7 +6,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Agent.Endpoints;
 
 /// <summary>One endpoint that an agent serves: its ID, what the service speaks, and where the service is.</summary>
-public sealed record EndpointSpec
+internal sealed record EndpointSpec
 {
     /// <summary>The endpoint ID in lower case (<see cref="EndpointId"/>).</summary>
     public required string Id { get; init; }

@@ -16,7 +16,7 @@ namespace Pico.Agent.Endpoints;
 /// <c>client-certificate</c> and <c>client-key</c> (with TLS), <c>allow</c>, <c>until</c>, and <c>health</c> (<c>tcp</c> or an HTTP path),
 /// <c>health-interval</c>, <c>health-timeout</c>, <c>healthy-threshold</c>, <c>unhealthy-threshold</c>, and those of <see cref="Options.Endpoints.EndpointPolicy"/>.</para>
 /// </remarks>
-public static class EndpointSpecParser
+internal static class EndpointSpecParser
 {
     /// <summary>What an endpoint looks like, for messages and help.</summary>
     public const string Example = "my-endpoint/localhost:4000";

@@ -8,7 +8,7 @@ namespace Pico.Agent.Endpoints;
 /// Where an endpoint's streams lead. There are exactly three cases. Code that treats them differently calls <see cref="Match"/>,
 /// so that a new case fails to compile in each place that must handle it.
 /// </summary>
-public abstract record EndpointTarget
+internal abstract record EndpointTarget
 {
     private protected EndpointTarget()
     {
@@ -27,7 +27,7 @@ public abstract record EndpointTarget
 /// <summary>One service, to which the agent connects.</summary>
 /// <param name="Host">Its host name or IP address (IPv6 without brackets).</param>
 /// <param name="Port">Its port, 1 to 65,535.</param>
-public sealed record ServiceTarget(string Host, int Port) : EndpointTarget
+internal sealed record ServiceTarget(string Host, int Port) : EndpointTarget
 {
     /// <summary>True if HTTP is only the default, at a port that usually speaks something else (<see cref="DatabaseNotice"/>).</summary>
     internal bool MayLackTcp { get; init; }

@@ -1,7 +1,7 @@
 namespace Pico.Agent.Endpoints;
 
 /// <summary>How the agent finds out whether a service is well; one that isn't is withdrawn from the servers until it recovers.</summary>
-public sealed record HealthCheckSettings
+internal sealed record HealthCheckSettings
 {
     /// <summary>
     /// An HTTP path (beginning with <c>/</c>) that must answer <c>GET</c> with 2xx. Empty: a connect to the service is enough (with

@@ -1,7 +1,7 @@
 namespace Pico.Agent.Endpoints;
 
 /// <summary>Says which endpoints an agent serves where that can change while it runs: a file that is watched, a registry, the application around the agent.</summary>
-public interface IEndpointSource
+internal interface IEndpointSource
 {
     /// <summary>All that are to be served now, beside <see cref="AgentOptions.Endpoints"/>. A list that was given out is not changed any more.</summary>
     IReadOnlyList<EndpointSpec> Endpoints { get; }

@@ -1,7 +1,7 @@
 namespace Pico.Agent.Endpoints;
 
 /// <summary>TLS as the one who connects sees it: how the server's certificate is checked, and what is shown to it.</summary>
-public sealed record TlsSettings
+internal sealed record TlsSettings
 {
     /// <summary>The system's authorities, and the name that was dialled.</summary>
     public static TlsSettings Default { get; } = new();

@@ -6,12 +6,12 @@ namespace Pico.AgentCommands.Logs;
 /// <param name="Category">What their names begin with.</param>
 /// <param name="Level">The least severe messages that are logged.</param>
 /// <param name="Until">When it ends, and what held before holds again; null: never.</param>
-public sealed record LevelRule(string Category, LogLevel Level, DateTimeOffset? Until);
+internal sealed record LevelRule(string Category, LogLevel Level, DateTimeOffset? Until);
 
 /// <summary>The log levels, which can change at run time. The longest matching category prefix wins. A temporary rule overrides a permanent one.</summary>
 /// <param name="configured">The level of all categories that no rule says otherwise of.</param>
 /// <param name="time">The clock.</param>
-public sealed class LogLevels(LogLevel configured, TimeProvider time)
+internal sealed class LogLevels(LogLevel configured, TimeProvider time)
 {
     /// <summary>How many rules there may be.</summary>
     public const int MaxRules = 64;

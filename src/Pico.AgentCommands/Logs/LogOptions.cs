@@ -5,7 +5,7 @@ using Pico.Options.Types;
 namespace Pico.AgentCommands.Logs;
 
 /// <summary>How a log line looks.</summary>
-public enum LogFormat
+internal enum LogFormat
 {
     /// <summary>A line for people.</summary>
     Text,
@@ -15,7 +15,7 @@ public enum LogFormat
 }
 
 /// <summary>What is logged, and how. Logs go to standard error.</summary>
-public sealed class LogOptions
+internal sealed class LogOptions
 {
     /// <summary>The options that every long-running verb has.</summary>
     public static OptionSet<LogOptions> Definitions { get; } = new OptionSet<LogOptions>()

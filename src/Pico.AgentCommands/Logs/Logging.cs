@@ -6,7 +6,7 @@ using Pico.Options.Files;
 namespace Pico.AgentCommands.Logs;
 
 /// <summary>The log of an executable: standard error, a line for each message.</summary>
-public static partial class Logging
+internal static partial class Logging
 {
     /// <summary>Starts logging. Logs the non-default options (all options at debug) and any configuration warnings.</summary>
     public static ILoggerFactory Start(LogOptions options, VerbContext context)

@@ -84,7 +84,7 @@ public sealed class ReconnectTests(ITestOutputHelper output)
 
     private static async Task<int> CountUpstreamsAsync(ServerProcess server)
     {
-        using var status = JsonDocument.Parse(await Readiness.GetAsync(new(server.Admin, "/status")));
+        using var status = JsonDocument.Parse(await Fixtures.Readiness.GetAsync(new(server.Admin, "/status")));
         return status.RootElement.GetProperty("endpoints").GetArrayLength();
     }
 }

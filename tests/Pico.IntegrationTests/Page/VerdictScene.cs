@@ -107,7 +107,7 @@ internal sealed class VerdictScene : IAsyncDisposable
         (await _http.SendAsync(request, TestContext.Current.CancellationToken)).Dispose();
     }
 
-    public async Task<JsonNode> GetAsync(string path, int node = 0) => JsonNode.Parse(await Readiness.GetAsync(new(Nodes[node].Admin, path)))!;
+    public async Task<JsonNode> GetAsync(string path, int node = 0) => JsonNode.Parse(await Fixtures.Readiness.GetAsync(new(Nodes[node].Admin, path)))!;
 
     public async ValueTask DisposeAsync()
     {

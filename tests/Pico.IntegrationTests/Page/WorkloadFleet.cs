@@ -103,7 +103,7 @@ internal sealed class WorkloadFleet : IAsyncDisposable
     }
 
     /// <summary>Asks the first server.</summary>
-    public async Task<JsonNode> GetAsync(string path) => JsonNode.Parse(await Readiness.GetAsync(new(Servers[0].Admin, path)))!;
+    public async Task<JsonNode> GetAsync(string path) => JsonNode.Parse(await Fixtures.Readiness.GetAsync(new(Servers[0].Admin, path)))!;
 
     public async ValueTask DisposeAsync()
     {

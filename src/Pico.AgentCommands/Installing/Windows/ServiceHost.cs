@@ -19,7 +19,7 @@ namespace Pico.AgentCommands.Installing.Windows;
 /// queue short, and <c>status</c> has no TCP statistics for tunnels. A refused connect takes 2 s there, even on loopback.
 /// </remarks>
 [SupportedOSPlatform("windows")]
-public sealed class ServiceHost : IDisposable
+internal sealed class ServiceHost : IDisposable
 {
     /// <summary>The first command-line argument, which selects service mode.</summary>
     public const string Verb = "service";
