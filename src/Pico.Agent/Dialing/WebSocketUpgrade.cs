@@ -76,7 +76,7 @@ internal static class WebSocketUpgrade
     private static string FormatTime(string header, DateTimeOffset? time) =>
         time is { } known ? string.Create(CultureInfo.InvariantCulture, $"{header}: {known.ToUnixTimeSeconds()}\r\n") : "";
 
-    // Balancers send an alert. The proxy port just closes, so only a flaw of the certificate points to it.
+    // A server may close without an alert. Then only a flaw of the certificate points to it.
     private static string? FindCertificateRefusal(IOException failure, TlsSettings tls, TlsAdvice advice) =>
         advice.FindClientRefusal(failure, tls)
         ?? (ClientCertificate.FindFlaw(tls, TimeProvider.System.GetUtcNow()) is { } flaw ? $"it closed the connection without responding, and {flaw}" : null);

@@ -67,6 +67,7 @@ internal static class ClientCertificate
         // OpenSSL's reason code is 1000 plus the alert's number.
         CryptographicException { HResult: var code } when !OperatingSystem.IsWindows() => ((code & 0xFFF) - 1000) switch
         {
+            40 => "handshake failure", // .NET's servers send it for each refused certificate
             42 => "bad certificate",
             43 => "unsupported certificate",
             44 => "certificate revoked",

@@ -85,7 +85,9 @@ internal sealed record TlsAdvice(string Trust, string Name, string Plain)
         var cause = failure.GetBaseException();
         if (cause is RefusedCertificateException refused)
             return OfCertificate(refused, settings);
-        if (FindClientRefusal(cause, settings) is { } refusal)
+        // During the handshake, this alert has other causes too.
+        var isVague = Says("handshake failure") && ClientCertificate.FindFlaw(settings, TimeProvider.System.GetUtcNow()) is null;
+        if (!isVague && FindClientRefusal(cause, settings) is { } refusal)
             return new(TlsFault.ClientCertificate, refusal);
 
         // The framework tells the other causes only in its message, by the same words with and without its texts.

@@ -10,7 +10,7 @@ using Pico.Server.Errors;
 namespace Pico.Server.Tls;
 
 /// <summary>
-/// Marks a connection whose client's certificate is refused. The framework would close it without an alert, which looks like a firewall's work.
+/// Marks a connection whose client's certificate is refused. The framework would send an alert that names no cause.
 /// So the handshake completes, and the client gets one HTTP response with the reason. Its request is never parsed.
 /// </summary>
 /// <param name="Reason">Names the certificate, and what is wrong with it.</param>
