@@ -81,6 +81,8 @@ internal sealed class ClientStreams : IDisposable
             upstream.Idle.Return(stream, idleLifetime);
         if (fate == StreamFate.Finish)
             upstream.Idle.Finish(stream);
+        if (fate == StreamFate.FinishUpload)
+            upstream.Idle.Finish(stream, patience: IdleStreams.MaxAge);
         if (fate is StreamFate.Close or StreamFate.LoseHandshake)
             stream.CloseAfterReading();
         if (fate is StreamFate.KeepForClient or StreamFate.LoseHandshake)

@@ -9,6 +9,9 @@ internal enum StreamFate : byte
     /// <summary>The stream is closed gracefully, since nothing on it was cut.</summary>
     Finish,
 
+    /// <summary>The same, after a request with a body. A service that has answered early may still be reading that.</summary>
+    FinishUpload,
+
     /// <summary>The stream is pooled for any client.</summary>
     Share,
 

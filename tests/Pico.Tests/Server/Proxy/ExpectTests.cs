@@ -1,3 +1,4 @@
+using Pico.Server.Upstreams.Pooling;
 using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Fixtures.Proxy.ExchangeScene;
@@ -70,6 +71,26 @@ public sealed class ExpectTests
         await Eventually.TrueAsync(() => stream.IsInputClosed || stream.Error != StreamError.None);
         var outcome = await WaysIn.ReadOutcomeAsync(client);
         Assert.Equal("200", outcome == "100" ? await WaysIn.ReadOutcomeAsync(client) : outcome);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [MemberData(nameof(Ways))]
+    public async Task Body_ThatTheServiceReadsLongAfterItsAnswer_IsNotCut(string way)
+    {
+        await using var scene = await StartAsync(way);
+        var agent = await scene.AddAgentAsync();
+        var (client, _) = await scene.ConnectAsync();
+        await client.SendAsync(Upload);
+        var (stream, head) = await TakeRequestAsync(agent);
+        await WriteAsync(stream, "HTTP/1.1 202 Accepted\r\nContent-Length: 2\r\n\r\n");
+        await Eventually.TrueAsync(() => stream.Granted.Received == $"{head}\r\n\r\nhello".Length);
+
+        await WriteAsync(stream, "ok");
+        await Eventually.TrueAsync(() => stream.IsInputClosed);
+        await Task.Delay(IdleStreams.TimeToClose * 1.5, PacedClock.Shared);
+
+        Assert.Equal(StreamError.None, stream.Error);
+        Assert.Equal("hello", await ReadAsync(stream, 5));
     }
 
     [Theory(Timeout = 120_000)]
