@@ -29,8 +29,8 @@ public sealed class CrashedServerTests
 
         // An agent that waited for the server would do so for two minutes.
         Assert.Equal("/lost", await ended.Task.WaitAsync(TimeSpan.FromSeconds(60), TimeProvider.System, TestContext.Current.CancellationToken));
-        await kept.SendAsync("ping");
-        Assert.Equal("ping", await kept.ReadTextAsync(4));
+        await kept.SendAsync("?");
+        Assert.Equal("?", await kept.ReadTextAsync(1));
     }
 
     private static async Task<RawConnection> ConsumeAsync(ServerProcess server, string name)

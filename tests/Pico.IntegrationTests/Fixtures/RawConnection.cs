@@ -19,7 +19,7 @@ internal sealed class RawConnection(Socket socket) : IAsyncDisposable
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         using var deadline = Deadline.After(Patience);
-        await socket.ConnectAsync(IPAddress.Loopback, address.Port, deadline.Token);
+        await socket.ConnectAsync(IPAddress.TryParse(address.Host, out var host) ? host : IPAddress.Loopback, address.Port, deadline.Token);
         return new(socket);
     }
 
