@@ -452,6 +452,9 @@ spec:
             - {name: PICO_PROXY_CLIENT_AUDIENCE, value: "pico-clients.pico.pico"}
             - {name: PICO_CLUSTER_KUBERNETES_REVOKED_FOLDER, value: /etc/pico/revoked}
             - {name: PICO_CLUSTER_KUBERNETES_REVOKED_CONFIG_MAP, value: pico-revoked}
+            - {name: PICO_PROXY_ALLOW_UNAUTHENTICATED_FROM, value: "0.0.0.0/0,::/0"}
+            - {name: PICO_UPSTREAM_ALLOW_UNAUTHENTICATED_FROM, value: "0.0.0.0/0,::/0"}
+            - {name: PICO_ADMIN_ALLOW_UNAUTHENTICATED_FROM, value: "0.0.0.0/0,::/0"}
           ports:
             - {name: proxy, containerPort: 8000}
             - {name: upstream, containerPort: 8001}

@@ -11,7 +11,7 @@ internal static partial class GossipLog
 
     [LoggerMessage(1101, LogLevel.Warning,
         "GOSSIP IS NOT ENCRYPTED AND NOT AUTHENTICATED: no key is configured. "
-        + "Anyone who can reach the gossip port can join the cluster and intercept its traffic. "
+        + "Anyone who can send from an admitted address can join the cluster and intercept its traffic. "
         + "Configure the same key on every server (openssl rand -base64 32)")]
     public static partial void NoKey(ILogger logger);
 

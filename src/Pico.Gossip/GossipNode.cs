@@ -89,6 +89,9 @@ public sealed class GossipNode : IAsyncDisposable
     /// </summary>
     public Task<MemberDownReason> Expelled => _shell.Expelled;
 
+    /// <summary>The addresses of <see cref="GossipOptions.Join"/>, or of what has replaced it.</summary>
+    public IJoinTargets JoinTargets => _resolver;
+
     /// <summary>What was counted.</summary>
     public GossipCounters Counters => _shell.Counters;
 

@@ -31,6 +31,7 @@ public static class ClusterHealth
             .. FindEndingAuthorities(fleet, now),
             IngressEnd(seen) is { } end ? JudgeIngress(end, CertificateWarning.PeriodOf(seen, end), now) : null,
             .. FindEmptyKeys(fleet),
+            .. FindRefusals(fleet),
             .. lists.Select(FindBroken),
             .. lists.Select(FindDifference),
         ];
@@ -78,6 +79,13 @@ public static class ClusterHealth
         from option in report.EmptyKeys
         group report.Node by option into nodes
         select new HealthFinding(HealthCause.EmptyKey, $"At {Names(nodes)}: {EmptyKey.Explain(nodes.Key)}") { Name = nodes.Key };
+
+    private static IEnumerable<HealthFinding> FindRefusals(FleetSnapshot fleet) =>
+        from report in fleet.Reports
+        from refusal in report.Refusals
+        group (report.Node, Refusal: refusal) by refusal.Option into option
+        let latest = option.MaxBy(static each => each.Refusal.At)
+        select new HealthFinding(HealthCause.AccessRefused, $"At {latest.Node}: {latest.Refusal.Message}") { Name = option.Key };
 
     // An expired root is no finding, since its peers may trust a successor.
     private static IEnumerable<HealthFinding> FindEndingAuthorities(FleetSnapshot fleet, DateTimeOffset now)

@@ -52,6 +52,7 @@ public static class FindingTable
         new(HealthCause.CertificateEnded, Certificate, Error, "Certificate expired"),
         new(HealthCause.CertificateEnding, Certificate, Warning, "Certificate expiring"),
         new(HealthCause.EmptyKey, Option, Warning, "Empty key"),
+        new(HealthCause.AccessRefused, Option, Warning, "Access refused"),
         new(HealthCause.BalancerFailed, Balancer, Error, "Load balancer failed"),
         new(HealthCause.ServerNotJoined, FindingSubject.Server, Error, "Server not joined"),
         new(HealthCause.RoutesNotAnnounced, FindingSubject.Server, Error, "Too many routes"),
@@ -162,6 +163,9 @@ public enum HealthCause
 
     /// <summary>A port asks for no credential, because the option with its keys was given empty.</summary>
     EmptyKey,
+
+    /// <summary>A warning: a server has lately refused somebody whom an option could admit. See <see cref="RefusedAccess"/>.</summary>
+    AccessRefused,
 
     /// <summary>Most sites have fallen silent at the same time. See <see cref="BalancerOutage"/>.</summary>
     BalancerFailed,

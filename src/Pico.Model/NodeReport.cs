@@ -40,6 +40,9 @@ public sealed record NodeReport(
     /// <summary>The key options that were set but empty, which leaves ports unauthenticated.</summary>
     public IReadOnlyList<string> EmptyKeys { get; init; } = [];
 
+    /// <summary>Whom it has lately refused because no option admits them; at most one for each option.</summary>
+    public IReadOnlyList<RefusedAccess> Refusals { get; init; } = [];
+
     /// <summary>The services that fail through all of this node's tunnels.</summary>
     public IReadOnlyList<UnreachableService> UnreachableServices { get; init; } = [];
 

@@ -39,6 +39,14 @@
 {{- if and (get .variables (print $prefix "CA_FILE")) (has $mode (list "auto" "require")) }}true{{ end -}}
 {{- end -}}
 
+{{/* Whether the chart makes a port reachable from outside the cluster: dict root, port. */}}
+{{- define "pico.isPublished" -}}
+{{- if ne .port "admin" -}}
+{{- $values := .root.Values -}}
+{{- if or (get $values.ingress .port).enabled (get $values.gateway .port).enabled (ne (get $values.server.services .port).type "ClusterIP") }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Whether the proxy port has keys for clients' tokens, which opens the door to them. */}}
 {{- define "pico.hasClientAuth" -}}
 {{- $port := dict "port" "proxy" "variables" (include "pico.server.variables" . | fromJson) -}}

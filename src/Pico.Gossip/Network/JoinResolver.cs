@@ -6,7 +6,7 @@ using Pico.Options;
 namespace Pico.Gossip.Network;
 
 /// <summary>Turns what to join into addresses, again and again for ever: names change, and whoever is cut off finds back by them.</summary>
-internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> onResolved, TimeProvider time, ILogger logger)
+internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> onResolved, TimeProvider time, ILogger logger) : IJoinTargets
 {
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan EagerInterval = TimeSpan.FromSeconds(1);
@@ -19,6 +19,13 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
     private readonly ChangeSignal _changed = new();
     private volatile IReadOnlyList<string> _targets = options.Join;
     private volatile int _defaultPort = options.Bind.Port;
+    private volatile HashSet<IPAddress> _addresses = []; // replaced, never changed
+
+    /// <inheritdoc/>
+    public bool Contains(IPAddress address) => _addresses.Contains(address);
+
+    /// <inheritdoc/>
+    public void Refresh() => _changed.Raise();
 
     /// <summary>Replaces what to join.</summary>
     public void SetTargets(IReadOnlyList<string> targets)
@@ -55,7 +62,9 @@ internal sealed class JoinResolver(GossipOptions options, Action<IPEndPoint[]> o
     public async Task<IPEndPoint[]> ResolveAsync(CancellationToken cancellation)
     {
         var resolved = await Task.WhenAll(_targets.Select(target => ResolveAsync(target, cancellation)));
-        return [.. resolved.SelectMany(addresses => addresses).Distinct()];
+        IPEndPoint[] all = [.. resolved.SelectMany(addresses => addresses).Distinct()];
+        _addresses = [.. all.Select(target => target.Address)];
+        return all;
     }
 
     private async Task<IPEndPoint[]> ResolveAsync(string text, CancellationToken cancellation)

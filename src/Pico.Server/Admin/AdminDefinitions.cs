@@ -17,6 +17,10 @@ internal static class AdminDefinitions
             OptionTypes.Matching("account", "NAMESPACE/NAME such as pico/pico-controller, or '' for none", text => text.Split('/') is [""] or [{ Length: > 0 }, { Length: > 0 }]),
             o => o.ControllerAccount, (o, v) => o.ControllerAccount = v,
             "ServiceAccount whose token (audience pico-admin) can read /status/ports without an operator's token or certificate.")
+        .Include(
+            AnonymousRule.Define<AdminOptions>(
+                "admin", "read the status and metrics", o => o.AllowUnauthenticatedFrom, (o, v) => o.AllowUnauthenticatedFrom = v),
+            o => o)
         .Include(TlsDefinitions.Of("admin.tls", " /health and /ready need no certificate."), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("admin.auth", "operators"), o => o.Auth);
 }

@@ -15,6 +15,9 @@ public sealed class AdminOptions
     /// <summary>The tokens that operators (probes need none) need, <c>admin.auth.*</c>. Default: none.</summary>
     public TokenAuthOptions Auth { get; } = new();
 
+    /// <summary><c>admin.allow-unauthenticated-from</c>.</summary>
+    public IReadOnlyList<string> AllowUnauthenticatedFrom { get; set; } = [];
+
     /// <summary><c>admin.controller-account</c>: <c>namespace/name</c>, or empty.</summary>
     public string ControllerAccount { get; set; } = "";
 

@@ -142,7 +142,10 @@ internal static class AdminServices
             return;
         }
 
-        var gate = context.RequestServices.GetRequiredService<AuthGates>().Admin;
+        var gates = context.RequestServices.GetRequiredService<AuthGates>();
+        var gate = gates.Admin;
+        if (!gate.IsEnabled && !isProbe && await AnonymousOperators.TryRefuseAsync(context, gates))
+            return;
         if (gate.IsEnabled && !isProbe && !PageFiles.Has(context.Request.Path))
         {
             var result = await gate.VerifyAsync(context.Request.Headers.Authorization, context.RequestAborted);

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Pico.Model;
 using Pico.Server.Auth.Claims;
@@ -7,6 +8,7 @@ using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Auth.Platform;
 using Pico.Server.Errors;
+using Pico.Server.Node;
 
 namespace Pico.Server.Auth;
 
@@ -22,6 +24,11 @@ internal sealed class AuthGates : IAsyncDisposable
     {
         _logger = logger;
         _settings = settings;
+        Refusals = new(time, logger);
+        var local = new LocalNetworks(time);
+        AnonymousClients = new("proxy", settings.AnonymousFrom.Proxy, local);
+        AnonymousAgents = new("upstream", settings.AnonymousFrom.Upstream, local);
+        AnonymousOperators = new("admin", settings.AnonymousFrom.Admin, local);
         var takesAccounts = settings.ClientAudience.Length > 0;
         Proxy = new(settings.Proxy, "proxy.auth", time, logger) { LendsRevokedList = takesAccounts };
         Upstream = new(settings.Upstream, "upstream.auth", time, logger, settings.Issuers, settings.Platform, settings.ClientAudience)
@@ -58,6 +65,18 @@ internal sealed class AuthGates : IAsyncDisposable
 
     /// <summary>For the controller at the admin port.</summary>
     public TokenGate Controller { get; }
+
+    /// <summary>Who may use <c>forward</c> and dedicated ports without a credential.</summary>
+    public AnonymousRule AnonymousClients { get; }
+
+    /// <summary>Who may use the upstream port without a credential.</summary>
+    public AnonymousRule AnonymousAgents { get; }
+
+    /// <summary>Who may use the admin port without a credential.</summary>
+    public AnonymousRule AnonymousOperators { get; }
+
+    /// <summary>What the operator is told of refusals.</summary>
+    public RecentRefusals Refusals { get; }
 
     /// <summary>The endpoints that the operator has opened to clients without tokens; null if there are none.</summary>
     public EndpointPatterns? OpenEndpoints { get; }
@@ -106,6 +125,22 @@ internal sealed class AuthGates : IAsyncDisposable
         foreach (var warning in _settings.FindPortsWithoutAudience().Select(MissingAudience.Explain))
             AuthLog.NoAudience(_logger, warning);
         new SharedKeys([.. All.Where(gate => gate != Controller).Select(gate => gate.Issuers)], _logger).Start();
+    }
+
+    /// <summary>
+    /// Answers 403 to a request without a token at the upstream or admin port, and returns true, unless it has a client certificate or
+    /// <paramref name="rule"/> admits it. <paramref name="remedy"/> says how the port gets a credential.
+    /// </summary>
+    public async Task<bool> TryRefuseAsync(HttpContext context, ClientOrigin origin, AnonymousRule rule, string remedy)
+    {
+        if (context.Connection.ClientCertificate is not null || rule.Admits(origin))
+            return false;
+        // An agent quotes only 300 characters.
+        var message = $"Refused {origin}: without a credential, this port serves only private networks. "
+            + $"On the server, {remedy}, or add the address to --{rule.Option}.";
+        Refusals.Record(rule.Option, message);
+        await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, ProxyErrors.Code(ProxyError.AddressNotPermitted), message);
+        return true;
     }
 
     /// <inheritdoc/>

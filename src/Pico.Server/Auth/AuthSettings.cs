@@ -23,6 +23,9 @@ internal sealed record AuthSettings(
     /// <summary>The options that were given empty, and whose ports therefore ask for no credential.</summary>
     public IReadOnlyList<string> EmptyKeys { get; init; } = [];
 
+    /// <summary>Each port's <c>allow-unauthenticated-from</c>.</summary>
+    public (IReadOnlyList<string> Proxy, IReadOnlyList<string> Upstream, IReadOnlyList<string> Admin) AnonymousFrom { get; init; } = ([], [], []);
+
     /// <summary>True if the admin port verifies the controller's ServiceAccount token.</summary>
     public bool AdmitsController { get; init; }
 

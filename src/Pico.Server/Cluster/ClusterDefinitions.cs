@@ -32,9 +32,8 @@ internal static class ClusterDefinitions
             "Address advertised to other servers.", defaultText: "the bound address, or else the local address used to reach the first peer")
         .Add(
             "cluster.key", OptionTypes.AnyText, o => o.Key, (o, v) => o.Key = v,
-            "Shared key that encrypts and authenticates gossip: 32 bytes in base64 (openssl rand -base64 32). Without a key, anyone who can reach the port "
-            + "can join. If cluster.join and cluster.kubernetes are also unset, only hosts on private networks can join (or only this host, if tokens are "
-            + "required).", secret: true)
+            "Shared key that encrypts and authenticates gossip: 32 bytes in base64 (openssl rand -base64 32). Without a key, only this host, the "
+            + "addresses in cluster.join and discovered pods can join. So can private networks, if no port requires credentials.", secret: true)
         .Add(
             "cluster.key-files", OptionTypes.List(OptionTypes.ExistingFile), o => o.KeyFiles, (o, v) => o.KeyFiles = v,
             "Files with one gossip key per line. Reloaded on change. The first key encrypts and all keys decrypt, which allows rotation.")

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Pico.Server.Auth;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Balancing;
 using Pico.Server.Cluster.Discovery;
@@ -31,8 +32,7 @@ internal static class ClusterServices
 
             // Gossip, incoming and outgoing
             .AddSingleton<GossipKeys>()
-            .AddSingleton(provider => new JoinGuard(
-                scope, provider.GetRequiredService<PeerDirectory>(), provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<JoinGuard>>()))
+            .AddSingleton(provider => CreateGuard(scope, provider))
             .AddSingleton<GossipStarter>()
             .AddSingleton<Joining>()
             .AddSingleton<NodeSeeker>()
@@ -68,5 +68,11 @@ internal static class ClusterServices
             .AddSingleton(static services => new Lazy<IPeerAnswers>(services.GetRequiredService<IPeerAnswers>));
 
         static FirstNode First(IServiceProvider services) => services.GetRequiredService<FirstNode>();
+    }
+
+    private static JoinGuard CreateGuard(JoinScope scope, IServiceProvider services)
+    {
+        var (time, peers) = (services.GetRequiredService<TimeProvider>(), services.GetRequiredService<PeerDirectory>());
+        return new(scope, peers, new(time), services.GetRequiredService<AuthGates>().Refusals, time, services.GetRequiredService<ILogger<JoinGuard>>());
     }
 }

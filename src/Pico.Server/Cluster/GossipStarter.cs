@@ -41,6 +41,8 @@ internal sealed class GossipStarter(
             {
                 var address = port.Bind(wanted);
                 gossip = new GossipNode(Options(address, ring), observer, time, loggers);
+                if (options.ExpectsOthers)
+                    guard.Follow(gossip.JoinTargets);
                 await gossip.StartAsync(cancellationToken);
                 port.Start(gossip);
                 keys.Watch(gossip.SetKeys);

@@ -1,112 +1,109 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using Microsoft.Extensions.Logging;
+using Pico.Gossip;
+using Pico.Server.Auth;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 
 namespace Pico.Server.Cluster;
 
 /// <summary>
-/// Who may join. A node that was started without a gossip key and without nodes to join may never have been meant for a cluster: only machines of networks that the internet does not reach can join it,
-/// and if it asks anybody for credentials, or serves its own machine alone, only nodes of this machine. Its log says so.
+/// Decides who may use the gossip port of a server without a gossip key: this host, the addresses of <c>cluster.join</c>, discovered pods and members.
+/// A server that asks for no credentials also admits private networks. Thread-safe.
 /// </summary>
 internal sealed partial class JoinGuard
 {
-    /// <summary>Networks that are no part of the internet (RFC 6890: not globally reachable).</summary>
-    private static readonly IPNetwork[] Private =
-    [
-        .. new[] { "127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "169.254.0.0/16", "100.64.0.0/10", "198.18.0.0/15", "::1/128", "fc00::/7", "fe80::/10" }.Select(n => IPNetwork.Parse(n)),
-    ];
+    /// <summary>How long an address may be refused unreported, since a new server's DNS record or pod appears a moment after its first packet.</summary>
+    public static readonly TimeSpan ListingDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>Refusals are told this often at the most, and the machine's addresses read.</summary>
-    private static readonly TimeSpan Quiet = TimeSpan.FromMinutes(1);
+    /// <summary>Refused packets cause at most one look-up of the names in <c>cluster.join</c> in this time.</summary>
+    public static readonly TimeSpan LookUpInterval = TimeSpan.FromSeconds(1);
+
+    private const int MaxStrangers = 64;
 
     private readonly PeerDirectory _peers;
+    private readonly LocalNetworks _local;
+    private readonly RecentRefusals _refusals;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly Func<IEnumerable<IPAddress>> _readOwn;
-    private OwnAddresses? _own;
-    private long _toldAt;
+    private readonly Lock _lock = new();
+    private readonly Dictionary<IPAddress, long> _refusedSince = []; // under _lock
+    private long? _lookedUpAt; // under _lock
+    private volatile IJoinTargets? _targets;
     private int _joins;
 
-    /// <param name="scope">Who may join.</param>
+    /// <param name="scope">Who may join without being listed.</param>
     /// <param name="peers">Who has joined.</param>
+    /// <param name="local">Recognizes this host.</param>
+    /// <param name="refusals">Where refusals are reported.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="logger">Where refusals and the first join are told.</param>
-    /// <param name="readOwn">Gives the machine's addresses; null: as the system has them.</param>
-    public JoinGuard(JoinScope scope, PeerDirectory peers, TimeProvider time, ILogger<JoinGuard> logger, Func<IEnumerable<IPAddress>>? readOwn = null)
+    /// <param name="logger">Where the first join is logged.</param>
+    public JoinGuard(JoinScope scope, PeerDirectory peers, LocalNetworks local, RecentRefusals refusals, TimeProvider time, ILogger<JoinGuard> logger)
     {
-        (Scope, _peers, _time, _logger, _readOwn) = (scope, peers, time, logger, readOwn ?? ReadOwnAddresses);
+        (Scope, _peers, _local, _refusals, _time, _logger) = (scope, peers, local, refusals, time, logger);
         if (Scope != JoinScope.Everybody)
             peers.Came += OnJoined;
     }
 
-    /// <summary>Who may join, by address.</summary>
+    /// <summary>Who may join without being listed.</summary>
     public JoinScope Scope { get; }
 
-    /// <summary>True if what comes from <paramref name="address"/> is looked at. Any thread.</summary>
+    /// <summary>Admits the addresses of <paramref name="targets"/> from now on.</summary>
+    public void Follow(IJoinTargets targets) => _targets = targets;
+
+    /// <summary>True if packets and connections from <paramref name="address"/> are read.</summary>
     public bool Admits(IPAddress address)
     {
         if (Scope == JoinScope.Everybody)
             return true;
         var plain = PlainAddress.Of(address);
-        // A machine can have several addresses, so also admit each member's advertised address.
-        if (IPAddress.IsLoopback(plain) || (Scope == JoinScope.PrivateNetworks && IsPrivate(plain)) || IsOwn(plain) || _peers.All.Any(p => p.Member.Address.Address.Equals(plain)))
+        if (Scope == JoinScope.PrivateNetworks && LocalNetworks.IsPrivate(plain))
             return true;
-        var told = Volatile.Read(ref _toldAt);
-        var now = _time.GetTimestamp();
-        if ((told == 0 || _time.GetElapsedTime(told, now) >= Quiet) && Interlocked.CompareExchange(ref _toldAt, now, told) == told)
-        {
-            LogRefused(
-                plain, Scope == JoinScope.ThisMachine
-                    ? "only servers on this host can join, because this server requires credentials or serves only localhost"
-                    : "only loopback and private networks can join this server");
-        }
-
+        if (_targets?.Contains(plain) == true || _local.IsThisHost(plain) || IsMember(plain))
+            return true;
+        Refuse(plain);
         return false;
     }
 
-    /// <summary>True if <paramref name="address"/> is loopback, or of a network that the internet does not reach.</summary>
-    private static bool IsPrivate(IPAddress address) => Array.Exists(Private, network => network.Contains(address));
+    // A server that one member lists is introduced to the others, and a member stays one when its DNS record goes.
+    private bool IsMember(IPAddress address) => _peers.All.Any(peer => peer.Member.Address.Address.Equals(address));
 
-    private static IEnumerable<IPAddress> ReadOwnAddresses()
+    private void Refuse(IPAddress address)
     {
-        try
+        var now = _time.GetTimestamp();
+        long since;
+        lock (_lock)
         {
-            return NetworkInterface.GetAllNetworkInterfaces().SelectMany(i => i.GetIPProperties().UnicastAddresses).Select(a => a.Address);
+            if (_lookedUpAt is { } last && _time.GetElapsedTime(last, now) < LookUpInterval)
+                return;
+            _lookedUpAt = now;
+            if (_refusedSince.Count == MaxStrangers)
+                _refusedSince.Clear();
+            _refusedSince.TryAdd(address, now);
+            since = _refusedSince[address];
         }
-        catch (NetworkInformationException)
-        {
-            return []; // the system does not tell
-        }
+
+        _targets?.Refresh();
+        if (_targets is not null && _time.GetElapsedTime(since, now) < ListingDelay)
+            return;
+        var others = Scope == JoinScope.ThisMachine ? "this host" : "private networks";
+        _refusals.Record(
+            "cluster.join",
+            $"Rejected {address} on the gossip port: without a gossip key, only {others} and the addresses in --cluster.join can join. "
+            + "If that server is yours, add it there, or create a key: openssl rand -base64 32 > gossip.key; "
+            + "then start every server with it: pico server --cluster.key-files gossip.key");
     }
 
-    // Strangers decide how often this is asked, but not how often the addresses are read.
-    private bool IsOwn(IPAddress address)
-    {
-        var own = Volatile.Read(ref _own);
-        if (own is null || _time.GetElapsedTime(own.ReadAt) >= Quiet)
-            Volatile.Write(ref _own, own = new OwnAddresses([.. _readOwn()], _time.GetTimestamp()));
-        return own.All.Contains(address);
-    }
-
-    // Warn about the missing key only once. The gossip already logs every member.
+    // Warn about the missing key only once. The gossip already logs every member, and a server that lists others has warned at its start.
     private void OnJoined(PeerNode peer)
     {
-        if (Interlocked.Increment(ref _joins) == 1)
+        if (_targets is null && Interlocked.Increment(ref _joins) == 1)
             LogJoined(peer.Life.NodeId, peer.Member.Address);
     }
-
-    private sealed record OwnAddresses(HashSet<IPAddress> All, long ReadAt);
 
     [LoggerMessage(2694, LogLevel.Warning,
         "Server {Node} at {Address} has joined without a gossip key. "
         + "Anyone in your private networks who can reach this port can join and intercept traffic. "
         + "To prevent that, create a key: openssl rand -base64 32 > gossip.key; then start every server with it: pico server --cluster.key-files gossip.key")]
     private partial void LogJoined(string node, IPEndPoint address);
-
-    [LoggerMessage(2695, LogLevel.Warning,
-        "Rejected {Address} on the gossip port: without a gossip key, {Rule}. If the rejected server is yours, create a key: "
-        + "openssl rand -base64 32 > gossip.key; then start every server with it: pico server --cluster.key-files gossip.key")]
-    private partial void LogRefused(IPAddress address, string rule);
 }

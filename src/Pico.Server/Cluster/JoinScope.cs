@@ -1,9 +1,9 @@
 namespace Pico.Server.Cluster;
 
-/// <summary>From where other nodes may join.</summary>
+/// <summary>From where other servers may join, besides the addresses of <c>cluster.join</c>, discovered pods and members.</summary>
 internal enum JoinScope
 {
-    /// <summary>From everywhere: the gossip key decides, or the node was told to be in a cluster.</summary>
+    /// <summary>From everywhere: the gossip key decides.</summary>
     Everybody,
 
     /// <summary>From networks that the internet does not reach.</summary>

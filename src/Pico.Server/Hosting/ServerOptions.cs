@@ -55,6 +55,7 @@ public sealed class ServerOptions
         AdmitsController = Admin.AsksControllerForToken,
         EmptyKeys = EmptyKeyOptions.Find(this),
         ClientAudience = Proxy.ClientAudience,
+        AnonymousFrom = (Proxy.AllowUnauthenticatedFrom, Upstream.AllowUnauthenticatedFrom, Admin.AllowUnauthenticatedFrom),
     };
 
     /// <summary>Where each port is to listen.</summary>
@@ -70,15 +71,24 @@ public sealed class ServerOptions
     internal NodeIdentity CreateIdentity() => new(NodeId, Cluster.Zone, Cluster.Discovery?.Instance ?? "");
 
     /// <summary>
-    /// From where other nodes may join this one. A server that was told of no others and has no gossip key may never have been meant for a cluster: what it keeps from strangers, or for its own machine,
-    /// no node of another machine gets.
+    /// From where other servers may join this one. A member reaches every endpoint, so without a gossip key the gossip port is no more open than the others.
+    /// A server that knows of no others and serves only localhost may never have been meant for a cluster.
     /// </summary>
-    internal JoinScope JoinScope =>
-        Cluster.ExpectsOthers || Cluster.HasKey ? JoinScope.Everybody
-        : Proxy.Auth.IsEnabled || Upstream.Auth.IsEnabled || Upstream.Issuers.Count > 0 || Admin.Auth.IsEnabled
-            || Proxy.Tls.ClientCaFile.Length + Upstream.Tls.ClientCaFile.Length + Admin.Tls.ClientCaFile.Length > 0
-            || IsForThisMachine(Proxy.BindAddress) || IsForThisMachine(Upstream.BindAddress) ? JoinScope.ThisMachine
-        : JoinScope.PrivateNetworks;
+    internal JoinScope JoinScope
+    {
+        get
+        {
+            if (Cluster.HasKey)
+                return JoinScope.Everybody;
+            var servesOnlyItself = !Cluster.ExpectsOthers && (IsForThisMachine(Proxy.BindAddress) || IsForThisMachine(Upstream.BindAddress));
+            return AsksForCredentials || servesOnlyItself ? JoinScope.ThisMachine : JoinScope.PrivateNetworks;
+        }
+    }
+
+    private bool AsksForCredentials =>
+        Upstream.Issuers.Count > 0
+        || new[] { Proxy.Auth, Upstream.Auth, Admin.Auth }.Any(static auth => auth.IsEnabled)
+        || new[] { Proxy.Tls, Upstream.Tls, Admin.Tls }.Any(static tls => tls.ClientCaFile.Length > 0);
 
     private static bool IsForThisMachine(string address) => BindAddress.TryParse(address, out var bind) && IPAddress.IsLoopback(bind.EndPoint.Address);
 }

@@ -82,6 +82,10 @@ internal static class ProxyDefinitions
         .Add(
             "proxy.max-connections", OptionTypes.Number(0, int.MaxValue), o => o.MaxConnections, (o, v) => o.MaxConnections = v,
             "Maximum client connections. Excess connections get 503 (overloaded). 0: no limit. The file descriptor limit (ulimit -n) always applies.")
+        .Include(
+            AnonymousRule.Define<ProxyOptions>(
+                "proxy", "use 'pico forward' and dedicated ports", o => o.AllowUnauthenticatedFrom, (o, v) => o.AllowUnauthenticatedFrom = v),
+            o => o)
         .Include(TlsDefinitions.Of("proxy.tls"), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("proxy.auth", "clients"), o => o.Auth)
         .Add(

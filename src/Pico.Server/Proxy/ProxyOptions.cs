@@ -79,6 +79,9 @@ public sealed class ProxyOptions
     /// <summary>The tokens that clients need, <c>proxy.auth.*</c>. Default: none.</summary>
     public TokenAuthOptions Auth { get; } = new();
 
+    /// <summary><c>proxy.allow-unauthenticated-from</c>.</summary>
+    public IReadOnlyList<string> AllowUnauthenticatedFrom { get; set; } = [];
+
     /// <summary><c>proxy.open-endpoints</c>.</summary>
     public IReadOnlyList<string> OpenEndpoints { get; set; } = [];
 

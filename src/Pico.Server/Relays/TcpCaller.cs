@@ -1,9 +1,16 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using Pico.Options.Endpoints;
 using Pico.Server.Auth;
+using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Node;
 using Pico.Server.Observing;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Proxy.Ports;
+using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Relays;
@@ -35,6 +42,8 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
     public TcpCaller(TcpEntrance entrance, ConnectionContext connection)
         : this(entrance, connection.RemoteEndPoint as IPEndPoint, connection.Features.Get<ConnectionClient>(), connection.Features.Get<ConnectionWork>())
     {
+        IsAtOpenPort = connection.Features.Get<PortOptions>() is { Open: true };
+        HasCertificate = entrance == TcpEntrance.OwnPort && ClientAccess.HasCertificate(connection.Features);
     }
 
     /// <summary>The address for limits and logs: the one that a trusted proxy names, else the peer's.</summary>
@@ -42,6 +51,18 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
 
     /// <summary>The address for access rules and sticky sessions; null if it is in doubt.</summary>
     public IPAddress? SureAddress { get; init; } = Peer?.Address;
+
+    /// <inheritdoc cref="ClientOrigin.Named"/>
+    public IPAddress?[]? Named { get; init; }
+
+    /// <summary>True at a dedicated port with the setting <c>open</c>.</summary>
+    public bool IsAtOpenPort { get; init; }
+
+    /// <summary>True if the client has shown a verified certificate.</summary>
+    public bool HasCertificate { get; init; }
+
+    /// <summary>The client, as an endpoint's access rule judges it.</summary>
+    public AdmittedClient Admitted => new(SureAddress, Token, IsAtOwnPort: Entrance == TcpEntrance.OwnPort) { Named = Named };
 
     /// <summary>The client's verified token; null if it is anonymous.</summary>
     public VerifiedToken? Token { get; init; }
@@ -66,6 +87,22 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
         { Entrance: TcpEntrance.Passthrough } => "TLS",
         _ => "TCP",
     };
+
+    /// <summary>Collects what <see cref="Admission"/> needs to judge this client.</summary>
+    public AdmissionFacts FactsFor(ClientAccess access, string endpointId, EndpointUpstreams? endpoint, EndpointPolicy policy, ProxyError routingError)
+    {
+        var facts = access.FactsOf(port: null, endpointId, endpoint, policy, routingError);
+        // Clients of TLS passthrough and of an endpoint's own port cannot send a token, so none is required here.
+        // With proxy.auth, those ports exist only if the operator has exempted them from tokens.
+        facts.PortNeedsToken &= Entrance is TcpEntrance.Forward or TcpEntrance.Door;
+        // The passthrough port exists only to publish endpoints.
+        facts.AnonymousRule = Entrance == TcpEntrance.Passthrough ? null : access.FindAnonymousRule(IsAtOpenPort, endpointId, HasCertificate);
+        facts.IsAtOwnPort = Entrance == TcpEntrance.OwnPort;
+        facts.IsTcp = true;
+        facts.Origin = Admitted.Origin;
+        facts.Token = Token is { } token ? TokenResult.Valid(token) : default;
+        return facts;
+    }
 
     /// <summary>Returns a watch that records the client's connection for the access log and traces; null if both are off.</summary>
     public RequestWatch? Observe(RequestObserver observer)

@@ -31,13 +31,11 @@ internal static class TcpServices
         .AddSingleton<HttpEntrance>()
         .AddSingleton<IConnectionListenerFactory>(static provider => provider.GetRequiredService<HttpEntrance>().Listener)
         .AddSingleton<IDoor, DoorAcceptor>()
-        .AddSingleton<OpenEndpointWarning>()
         .AddSingleton<TlsPassthrough>();
 
     /// <summary>Pico's own paths on the proxy port: forward clients.</summary>
     public static void UseForward(this IApplicationBuilder proxy)
     {
-        proxy.ApplicationServices.GetRequiredService<OpenEndpointWarning>().Start();
         var access = proxy.ApplicationServices.GetRequiredService<ClientAccess>();
         proxy.MapWhen(
             context => context.Request.Path.StartsWithSegments("/pico/v1", StringComparison.Ordinal) && !DoorRequest.Is(context, access),

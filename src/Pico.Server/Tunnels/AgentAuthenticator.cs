@@ -1,8 +1,10 @@
 using System.Net;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Revocation;
+using Pico.Server.Node;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -20,7 +22,12 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
     {
         string? authorization = context.Request.Headers.Authorization;
         if (!gates.Upstream.Judges(authorization))
-            return VerifiedToken.Anonymous;
+        {
+            const string Remedy = "run 'pico token key' and set --upstream.auth.public-key-files";
+            var origin = context.Features.GetRequiredFeature<ClientOrigin>();
+            return await gates.TryRefuseAsync(context, origin, gates.AnonymousAgents, Remedy) ? null : VerifiedToken.Anonymous;
+        }
+
         var result = await gates.Upstream.VerifyAsync(authorization, KeyWait, context.RequestAborted);
         if (result.IsValid)
             return result.Token;

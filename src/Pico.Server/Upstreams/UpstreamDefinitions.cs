@@ -16,7 +16,7 @@ internal static class UpstreamDefinitions
             "Address that agents connect to. Expose it only to agents.")
         .Add(
             "upstream.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
-            "Networks trusted to report agent addresses (X-Forwarded-For or Forwarded) for status and logs.")
+            "Networks trusted to report agent addresses (X-Forwarded-For or Forwarded).")
         .Add(
             "upstream.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,
             "Require a PROXY protocol header (v1 or v2). Applies to upstream.trusted-proxies if set, otherwise to all connections.")
@@ -35,6 +35,10 @@ internal static class UpstreamDefinitions
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,
             "TCP congestion control for tunnels, if the kernel permits. 'system' uses the kernel's default.")
         .Include(LimitDefinitions.OfUpstream, o => o.Limits)
+        .Include(
+            AnonymousRule.Define<UpstreamOptions>(
+                "upstream", "connect agents", o => o.AllowUnauthenticatedFrom, (o, v) => o.AllowUnauthenticatedFrom = v),
+            o => o)
         .Include(TlsDefinitions.Of("upstream.tls"), o => o.Tls)
         .Include(TokenAuthDefinitions.Of("upstream.auth", "agents"), o => o.Auth)
         .Include(TokenAuthDefinitions.OfCustomers, o => o.Auth)

@@ -13,6 +13,9 @@ public sealed class UpstreamOptions
     /// <summary><c>upstream.bind-addr</c>.</summary>
     public string BindAddress { get; set; } = ":8001";
 
+    /// <summary><c>upstream.allow-unauthenticated-from</c>.</summary>
+    public IReadOnlyList<string> AllowUnauthenticatedFrom { get; set; } = [];
+
     /// <summary><c>upstream.trusted-proxies</c>.</summary>
     public IReadOnlyList<string> TrustedProxies { get; set; } = [];
 

@@ -25,7 +25,7 @@ internal sealed class NodeNames : IDisposable
     {
         if (!Directory.EnumerateFiles("/usr/lib", Wrapper, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1, IgnoreInaccessible = true }).Any())
             throw Tool.Missing(Wrapper, "libnss-wrapper");
-        var hosts = _folder.Write("hosts", string.Concat(addresses.Select(a => $"{a} {name}\n")));
+        var hosts = Set(addresses, name);
         var library = _folder.File("reads-hosts.so");
         using var compiler = Process.Start(Tool.Compiler.Require(), ["-shared", "-fPIC", "-o", library, _folder.Write("reads-hosts.c", ReadsHosts)]);
         Assert.True(compiler.WaitForExit(TimeSpan.FromMinutes(1)) && compiler.ExitCode == 0, "cc could not build reads-hosts.so.");
@@ -34,6 +34,9 @@ internal sealed class NodeNames : IDisposable
 
     /// <summary>Variables for processes that are to know the name.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; }
+
+    /// <summary>Gives the name other addresses, also for running processes. Returns the hosts file.</summary>
+    public string Set(IEnumerable<string> addresses, string name = All) => _folder.Write("hosts", string.Concat(addresses.Select(a => $"{a} {name}\n")));
 
     public void Dispose() => _folder.Dispose();
 }

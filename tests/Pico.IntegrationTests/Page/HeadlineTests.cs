@@ -30,12 +30,13 @@ public sealed class HeadlineTests(Browser browser)
         """;
 
     [Fact]
-    public async Task Page_OfAServerWithAnEmptySecret_WarnsOfItsOpenPort()
+    public async Task Page_OfAServerThatHasRefusedAnAgent_NamesTheOptionThatAdmitsIt()
     {
-        await using var server = await ServerProcess.StartAsync("--proxy.auth.secret", "");
+        await using var server = await ServerProcess.StartAsync();
+        (await Curl.RunAsync(["-H", "X-Forwarded-For: 203.0.113.7", $"http://{server.Upstream.Authority}/pico/v1/tunnel"])).Succeeded(403);
         await using var page = await browser.OpenAsync(server.Admin, width: 1300);
 
-        await page.ShowsAsync("#problem-list:has-text('the proxy port requires no token')", TimeSpan.FromSeconds(60));
+        await page.ShowsAsync("#problem-list:has-text('upstream.allow-unauthenticated-from')", TimeSpan.FromSeconds(60));
     }
 
     [Fact]

@@ -19,11 +19,6 @@ public sealed class Line : IAsyncDisposable
     /// <summary>The kernel's names of two congestion controls.</summary>
     public const string Cubic = "cubic", Bbr = "bbr";
 
-    private const string Prefix = "pico-line-";
-
-    private static readonly Lazy<Task> LeftoversRemoved = new(RemoveLeftoversAsync);
-    private static int _count;
-
     private readonly NetworkSpace _router;
     private Wire? _wire;
     private int _publicNumber = 2;
@@ -45,8 +40,7 @@ public sealed class Line : IAsyncDisposable
     /// <param name="congestionControl">The only one that the kernel allows on the line; null lets programs choose.</param>
     public static async Task<Line> CreateAsync(LineShape shape, TimeProvider time, string? congestionControl = null)
     {
-        await LeftoversRemoved.Value;
-        var line = new Line($"{Prefix}{Environment.ProcessId}-{Interlocked.Increment(ref _count)}");
+        var line = new Line(await NetworkSpace.NewNameAsync());
         try
         {
             await line.BuildAsync(shape, time, congestionControl is null ? $"congctl {Cubic}" : $"congctl lock {congestionControl}");
@@ -78,18 +72,6 @@ public sealed class Line : IAsyncDisposable
         _wire?.Dispose();
         foreach (var space in new[] { Cloud, _router, Site })
             await space.RemoveAsync();
-    }
-
-    // A process that was killed leaves its namespaces. Their names tell which process that was.
-    private static async Task RemoveLeftoversAsync()
-    {
-        var paths = Directory.Exists(NetworkSpace.Folder) ? Directory.GetFiles(NetworkSpace.Folder, $"{Prefix}*") : [];
-        foreach (var space in paths.Select(path => new NetworkSpace(Path.GetFileName(path))))
-        {
-            var owner = space.Name[Prefix.Length..].Split('-')[0];
-            if (owner == $"{Environment.ProcessId}" || !Directory.Exists($"/proc/{owner}"))
-                await space.RemoveAsync();
-        }
     }
 
     private async Task BuildAsync(LineShape shape, TimeProvider time, string congestion)

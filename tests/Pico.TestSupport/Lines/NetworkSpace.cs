@@ -9,8 +9,20 @@ public sealed record NetworkSpace(string Name)
     /// <summary>The folder in which <c>ip netns</c> keeps the names.</summary>
     public const string Folder = "/run/netns";
 
+    private const string Prefix = "pico-line-";
+
+    private static readonly Lazy<Task> LeftoversRemoved = new(RemoveLeftoversAsync);
+    private static int _count;
+
     /// <summary>Put this before a command to run it in this namespace.</summary>
     public string[] Launcher => [Tool.Ip.Require(), .. Exec()];
+
+    /// <summary>A name, or the beginning of names, that no other namespace has.</summary>
+    public static async Task<string> NewNameAsync()
+    {
+        await LeftoversRemoved.Value;
+        return $"{Prefix}{Environment.ProcessId}-{Interlocked.Increment(ref _count)}";
+    }
 
     /// <summary>Makes the namespace.</summary>
     public Task AddAsync() => IpAsync("netns", "add", Name);
@@ -44,6 +56,18 @@ public sealed record NetworkSpace(string Name)
         finally
         {
             Libc.Enter(home);
+        }
+    }
+
+    // A process that was killed leaves its namespaces. Their names tell which process that was.
+    private static async Task RemoveLeftoversAsync()
+    {
+        var paths = Directory.Exists(Folder) ? Directory.GetFiles(Folder, $"{Prefix}*") : [];
+        foreach (var space in paths.Select(path => new NetworkSpace(Path.GetFileName(path))))
+        {
+            var owner = space.Name[Prefix.Length..].Split('-')[0];
+            if (owner == $"{Environment.ProcessId}" || !Directory.Exists($"/proc/{owner}"))
+                await space.RemoveAsync();
         }
     }
 

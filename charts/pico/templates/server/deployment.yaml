@@ -90,6 +90,14 @@ spec:
             {{- if dig "upstream" "proxyProtocol" false $server }}
             - {name: PICO_UPSTREAM_PROXY_PROTOCOL, value: "true"}
             {{- end }}
+            {{- /* Pods can have public addresses. A server of 0.15.0 ignores these variables, but would refuse the option in its file. */}}
+            {{- $given := include "pico.server.variables" . | fromJson }}
+            {{- range $port := list "proxy" "upstream" "admin" }}
+            {{- $variable := printf "PICO_%s_ALLOW_UNAUTHENTICATED_FROM" (upper $port) }}
+            {{- if not (or (hasKey $given $variable) (include "pico.isPublished" (dict "root" $ "port" $port))) }}
+            - {name: {{ $variable }}, value: "0.0.0.0/0,::/0"}
+            {{- end }}
+            {{- end }}
             {{- with $server.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -11,7 +11,7 @@ namespace Pico.Server.Proxy.Access;
 /// <summary>
 /// Decides whether a new client gets in, for the lean path, the general path and TCP. It changes and allocates nothing.
 /// <code>
-///   1 the port's token ─▶ 2 the endpoint's rule ─▶ 3 routing ─▶ 4 protocol ─▶ admitted
+///   0 a stranger? ─▶ 1 the port's token ─▶ 2 the endpoint's rule ─▶ 3 routing ─▶ 4 protocol ─▶ admitted
 /// </code>
 /// The endpoint's rule is <see cref="AdmittedClient.FindRefusal"/>, which also judges the client's stream later.
 /// The token comes first, so that anonymous clients cannot discover endpoints, except those that admit browsers or preflights.
@@ -49,6 +49,8 @@ internal static class Admission
             return new(ErrorOf(facts.Token, facts.Name), EndpointPolicy.None, null, null) { Problem = problem };
         }
 
+        if (IsStranger(facts)) // 0
+            return new(ProxyError.AddressNotPermitted, EndpointPolicy.None, null, null) { Problem = ProblemCase.NotPublished };
         if (facts.Endpoint is { } routed && facts.Admitted.IsUnlistedByTunnelNodes(routed))
             return new(ProxyError.EndpointNotPermitted, EndpointPolicy.None, null, null);
 
@@ -67,6 +69,18 @@ internal static class Admission
         {
             Problem = FindCase(facts, error),
         };
+    }
+
+    /// <summary>
+    /// True for a client without a credential, from outside the networks that the entrance serves, unless the endpoint's allowlist admits it.
+    /// All such clients get one answer, whether or not the endpoint exists.
+    /// </summary>
+    public static bool IsStranger(in AdmissionFacts facts)
+    {
+        if (facts.AnonymousRule is not { } rule || facts.Token.IsValid || rule.Admits(facts.Origin))
+            return false;
+        var hasAllowlist = facts.Rule.Networks is not null && !facts.Policy.IsClosed;
+        return !hasAllowlist || facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) != AccessRefusal.None;
     }
 
     private static ProblemCase FindCase(in AdmissionFacts facts, ProxyError error)

@@ -1,7 +1,7 @@
-using System.Net;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
+using Pico.Server.Node;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;
@@ -61,9 +61,18 @@ internal ref struct AdmissionFacts
     /// <summary>The token was taken from an <c>Authorization</c> that holds no password. It may be meant for the service.</summary>
     public bool HasOtherAuthorization { get; set; }
 
-    /// <summary>The client's address. Null if it is in doubt, or if the endpoint does not need it.</summary>
-    public IPAddress? Client { get; set; }
+    /// <summary>Whom the entrance serves without a token. Null if it is published, or the client has a certificate.</summary>
+    public AnonymousRule? AnonymousRule { get; set; }
+
+    /// <summary>True if a rule judges the client's addresses.</summary>
+    public readonly bool JudgesOrigin => AnonymousRule is not null || Rule.Networks is not null;
+
+    /// <summary>True if the caller must set <see cref="Origin"/>.</summary>
+    public readonly bool NeedsOrigin => AnonymousRule is not null || Policy.NeedsClientAddress;
+
+    /// <summary>The client's addresses. The default passes no list of networks.</summary>
+    public ClientOrigin Origin { get; set; }
 
     /// <summary>The client, as the endpoint's rule judges it now and later.</summary>
-    public readonly AdmittedClient Admitted => new(Client, Token.Token, IsAtOwnPort, IsPreflight);
+    public readonly AdmittedClient Admitted => new(Origin.Address, Token.Token, IsAtOwnPort, IsPreflight) { Named = Origin.Named };
 }

@@ -1,12 +1,14 @@
 using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Limits.Sites;
 using Pico.Server.Observing;
+using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Proxy.Sites;
 using Pico.Server.Proxy.Wire;
@@ -55,6 +57,31 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLi
             Policy = policy,
             IsAtOwnPort = port is not null,
         };
+    }
+
+    /// <summary>True if the client of a connection with these <paramref name="features"/> has shown a certificate, which the handshake has verified.</summary>
+    public static bool HasCertificate(IFeatureCollection features) => features.Get<ITlsConnectionFeature>()?.ClientCertificate is not null;
+
+    /// <summary>
+    /// The <see cref="AdmissionFacts.AnonymousRule"/> for a client of <c>forward</c> or of a dedicated port. Under <c>proxy.auth</c> there is none,
+    /// because a client without a token then reaches only what the operator has opened.
+    /// </summary>
+    public AnonymousRule? FindAnonymousRule(bool isOpenPort, ReadOnlySpan<char> endpointId, bool hasCertificate)
+    {
+        if (IsEnabled || isOpenPort || hasCertificate)
+            return null;
+        return gates.OpenEndpoints?.Permit(endpointId) == true ? null : gates.AnonymousClients;
+    }
+
+    /// <summary>Tells the operator of a refusal that an option of the server can end.</summary>
+    public void Report(in AdmissionFacts facts, in AdmissionVerdict verdict)
+    {
+        if (verdict.Error == ProxyError.None)
+            return;
+        if (verdict.Problem == ProblemCase.NotPublished)
+            Record(gates.AnonymousClients.Option, facts, verdict);
+        else if (verdict.Error == ProxyError.AddressNotPermitted && IsBehindUnlistedProxy(facts))
+            Record("proxy.trusted-proxies", facts, verdict);
     }
 
     /// <summary>True if a request can log in at the door: it is at the proxy port, and has no <paramref name="pass"/> yet.</summary>
@@ -198,6 +225,14 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLi
     /// <inheritdoc cref="TokenGate.EndWhenWithdrawn"/>
     public void EndWhenWithdrawn(HttpContext context, VerifiedToken token, Action<TokenResult>? end = null) =>
         gates.Proxy.EndWhenWithdrawn(context, token, end);
+
+    private static bool IsBehindUnlistedProxy(in AdmissionFacts facts) => facts.Origin.Named is not null && facts.Rule.Admits(facts.Origin.Address);
+
+    private void Record(string option, in AdmissionFacts facts, in AdmissionVerdict verdict)
+    {
+        var client = facts.Origin == default ? "a client" : facts.Origin.ToString();
+        gates.Refusals.Record(option, $"Refused {client} for the endpoint '{facts.Name}'. {ProblemTexts.Of(verdict.Error, verdict.Problem).Detail}");
+    }
 
     private TokenResult Refused(TokenFailure failure, string reason) => gates.Proxy.Count(TokenResult.Refused(failure, reason));
 }

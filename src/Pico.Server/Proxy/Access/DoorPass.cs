@@ -1,3 +1,4 @@
+using System.Net;
 using Pico.Server.Auth;
 using Pico.Server.Limits;
 
@@ -23,6 +24,9 @@ internal sealed record DoorPass(string EndpointId, VerifiedToken Token, string? 
 
     /// <summary>True for a connection of <c>forward</c>, where only one port leads to the endpoint. At the door, every host and port does.</summary>
     public bool IsOfForward { get; init; }
+
+    /// <summary>The <see cref="Node.ClientOrigin.Named"/> of a forwarder's tunnel. The requests inside it speak only to the service.</summary>
+    public IPAddress?[]? Named { get; init; }
 
     /// <summary>The limits that the token carries; null if it has none.</summary>
     public JobLimit? Limit { get; } = ClientAccess.LimitOf(Token);

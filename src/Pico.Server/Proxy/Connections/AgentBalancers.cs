@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
+using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.General;
 using Pico.Server.Upstreams;
 
@@ -38,11 +39,13 @@ internal sealed partial class AgentBalancers
 
     /// <summary>
     /// Request middleware that applies <c>X-Forwarded-For</c> or <c>Forwarded</c> from a trusted proxy. The remote port is then unknown, and becomes 0.
+    /// It also gives the request its <see cref="ClientOrigin"/>.
     /// </summary>
     public Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
         // A balancer that uses the PROXY protocol passes on the agent's own headers, so they are not trusted.
         var isFromProxy = context.Features.Get<ProxySender>() is null && _trusted.Contains(context.Connection.RemoteIpAddress);
+        context.Features.Set(ForwardedClient.OriginOf(context, isFromProxy ? _trusted : null));
         if (isFromProxy && ContextObservation.FindClient(context, _trusted) is { } agent)
             (context.Connection.RemoteIpAddress, context.Connection.RemotePort) = (agent, 0);
         return next(context);

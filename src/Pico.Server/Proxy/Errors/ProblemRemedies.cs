@@ -38,8 +38,10 @@ internal static class ProblemRemedies
             "Correct the ID, issue a token for it, or add the ServiceAccount to `clients`."),
         ProxyError.AddressNotPermitted => (
             "The client is not in the [`access`](endpoints.md#access-control) IP allowlist, or the server sees the load balancer's address instead. "
-            + "With `access=nobody`, every client gets this error.",
-            "Find the address in the access log. Add client addresses to `access`, and load balancer addresses to `proxy.trusted-proxies`."),
+            + "With `access=nobody`, every client gets this error. "
+            + "So does a [public address without a credential](security.md#without-a-credential), except for HTTP requests to the proxy port.",
+            "Find the address in the access log. Add client addresses to `access`, and load balancer addresses to `proxy.trusted-proxies`. "
+            + "For a public address, require a token, or add it to the port's `allow-unauthenticated-from`."),
         ProxyError.RequestTimeout => (
             "The request's headers took longer than `proxy.request-head-timeout` to arrive, or the body stalled for `proxy.idle-timeout`.",
             "Check the client, or raise the [timeout](endpoints.md#timeouts)."),

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Net;
 using System.Text;
+using Microsoft.AspNetCore.Http;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Wire;
 
@@ -10,6 +11,44 @@ namespace Pico.Server.Proxy.Forwarded;
 internal static class ForwardedClient
 {
     private const int MaxAddress = 64; // of an IPv6 address with scope and port
+
+    /// <summary>How many different clients untrusted senders may name. An open stream keeps them, and a session's ticket carries them.</summary>
+    private const int MaxNamed = 8;
+
+    /// <summary>The origin of a request that Kestrel has parsed. <paramref name="proxies"/> is null unless its peer is one of them.</summary>
+    public static ClientOrigin OriginOf(HttpContext context, TrustedNetworks? proxies)
+    {
+        var (headers, peer) = (context.Request.Headers, context.Connection.RemoteIpAddress);
+        var (xForwardedFor, forwarded) = (Value(ForwardedHeaderNames.Name(ForwardedHeader.For)), Value(ForwardedHeaderNames.Name(ForwardedHeader.Forwarded)));
+        var origin = new ClientOrigin(proxies is null ? peer : FindSurely(xForwardedFor, forwarded, proxies, peer));
+        origin = AddNamed(origin, xForwardedFor, isForwarded: false, proxies);
+        origin = AddNamed(origin, forwarded, isForwarded: true, proxies);
+        return AddNamed(origin, Value(ForwardedHeaderNames.RealIp), isForwarded: false, proxies);
+
+        byte[] Value(string name) => headers.TryGetValue(name, out var lines) ? Encoding.Latin1.GetBytes(lines.ToString()) : [];
+    }
+
+    /// <summary>
+    /// Adds the clients in one header's <paramref name="list"/> to <paramref name="origin"/>, except for trusted <paramref name="proxies"/>.
+    /// An item that is no address, such as <c>unknown</c>, names nobody. <paramref name="isForwarded"/>: the list has the syntax of RFC 7239.
+    /// </summary>
+    public static ClientOrigin AddNamed(ClientOrigin origin, ReadOnlySpan<byte> list, bool isForwarded, TrustedNetworks? proxies)
+    {
+        foreach (var range in list.Split((byte)','))
+        {
+            var item = HttpChars.Trim(list[range]);
+            if (item.IsEmpty || !TryParse(isForwarded ? For(item) : item, out var address))
+                continue;
+            var known = origin.Named ?? [];
+            if (address.Equals(origin.Address) || known.Contains(address) || proxies?.Contains(address) == true)
+                continue;
+            if (known.Length == MaxNamed)
+                return origin with { Named = ClientOrigin.InDoubt };
+            origin = origin with { Named = [.. known, address] };
+        }
+
+        return origin;
+    }
 
     /// <summary>
     /// Looks through <paramref name="xForwardedFor"/>, or, if there is none, through <paramref name="forwarded"/> (RFC 7239). Null if neither has an address.

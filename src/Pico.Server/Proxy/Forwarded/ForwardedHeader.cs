@@ -25,8 +25,10 @@ internal static class ForwardedHeaderNames
     /// <summary>How many there are.</summary>
     public const int Count = 5;
 
+    /// <summary>The header in which nginx's usual configuration names the client.</summary>
+    public const string RealIp = "X-Real-IP";
+
     private const string Family = "X-Forwarded-";
-    private const string RealIp = "X-Real-IP";
 
     private static readonly string[] Names = ["X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Port", "Forwarded"];
 

@@ -1,11 +1,10 @@
-using System.Net;
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Node;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Errors;
@@ -73,16 +72,10 @@ internal readonly record struct ContextAdmission(
     public static bool MayPass(HttpContext context, Upstream upstream) =>
         context.Features.Get<StreamWatch>()?.Follow(upstream) != false && !GeneralPath.IsUploadReset(context);
 
-    /// <summary>The address that access rules judge. Null if it is in doubt (<see cref="ForwardedClient.FindSurely"/>).</summary>
-    public static IPAddress? ClientOf(HttpContext context)
-    {
-        var peer = context.Connection.RemoteIpAddress;
-        return context.Features.Get<ConnectionClient>()?.Proxies is { } proxies
-            ? ForwardedClient.FindSurely(Value(ForwardedHeader.For), Value(ForwardedHeader.Forwarded), proxies, peer)
-            : peer;
-
-        byte[] Value(ForwardedHeader header) => Encoding.Latin1.GetBytes(context.Request.Headers[ForwardedHeaderNames.Name(header)].ToString());
-    }
+    /// <summary>The addresses that access rules judge.</summary>
+    public static ClientOrigin OriginOf(HttpContext context) => context.Features.Get<DoorPass>() is { IsPlainRequest: false } pass
+        ? new(context.Connection.RemoteIpAddress, pass.Named)
+        : ForwardedClient.OriginOf(context, context.Features.Get<ConnectionClient>()?.Proxies);
 
     private static ValueTask<ContextAdmission> DecideAsync(
         HttpContext context, ClientAccess access, EndpointFinder endpoints, bool mayAskForLogin, TokenResult token, bool hasOtherAuthorization = false)
@@ -101,7 +94,8 @@ internal readonly record struct ContextAdmission(
         var facts = access.FactsOf(port, name.Span, endpoint, policy, hops.IsLoop ? ProxyError.LoopDetected : routingError);
         facts.IsPreflight = IsPreflight(context);
         (facts.Pass, facts.MayAskForLogin) = (pass, mayAskForLogin);
-        facts.Client = policy.NeedsClientAddress || access.Streams.IsEnabled ? ClientOf(context) : null;
+        facts.AnonymousRule = port is null ? null : access.FindAnonymousRule(port.Open, name.Span, ClientAccess.HasCertificate(context.Features));
+        facts.Origin = facts.NeedsOrigin || access.Streams.IsEnabled ? OriginOf(context) : default;
         if (!token.IsJudged && Admission.NeedsToken(facts))
         {
             var verifying = access.AdmitAsync(context, needsToken: true, ClientAccess.TakesBasic(endpoint, policy), out hasOtherAuthorization);
@@ -113,6 +107,7 @@ internal readonly record struct ContextAdmission(
 
         (facts.Token, facts.HasOtherAuthorization) = (token, hasOtherAuthorization);
         var verdict = Admission.Decide(facts, endpoints.Offline);
+        access.Report(facts, verdict);
         headers.Remove(ClientCredential.HeaderName);
         if (verdict.Error == ProxyError.None && LoopCount.NeedsMember(hops.IsForwarded, policy))
             headers.Append(LoopCount.HeaderName, LoopCount.MemberOf(endpoint!.EndpointId));

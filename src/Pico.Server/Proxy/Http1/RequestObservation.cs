@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using Pico.Server.Node;
 using Pico.Server.Observing;
 using Pico.Server.Observing.AccessLogs;
@@ -20,6 +21,9 @@ internal sealed record IntakeClient(IPAddress? Peer, TrustedNetworks? Proxies, F
 
     /// <summary>What the connection has passed the door or <c>forward</c> with; null for any other.</summary>
     public DoorPass? Pass { get; init; }
+
+    /// <summary>True if it has shown a verified client certificate at a dedicated port.</summary>
+    public bool HasCertificate { get; init; }
 
     /// <summary>The endpoint that all of its requests go to; null if each names its own.</summary>
     public string? EndpointId => Pass?.EndpointId ?? Port?.EndpointId;
@@ -59,9 +63,27 @@ internal static class RequestObservation
         return facts;
     }
 
-    /// <inheritdoc cref="General.ContextAdmission.ClientOf"/>
-    public static IPAddress? ClientOf(RequestHead request, ReadOnlySpan<byte> head, ForwardedTrail trail, IntakeClient client) =>
-        client.Proxies is { } proxies ? Fill(trail, request, head).FindClientSurely(proxies, client.Peer) : client.Peer;
+    /// <summary>
+    /// The addresses that access rules judge. Unless it <paramref name="readsNamed"/>, which allocates, a client that an untrusted sender names is in doubt.
+    /// </summary>
+    public static ClientOrigin OriginOf(RequestHead request, ReadOnlySpan<byte> head, ForwardedTrail trail, IntakeClient client, bool readsNamed)
+    {
+        if (client.Pass is { } pass)
+            return new(client.Peer, pass.Named);
+        var origin = new ClientOrigin(client.Proxies is { } proxies ? Fill(trail, request, head).FindClientSurely(proxies, client.Peer) : client.Peer);
+        if (!readsNamed && client.Proxies is not null)
+            return origin;
+        foreach (ref readonly var field in request.Fields)
+        {
+            if (!NamesClient(field, head))
+                continue;
+            if (!readsNamed)
+                return origin with { Named = ClientOrigin.InDoubt };
+            origin = ForwardedClient.AddNamed(origin, field.Value(head), isForwarded: field.Known == KnownHeader.Forwarded, client.Proxies);
+        }
+
+        return origin;
+    }
 
     /// <summary>The head of the final response came.</summary>
     public static void Answered(RequestWatch watch, in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields)
@@ -70,6 +92,13 @@ internal static class RequestObservation
         if (watch.ResponseHeaders is { IsEmpty: false } wanted)
             Keep(watch, wanted, isResponse: true, head, fields);
     }
+
+    private static bool NamesClient(in HeaderField field, ReadOnlySpan<byte> head) => field.Known switch
+    {
+        KnownHeader.Forwarded or KnownHeader.XForwardedFor => true,
+        KnownHeader.XForwardedOther => Ascii.EqualsIgnoreCase(field.Name(head), ForwardedHeaderNames.RealIp),
+        _ => false,
+    };
 
     private static void Keep(RequestWatch watch, LoggedHeaders wanted, bool isResponse, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields)
     {

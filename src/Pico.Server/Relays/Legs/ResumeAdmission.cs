@@ -30,7 +30,7 @@ internal sealed class ResumeAdmission(
     public async Task<RelayedStream?> ConnectAsync(TunnelStream stream, string endpointId, TcpCaller caller, FailedResumes failures)
     {
         var ticket = caller.Session!;
-        var client = new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false);
+        var client = caller.Admitted;
         if (failures.IsPaused(ticket.Agent))
         {
             Refuse(stream, ticket, StreamError.TooManyStreams);
@@ -52,7 +52,7 @@ internal sealed class ResumeAdmission(
 
         // A token that does not permit the endpoint does not end the session. The forwarder may get a better token, and may still have a leg.
         var withdrawal = FindWithdrawalToTell(id, client, note); // 1
-        var lacksPermission = withdrawal is null && access.AsksClientsOf(id) && caller.Token?.Endpoints.Permit(id) != true;
+        var lacksPermission = withdrawal is null && !PassesPort(id, caller);
         if (lacksPermission || (ticket.IsMove && FailsOnlyByNewToken(id, client, note)))
         {
             Refuse(stream, ticket, StreamError.UnknownEndpoint);
@@ -88,10 +88,20 @@ internal sealed class ResumeAdmission(
     {
         if (lost.Cause is not (CutCause.AgentLost or CutCause.NodeLost))
             return; // only nodes may report the other causes
-        var (id, client) = (lost.EndpointId, new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false));
-        var hasToken = !access.AsksClientsOf(id) || caller.Token?.Endpoints.Permit(id) == true;
-        if (hasToken && !connector.IsStranger(client, id) && (!routes.TryRoute(id, out var endpoint) || client.MayReach(id, endpoint.Policy)))
+        var (id, client) = (lost.EndpointId, caller.Admitted);
+        var mayReach = !routes.TryRoute(id, out var endpoint) || client.MayReach(id, endpoint.Policy);
+        if (PassesPort(id, caller) && !connector.IsStranger(client, id) && mayReach)
             outcomes.RecordNotice(lost);
+    }
+
+    // A resume needs no route. Without one, only the allowlist of a record or a PicoEndpoint is known.
+    private bool PassesPort(string endpointId, TcpCaller caller)
+    {
+        if (caller.Token?.Endpoints.Permit(endpointId) == true)
+            return true;
+        var policy = routes.TryRoute(endpointId, out var endpoint) ? endpoint.Policy : routes.Policies.Declared(endpointId);
+        var facts = caller.FactsFor(access, endpointId, endpoint, policy, ProxyError.None);
+        return !facts.PortNeedsToken && !Admission.IsStranger(facts);
     }
 
     /// <summary>

@@ -56,7 +56,7 @@ internal sealed partial class HttpEntrance(
     {
         if (caller.Token?.Endpoints.Name(endpointId) != true || !routes.TryRoute(endpointId, out var endpoint) || endpoint.Protocol == EndpointProtocol.Tcp)
             return null;
-        var client = new AdmittedClient(caller.SureAddress, caller.Token, IsAtOwnPort: false);
+        var client = caller.Admitted;
         return client.MayKnow(endpoint) && client.MayReach(endpointId, endpoint.Policy) ? new(caller, endpoint, client) : null;
     }
 
@@ -88,7 +88,7 @@ internal sealed partial class HttpEntrance(
     {
         var (caller, endpoint, client, countBytes) = connection.Features.GetRequiredFeature<HttpCaller>();
         connection.RemoteEndPoint = caller.SureAddress is { } address ? new IPEndPoint(address, caller.Peer?.Port ?? 0) : null;
-        var pass = new DoorPass(endpoint.EndpointId, caller.Token!) { IsOfForward = caller.Entrance == TcpEntrance.Forward };
+        var pass = new DoorPass(endpoint.EndpointId, caller.Token!) { IsOfForward = caller.Entrance == TcpEntrance.Forward, Named = caller.Named };
         FirstBytesWatch? first = null;
         connection.Features.Set(pass);
         var (watch, work) = (caller.Observe(observer), connection.Features.GetRequiredFeature<ConnectionWork>());

@@ -1,6 +1,7 @@
 using System.Net;
 using Pico.Options.Endpoints;
 using Pico.Server.Auth;
+using Pico.Server.Node;
 
 namespace Pico.Server.Upstreams.Access;
 
@@ -33,6 +34,12 @@ internal enum AccessRefusal : byte
 /// <param name="IsPreflight">Its request is a CORS preflight.</param>
 internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken? Token, bool IsAtOwnPort, bool IsPreflight = false)
 {
+    /// <inheritdoc cref="ClientOrigin.Named"/>
+    public IPAddress?[]? Named { get; init; }
+
+    /// <summary>All addresses that an allowlist must contain.</summary>
+    public ClientOrigin Origin => new(Address, Named);
+
     /// <summary>True if the client chose its destination, so that only <see cref="UpstreamTraits.TakesDestinations"/> upstreams may serve it.</summary>
     public bool NeedsProxy { get; init; }
 
@@ -74,7 +81,8 @@ internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken
             return AccessRefusal.Private;
         if (rule.NeedsToken && !IsExemptBy(rule) && Token?.Endpoints.Permit(endpointId) != true)
             return AccessRefusal.Token;
-        return rule.Admits(Address) ? AccessRefusal.None : AccessRefusal.Address;
+        var isListed = rule.Networks is null || Origin.Passes(rule, static (allowlist, address) => allowlist.Admits(address));
+        return isListed ? AccessRefusal.None : AccessRefusal.Address;
     }
 
     /// <summary>True if <paramref name="rule"/> lets this client pass without a token.</summary>

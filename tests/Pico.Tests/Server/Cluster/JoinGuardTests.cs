@@ -39,14 +39,48 @@ public sealed class JoinGuardTests : IDisposable
         Assert.Equal(isAdmitted, Guard(new ClusterOptions()).Admits(IPAddress.Parse(address)));
 
     [Fact]
-    public void Node_WithAKeyOrWithOthersToJoin_AdmitsEverybody()
+    public void Node_WithAKey_AdmitsEverybody()
     {
         var stranger = IPAddress.Parse("203.0.113.7");
 
         Assert.True(Guard(new ClusterOptions { Key = "a key" }).Admits(stranger));
         Assert.True(Guard(new ClusterOptions { KeyFiles = ["gossip.key"] }).Admits(stranger));
-        Assert.True(Guard(new ClusterOptions { Join = ["first"] }).Admits(stranger));
         Assert.Empty(_log.Messages);
+    }
+
+    [Theory]
+    [InlineData(false, "10.1.2.3", true)]
+    [InlineData(false, "203.0.113.7", false)]
+    [InlineData(true, "10.1.2.3", false)]
+    [InlineData(true, "203.0.113.7", false)]
+    [InlineData(true, "127.0.0.1", true)]
+    public void Node_WithOthersToJoin_AdmitsWhomItLists_AndPrivateNetworksOnlyWithoutCredentials(bool hasCredentials, string address, bool isAdmitted)
+    {
+        var (server, targets) = (new ServerOptions { Admin = { Auth = { Secret = hasCredentials ? "a secret" : "" } } }, new Targets());
+        var guard = Guard(new ClusterOptions { Join = ["first"] }, server);
+        guard.Follow(targets);
+
+        Assert.Equal(isAdmitted, guard.Admits(IPAddress.Parse(address)));
+        targets.Addresses.Add(IPAddress.Parse(address));
+        Assert.True(guard.Admits(IPAddress.Parse(address)));
+    }
+
+    [Fact]
+    public void UnlistedAddress_CausesALookUpEachSecond_AndIsReportedOnlyIfItStaysUnlisted()
+    {
+        var (guard, targets, newcomer) = (Guard(new ClusterOptions { Join = ["pico.internal"] }), new Targets(), IPAddress.Parse("203.0.113.7"));
+        guard.Follow(targets);
+
+        for (var waited = TimeSpan.Zero; waited < JoinGuard.ListingDelay; waited += JoinGuard.LookUpInterval / 4)
+        {
+            Assert.False(guard.Admits(newcomer));
+            _time.Advance(JoinGuard.LookUpInterval / 4);
+        }
+
+        Assert.Equal(JoinGuard.ListingDelay / JoinGuard.LookUpInterval, targets.LookUps);
+        Assert.Empty(_log.Messages);
+        Assert.False(guard.Admits(newcomer));
+        Assert.Contains("--cluster.join", Assert.Single(_log.Messages).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -89,7 +123,7 @@ public sealed class JoinGuardTests : IDisposable
     }
 
     [Fact]
-    public void Refusals_AreToldWithWhatToDo_OnceAMinute()
+    public void Refusals_AreToldWithWhatToDo_AtALimitedRate()
     {
         var guard = Guard(new ClusterOptions());
 
@@ -109,6 +143,17 @@ public sealed class JoinGuardTests : IDisposable
     {
         server ??= new ServerOptions();
         server.Cluster = options;
-        return new JoinGuard(server.JoinScope, _peers, _time, _log.CreateLogger<JoinGuard>(), () => [OwnAddress]);
+        return new JoinGuard(server.JoinScope, _peers, new(_time, () => [OwnAddress]), new(_time, _log), _time, _log.CreateLogger<JoinGuard>());
+    }
+
+    private sealed class Targets : IJoinTargets
+    {
+        public HashSet<IPAddress> Addresses { get; } = [];
+
+        public int LookUps { get; private set; }
+
+        public bool Contains(IPAddress address) => Addresses.Contains(address);
+
+        public void Refresh() => LookUps++;
     }
 }

@@ -23,8 +23,8 @@ public sealed class AdmissionPathTests
     {
         await using var server = await TestServer.StartAsync(o => (o.Proxy.TrustedProxies, o.Proxy.Limits.RequestsPerClient) = (["127.0.0.1"], 1));
         await using var agent = await server.ServeTcpAsync("db");
-        await using var first = await ForwardForAsync(server, "192.0.2.1");
-        await using var second = await ForwardForAsync(server, "192.0.2.2");
+        await using var first = await ForwardForAsync(server, "10.0.2.1");
+        await using var second = await ForwardForAsync(server, "10.0.2.2");
 
         await using var ofFirst = await first.Tunnel.OpenAsync(Database, Stop);
         await using var ofSecond = await second.Tunnel.OpenAsync(Database, Stop);
@@ -110,27 +110,6 @@ public sealed class AdmissionPathTests
             warnings,
             m => Assert.Contains("127/8 is interpreted as 0.0.0.0/8", m.Message, StringComparison.Ordinal),
             m => Assert.Contains("use 127.0.0.0/8", m.Message, StringComparison.Ordinal));
-    }
-
-    [Theory(Timeout = 120_000)]
-    [InlineData(false, "", true)]
-    [InlineData(false, "access=10.0.0.0/8", false)]
-    [InlineData(true, "", false)]
-    public async Task TcpEndpoint_ThatAnyoneCanReach_IsWarnedAboutOnce(bool asksForTokens, string settings, bool isWarned)
-    {
-        using var log = new RecordingLogger();
-        var claims = new TestClaims();
-        claims.Declare("db", settings);
-        await using var server = await TestServer.StartAsync(
-            o => (o.Proxy.Auth.PublicKey, o.Upstream.Claims) = (asksForTokens ? TokenMint.PublicKeys : "", claims), log);
-
-        await using var web = await server.ServeHttpAsync("web");
-        await using var first = await server.ServeTcpAsync("db");
-        await using var second = await server.ServeTcpAsync("db");
-
-        var warnings = log.Messages.Where(m => m.Level == LogLevel.Warning && m.Message.Contains("pico forward", StringComparison.Ordinal)).ToArray();
-        Assert.Equal(isWarned ? 1 : 0, warnings.Length);
-        Assert.All(warnings, m => Assert.Contains("TCP endpoint db", m.Message, StringComparison.Ordinal));
     }
 
     [Theory(Timeout = 120_000)]

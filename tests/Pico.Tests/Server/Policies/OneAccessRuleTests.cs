@@ -84,7 +84,7 @@ public sealed class OneAccessRuleTests
             Name = "web",
             Policy = policy,
             Protocol = Pico.Tunnel.Protocol.EndpointProtocol.Http,
-            Client = client.Address,
+            Origin = client.Origin,
             Token = client.Token is { } token ? TokenResult.Valid(token) : default,
             IsAtOwnPort = client.IsAtOwnPort,
             IsPreflight = client.IsPreflight,

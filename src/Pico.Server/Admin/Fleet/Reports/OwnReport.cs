@@ -64,6 +64,7 @@ internal sealed class OwnReport(
             Certificates = setup.Certificates.OfPorts(),
             SeenCertificates = setup.Certificates.Seen(),
             EmptyKeys = setup.Auth.EmptyKeys,
+            Refusals = setup.Lists.Refusals,
             Troubles = setup.Outcomes.Troubles,
             UnknownEndpoints = setup.Outcomes.UnknownEndpoints,
             WorkloadAgents = setup.Clusters.ReportAgents(),

@@ -48,7 +48,7 @@ internal sealed partial class ProxyProtocolMiddleware(
     }
 
     /// <summary>
-    /// Skips a header if there is one, and believes nothing that it says. A balancer such as AWS's NLB puts one before its health checks too.
+    /// Skips a header if there is one, which can then only refuse a client. A balancer such as AWS's NLB puts one before its health checks too.
     /// </summary>
     public async Task SkipHeaderAsync(ConnectionContext connection, ConnectionDelegate next)
     {
@@ -56,12 +56,15 @@ internal sealed partial class ProxyProtocolMiddleware(
         if (!maySend || await ConnectionPeeker.PeekAsync(connection.Transport.Input, HeaderLength, options.RequestHeadTimeout, time) == PeekEnd.Decided)
             await next(connection);
 
-        static long HeaderLength(ReadOnlySequence<byte> start) => ProxyHeaderParser.Parse(start, out _, out var length) switch
+        long HeaderLength(ReadOnlySequence<byte> start)
         {
-            ProxyHeaderResult.Incomplete => -1,
-            ProxyHeaderResult.Complete => length,
-            _ => 0,
-        };
+            var result = ProxyHeaderParser.Parse(start, out var header, out var length);
+            if (result != ProxyHeaderResult.Complete)
+                return result == ProxyHeaderResult.Incomplete ? -1 : 0;
+            if (header.Source is IPEndPoint source)
+                connection.Features.Set(new SkippedProxyHeader(PlainAddress.Of(source.Address)));
+            return length;
+        }
     }
 
     [LoggerMessage(2100, LogLevel.Debug, "Connection {ConnectionId} from {RemoteEndPoint} has no PROXY protocol header: {Reason}")]

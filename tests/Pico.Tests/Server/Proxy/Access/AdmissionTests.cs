@@ -128,7 +128,7 @@ public sealed class AdmissionTests
             Policy = policy with { IsPrivate = states.Contains("private") },
             IsTcp = traits.Contains("tcp"),
             IsPreflight = traits.Contains("preflight"),
-            Client = traits.Contains("doubtful") ? null : IPAddress.Parse("10.1.2.3"),
+            Origin = new(traits.Contains("doubtful") ? null : IPAddress.Parse("10.1.2.3")),
             Token = traits[0] switch
             {
                 "permitted" => TokenFor("web"),

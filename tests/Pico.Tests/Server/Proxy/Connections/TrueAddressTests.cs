@@ -22,8 +22,11 @@ public sealed class TrueAddressTests
     [InlineData("127.0.0.1,203.0.113.9", Header, "203.0.113.9:4711")]
     public async Task Agent_BehindABalancer_HasTheAddressThatATrustedOneNames(string trusted, string header, string expected)
     {
-        await using var server = await TestServer.StartAsync(
-            o => (o.Upstream.TrustedProxies, o.Upstream.ProxyProtocol) = (trusted.Split(','), header != ""));
+        await using var server = await TestServer.StartAsync(o =>
+        {
+            (o.Upstream.TrustedProxies, o.Upstream.ProxyProtocol) = (trusted.Split(','), header != "");
+            o.Upstream.AllowUnauthenticatedFrom = ["0.0.0.0/0"];
+        });
         using var balancer = new Pico.Tests.Fixtures.Agent.TestService { Serve = socket => BalanceAsync(socket, server.Server.UpstreamAddress, header) };
 
         await using var agent = new RunningAgent(Options(new IPEndPoint(IPAddress.Loopback, balancer.Port), "web/1"));
