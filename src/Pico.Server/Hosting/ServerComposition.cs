@@ -19,6 +19,7 @@ using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Proxy.Routing;
 using Pico.Server.Relays;
 using Pico.Server.Relays.Outcomes;
 using Pico.Server.Tcp;
@@ -130,6 +131,7 @@ internal static class ServerComposition
         .AddSingleton(options)
         .AddSingleton(options.Proxy)
         .AddSingleton(options.Upstream)
+        .AddSingleton(ChartServices.Of(options.Cluster.Join))
         .AddSingleton<AgentBalancers>()
         .AddSingleton(options.Admin)
         .AddSingleton(listeners)

@@ -41,7 +41,8 @@ internal static class ProxyDefinitions
             "Allow TLS passthrough even if proxy.auth is set. Anyone who can reach that port can reach TCP endpoints without a token.")
         .Add(
             "proxy.base-domain", OptionTypes.MatchingInForce("domain", "a domain name such as example.com", IsDomain), o => o.BaseDomain, (o, v) => o.BaseDomain = v,
-            "Route the host ID.DOMAIN to endpoint ID. If unset, the host's first label is used. The x-pico-endpoint header takes precedence.")
+            "Route the host ID.DOMAIN to endpoint ID. If unset, the host's first label is used. "
+            + "At a host that names an endpoint, x-pico-endpoint and 'pico forward' reach another one only with a token.")
         .Add(
             "proxy.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
             "Networks whose X-Forwarded-* and Forwarded headers are trusted and passed on. From other senders, these headers are replaced.")

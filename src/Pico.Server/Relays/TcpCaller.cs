@@ -55,6 +55,9 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
     /// <inheritdoc cref="ClientOrigin.Named"/>
     public IPAddress?[]? Named { get; init; }
 
+    /// <summary>The host through which a forwarder has come; null for other clients.</summary>
+    public ForwardHost? Host { get; init; }
+
     /// <summary>True at a dedicated port with the setting <c>open</c>.</summary>
     public bool IsAtOpenPort { get; init; }
 
@@ -98,6 +101,7 @@ internal readonly record struct TcpCaller(TcpEntrance Entrance, IPEndPoint? Peer
         // The passthrough port exists only to publish endpoints.
         facts.AnonymousRule = Entrance == TcpEntrance.Passthrough ? null : access.FindAnonymousRule(IsAtOpenPort, endpointId, HasCertificate);
         facts.IsAtOwnPort = Entrance == TcpEntrance.OwnPort;
+        facts.IsAtOtherHost = endpointId.Length > 0 && Host?.NamesOther(endpointId) == true;
         facts.IsTcp = true;
         facts.Origin = Admitted.Origin;
         facts.Token = Token is { } token ? TokenResult.Valid(token) : default;

@@ -73,12 +73,12 @@ public sealed class ReachTests(ReachScene scene) : IClassFixture<ReachScene>
     [RunsLast(1)]
     public async Task ClientsWithOnlyAUrl_ReachAPublicItem()
     {
-        const string Proxied = "http_proxy=http://pico-proxy.pico:8000 curl -fsS";
+        const string Proxied = "http_proxy=http://pico-proxy.pico:8000 curl -sS";
         await scene.StartWithApiAsync();
         await Clusters.RunAsync("sed s/NAME/$WORKLOAD/ clusters/url.yaml | kubectl apply -f -");
 
         Assert.Matches("nginx", await scene.RunInAsync(Worker, "curl -fsS --retry 6 --retry-all-errors http://edge-web.jobs:8000"));
-        Assert.Matches("nginx", await scene.RunInAsync(Worker, $"{Proxied} http://edge-web.clusters"));
+        Assert.Matches("--proxy.base-domain", await scene.RunInAsync(Worker, $"{Proxied} http://edge-web.clusters"));
         Assert.Matches("nginx", await scene.RunInAsync(Worker, "curl -fsS http://$(curl -fsS -X POST $PICO_FORWARD_URL/edge-web):15432"));
     }
 

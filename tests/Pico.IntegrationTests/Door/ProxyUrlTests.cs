@@ -6,7 +6,7 @@ using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.Door;
 
-/// <summary>Prometheus with the proxy port as its <c>proxy_url</c>. It sends absolute URLs without a door's login, so they are routed by their host.</summary>
+/// <summary>Prometheus with the proxy port as its <c>proxy_url</c>. It sends absolute URLs without a door's login, and the base domain routes them.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class ProxyUrlTests
 {
@@ -19,7 +19,8 @@ public sealed class ProxyUrlTests
         using var issuer = new TokenIssuer("clients");
         await using var server = ServerProcess.Launch(
             ServerAddresses.Free([]), isServerOld ? await ReleasedPrograms.GetAsync() : Surroundings.Here,
-            "--proxy.auth.public-key-files", folder.Write("clients.pub", TokenIssuer.Pem(issuer)), "--proxy.open-endpoints", "open");
+            "--proxy.auth.public-key-files", folder.Write("clients.pub", TokenIssuer.Pem(issuer)), "--proxy.open-endpoints", "open",
+            "--proxy.base-domain", "example.com");
         await server.WaitUntilReadyAsync();
         await using var service = await WebService.StartAsync(
             app => app.MapGet("/metrics", (HttpRequest request) => $"logins_seen {request.Headers.Authorization.Count}\n"));

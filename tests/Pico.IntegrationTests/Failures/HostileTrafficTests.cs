@@ -98,7 +98,7 @@ public sealed class HostileTrafficTests(ITestOutputHelper output)
     public async Task RequestsWithoutADoubt_ReachTheServiceAsExactlyThis()
     {
         await using var orders = new Recorder("HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n") { AnswersAfter = "" };
-        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{orders.Port}");
+        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{orders.Port}", ["--proxy.base-domain", "test"]);
 
         foreach (var row in HostileRequests.Good)
         {

@@ -34,9 +34,8 @@ public sealed class GatewayRulesTests
         var login = $"Proxy-Authorization: Basic {Convert.ToBase64String(Encoding.ASCII.GetBytes($"app:{password}"))}\r\n";
         (string Request, string SignOfSuccess)[] ways =
         [
-            ($"GET / HTTP/1.1\r\n{Host}x-pico-endpoint: app\r\n", "served-by: app"),
+            ($"GET / HTTP/1.1\r\n{Host}x-pico-endpoint: app\r\nx-pico-authorization: Bearer {password}\r\n", "served-by: app"),
             ("GET / HTTP/1.1\r\nHost: app.other.test\r\n", "served-by: app"),
-            ($"GET http://app.other.test/ HTTP/1.1\r\n{Host}", "served-by: app"),
             ($"GET http://hooks.example.com/ HTTP/1.1\r\n{Host}{login}", "served-by: app"),
             ($"CONNECT hooks.example.com:80 HTTP/1.1\r\n{Host}{login}", "HTTP/1.1 200"),
             ($"GET /pico/v1/forward HTTP/1.1\r\n{Host}{Upgrade}{Tunnel}", "pico.v1"),

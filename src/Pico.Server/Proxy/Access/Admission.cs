@@ -11,7 +11,7 @@ namespace Pico.Server.Proxy.Access;
 /// <summary>
 /// Decides whether a new client gets in, for the lean path, the general path and TCP. It changes and allocates nothing.
 /// <code>
-///   0 a stranger? ─▶ 1 the port's token ─▶ 2 the endpoint's rule ─▶ 3 routing ─▶ 4 protocol ─▶ admitted
+///   0 published to this client, at this host? ─▶ 1 the port's token ─▶ 2 the endpoint's rule ─▶ 3 routing ─▶ 4 protocol ─▶ admitted
 /// </code>
 /// The endpoint's rule is <see cref="AdmittedClient.FindRefusal"/>, which also judges the client's stream later.
 /// The token comes first, so that anonymous clients cannot discover endpoints, except those that admit browsers or preflights.
@@ -35,6 +35,8 @@ internal static class Admission
     {
         if (facts.Pass is not null)
             return false;
+        if (facts.PortHasKeys && (facts.IsAtOtherHost || facts.MayMeanOtherNetwork))
+            return true;
         var anonymous = facts.Admitted with { Token = null };
         return PortNeedsToken(facts) || anonymous.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) is AccessRefusal.Private or AccessRefusal.Token;
     }
@@ -49,8 +51,12 @@ internal static class Admission
             return new(ErrorOf(facts.Token, facts.Name), EndpointPolicy.None, null, null) { Problem = problem };
         }
 
-        if (IsStranger(facts)) // 0
-            return new(ProxyError.AddressNotPermitted, EndpointPolicy.None, null, null) { Problem = ProblemCase.NotPublished };
+        if (facts.MayMeanOtherNetwork && !facts.Name.IsEmpty && !facts.Token.IsValid) // 0
+            return Decide(WithoutEndpoint(facts, ProxyError.MissingEndpoint) with { Name = default, PortNeedsToken = facts.PortHasKeys }, offline);
+        if (IsStranger(facts))
+            return new(ProxyError.AddressNotPermitted, EndpointPolicy.None, facts.Endpoint, null) { Problem = ProblemCase.NotPublished };
+        if (facts.IsAtOtherHost && ErrorOf(facts.Token, facts.Name) is not ProxyError.None and var lack)
+            return RefuseAtOtherHost(facts, lack);
         if (facts.Endpoint is { } routed && facts.Admitted.IsUnlistedByTunnelNodes(routed))
             return new(ProxyError.EndpointNotPermitted, EndpointPolicy.None, null, null);
 
@@ -58,8 +64,7 @@ internal static class Admission
         if (refusal == AccessRefusal.Private || facts.Policy.IsClosed || (facts.Endpoint is { } endpoint && !facts.Admitted.MayKnow(endpoint)))
         {
             // The client must not learn that the endpoint exists, so answer and count as for an unknown endpoint.
-            var unknown = facts with { Endpoint = null, Policy = EndpointPolicy.None, RoutingError = ProxyError.NoAvailableUpstreams };
-            return Decide(unknown, offline) with { IsPrivate = refusal == AccessRefusal.Private };
+            return Decide(WithoutEndpoint(facts, ProxyError.NoAvailableUpstreams), offline) with { IsPrivate = refusal == AccessRefusal.Private };
         }
 
         var error = FindError(facts, refusal);
@@ -83,10 +88,23 @@ internal static class Admission
         return !hasAllowlist || facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) != AccessRefusal.None;
     }
 
+    private static AdmissionFacts WithoutEndpoint(AdmissionFacts facts, ProxyError error) =>
+        facts with { Endpoint = null, Policy = EndpointPolicy.None, RoutingError = error };
+
+    // Where the port asks for a token anyway, the usual answer does not reveal that the host's endpoint exists.
+    private static AdmissionVerdict RefuseAtOtherHost(in AdmissionFacts facts, ProxyError lack)
+    {
+        var error = facts.PortHasKeys ? lack : ProxyError.EndpointNotPermitted;
+        var isUsual = facts.PortNeedsToken || facts.Token.IsValid;
+        return new(error, EndpointPolicy.None, null, null) { Problem = isUsual ? ProblemCase.Usual : ProblemCase.OtherHost };
+    }
+
     private static ProblemCase FindCase(in AdmissionFacts facts, ProxyError error)
     {
         if (error == ProxyError.AddressNotPermitted && facts.Rule.Networks is [])
             return ProblemCase.AdmitsNobody;
+        if (error == ProxyError.MissingEndpoint && facts.MayMeanOtherNetwork)
+            return ProblemCase.ProxyRequest;
         var lacksToken = error == ProxyError.Unauthorized && !IsForPico(facts.Token);
         if (facts.Rule.TakesBasic)
             return lacksToken && facts.HasOtherAuthorization ? ProblemCase.PasswordReplaced : ProblemCase.AsksForPassword;

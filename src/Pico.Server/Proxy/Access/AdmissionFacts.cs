@@ -14,11 +14,17 @@ internal ref struct AdmissionFacts
     /// <summary>True if this port's configuration requires a token for the requested endpoint.</summary>
     public bool PortNeedsToken { get; set; }
 
+    /// <summary>True under <c>proxy.auth</c>, also for an endpoint that needs no token.</summary>
+    public bool PortHasKeys { get; set; }
+
     /// <summary>The operator lets <c>access=preflight</c> exempt CORS preflights from the port's token.</summary>
     public bool PortAllowsPreflights { get; set; }
 
     /// <summary>The endpoint ID that the client asks for; empty if it gave no valid one.</summary>
     public ReadOnlySpan<char> Name { get; set; }
+
+    /// <summary>The client has come through a host, or a gateway's header, that names another endpoint. Only a token overrules that.</summary>
+    public bool IsAtOtherHost { get; set; }
 
     /// <summary>Why the request leads to no endpoint; <see cref="ProxyError.None"/> if it leads to one.</summary>
     public ProxyError RoutingError { get; set; }
@@ -48,6 +54,12 @@ internal ref struct AdmissionFacts
     /// git, Java, .NET and browsers send their login only after a 407.
     /// </summary>
     public bool MayAskForLogin { get; set; }
+
+    /// <summary>
+    /// The name is from an absolute URL, and there is no base domain. That host is probably in a customer's network, and would match an endpoint by
+    /// accident. Only a token shows that the client means the endpoint.
+    /// </summary>
+    public bool MayMeanOtherNetwork { get; set; }
 
     /// <summary>The client asks for a TCP stream, and not for an HTTP response.</summary>
     public bool IsTcp { get; set; }

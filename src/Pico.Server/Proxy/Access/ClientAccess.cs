@@ -49,6 +49,7 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLi
         return new()
         {
             PortNeedsToken = port?.Tokens ?? gates.AsksClientsOf(name),
+            PortHasKeys = IsEnabled,
             PortAllowsPreflights = options.AllowPreflights,
             Name = name,
             RoutingError = routingError,
@@ -80,6 +81,10 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLi
             return;
         if (verdict.Problem == ProblemCase.NotPublished)
             Record(gates.AnonymousClients.Option, facts, verdict);
+        else if (verdict.Problem == ProblemCase.OtherHost)
+            Record("proxy.auth", facts, verdict);
+        else if (verdict.Problem == ProblemCase.ProxyRequest)
+            Record("proxy.base-domain", facts, verdict);
         else if (verdict.Error == ProxyError.AddressNotPermitted && IsBehindUnlistedProxy(facts))
             Record("proxy.trusted-proxies", facts, verdict);
     }
@@ -231,7 +236,8 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLi
     private void Record(string option, in AdmissionFacts facts, in AdmissionVerdict verdict)
     {
         var client = facts.Origin == default ? "a client" : facts.Origin.ToString();
-        gates.Refusals.Record(option, $"Refused {client} for the endpoint '{facts.Name}'. {ProblemTexts.Of(verdict.Error, verdict.Problem).Detail}");
+        var target = facts.Name.IsEmpty ? "" : $" for the endpoint '{facts.Name}'";
+        gates.Refusals.Record(option, $"Refused {client}{target}. {ProblemTexts.Of(verdict.Error, verdict.Problem).Detail}");
     }
 
     private TokenResult Refused(TokenFailure failure, string reason) => gates.Proxy.Count(TokenResult.Refused(failure, reason));

@@ -108,7 +108,7 @@ internal static class ProblemResponse
             IsForNow = error is ProxyError.RateLimited or ProxyError.Overloaded;
             (Title, Detail) = ProblemTexts.Of(error, problem);
             if (!string.IsNullOrEmpty(token.Reason))
-                Detail = problem == ProblemCase.PasswordReplaced ? $"{token.Reason}. {Detail}" : token.Reason;
+                Detail = problem is ProblemCase.PasswordReplaced or ProblemCase.OtherHost ? $"{token.Reason}. {Detail}" : token.Reason;
             Body = WriteBody(Title, Status, Code, Detail);
 
             var reason = Status == 499 ? "Client Closed Request" : ReasonPhrases.GetReasonPhrase(Status);

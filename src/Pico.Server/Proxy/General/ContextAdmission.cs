@@ -92,6 +92,9 @@ internal readonly record struct ContextAdmission(
         var policy = endpoint?.Policy ?? EndpointPolicy.None;
         var hops = endpoint is null ? default : RequestPassage.CountHops(headers, endpoint.EndpointId);
         var facts = access.FactsOf(port, name.Span, endpoint, policy, hops.IsLoop ? ProxyError.LoopDetected : routingError);
+        facts.IsAtOtherHost = boundId is null && !name.IsEmpty && endpoints.NamesOther(headers.Host, name.Span);
+        var isRoutedByHost = boundId is null && !headers.ContainsKey(EndpointResolver.HeaderName);
+        facts.MayMeanOtherNetwork = isRoutedByHost && !endpoints.HasBaseDomain && OriginTarget.IsAbsolute(context);
         facts.IsPreflight = IsPreflight(context);
         (facts.Pass, facts.MayAskForLogin) = (pass, mayAskForLogin);
         facts.AnonymousRule = port is null ? null : access.FindAnonymousRule(port.Open, name.Span, ClientAccess.HasCertificate(context.Features));

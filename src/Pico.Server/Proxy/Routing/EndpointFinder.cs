@@ -10,8 +10,14 @@ namespace Pico.Server.Proxy.Routing;
 /// </summary>
 internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable routes)
 {
+    /// <summary>The first labels that were looked up last, by their hash, because records and claims are found by strings.</summary>
+    private readonly string?[] _labels = new string?[256];
+
     /// <inheritdoc cref="RouteTable.Offline"/>
     public OfflineEndpoints Offline => routes.Offline;
+
+    /// <inheritdoc cref="EndpointResolver.HasBaseDomain"/>
+    public bool HasBaseDomain => resolver.HasBaseDomain;
 
     /// <summary>Finds it by a name that a header may have given already (<see cref="EndpointResolver.TakeHeader"/>), else by <paramref name="host"/>. Allocates nothing.</summary>
     public ProxyError Find(ref EndpointName name, ReadOnlySpan<byte> host, out EndpointUpstreams? endpoint)
@@ -26,6 +32,39 @@ internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable route
         name = default;
         var error = bound is not null && name.TrySet(bound) ? ProxyError.None : resolver.Resolve(headers[EndpointResolver.HeaderName], headers.Host, ref name);
         return Find(error, ref name, out endpoint);
+    }
+
+    /// <summary>
+    /// True if <paramref name="host"/> names an endpoint other than <paramref name="target"/>. A gateway that publishes this host has then not
+    /// published the target. Allocates nothing for a host that was seen lately.
+    /// </summary>
+    public bool NamesOther(ReadOnlySpan<byte> host, ReadOnlySpan<char> target)
+    {
+        EndpointName named = default;
+        return resolver.TryTakeNamingHost(host, ref named) && IsOther(named.Span, target);
+    }
+
+    /// <inheritdoc cref="NamesOther(ReadOnlySpan{byte}, ReadOnlySpan{char})"/>
+    public bool NamesOther(string? host, ReadOnlySpan<char> target)
+    {
+        EndpointName named = default;
+        return resolver.TryTakeNamingHost(host.AsSpan(), ref named) && IsOther(named.Span, target);
+    }
+
+    // Without a base domain, the first label of the server's own name is a valid ID too.
+    private bool IsOther(ReadOnlySpan<char> label, ReadOnlySpan<char> target) =>
+        !label.Equals(target, StringComparison.OrdinalIgnoreCase) && (resolver.HasBaseDomain || IsKnown(label));
+
+    private bool IsKnown(ReadOnlySpan<char> label)
+    {
+        if (routes.TryRoute(label, out _) || routes.Offline.Find(label) is not null)
+            return true;
+        if (!routes.Policies.HasDeclarations)
+            return false;
+        ref var slot = ref _labels[(uint)string.GetHashCode(label, StringComparison.OrdinalIgnoreCase) % _labels.Length];
+        if (slot is not { } id || !label.Equals(id, StringComparison.OrdinalIgnoreCase))
+            slot = id = label.ToString().ToLowerInvariant();
+        return routes.Policies.IsRecorded(id);
     }
 
     private ProxyError Find(ProxyError error, ref EndpointName name, out EndpointUpstreams? endpoint)

@@ -23,12 +23,31 @@ internal sealed class EndpointResolver
     private const int MaxHostLength = 320;
 
     private readonly string _suffix;
+    private readonly HashSet<string>.AlternateLookup<ReadOnlySpan<char>> _ownHosts;
 
     /// <param name="baseDomain">If not empty, Host must be exactly one label before this domain.</param>
-    public EndpointResolver(string baseDomain)
+    /// <param name="ownHosts">The server's own names, which name no endpoint for <see cref="TryTakeNamingHost(ReadOnlySpan{char}, ref EndpointName)"/>.</param>
+    public EndpointResolver(string baseDomain, IEnumerable<string>? ownHosts = null)
     {
+        _ownHosts = new HashSet<string>(ownHosts ?? [], StringComparer.OrdinalIgnoreCase).GetAlternateLookup<ReadOnlySpan<char>>();
         var domain = baseDomain.Trim('.');
         _suffix = domain.Length == 0 ? "" : "." + domain;
+    }
+
+    /// <summary>True if only hosts below <c>proxy.base-domain</c> are routed.</summary>
+    public bool HasBaseDomain => _suffix.Length > 0;
+
+    /// <summary>Takes the ID by which <paramref name="host"/> alone would be routed. False if there is none, or it is the server's own name.</summary>
+    public bool TryTakeNamingHost(ReadOnlySpan<char> host, ref EndpointName name) =>
+        TakeHost(host, ref name) == ProxyError.None && !_ownHosts.Contains(WithoutPortAndDot(host));
+
+    /// <inheritdoc cref="TryTakeNamingHost(ReadOnlySpan{char}, ref EndpointName)"/>
+    public bool TryTakeNamingHost(ReadOnlySpan<byte> host, ref EndpointName name)
+    {
+        // A gateway may match a long host by its beginning, so it is cut rather than ignored.
+        Span<char> chars = stackalloc char[Math.Min(host.Length, MaxHostLength)];
+        Encoding.Latin1.GetChars(host[..chars.Length], chars);
+        return TryTakeNamingHost(chars, ref name);
     }
 
     /// <summary>

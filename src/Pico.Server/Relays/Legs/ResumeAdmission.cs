@@ -101,7 +101,7 @@ internal sealed class ResumeAdmission(
             return true;
         var policy = routes.TryRoute(endpointId, out var endpoint) ? endpoint.Policy : routes.Policies.Declared(endpointId);
         var facts = caller.FactsFor(access, endpointId, endpoint, policy, ProxyError.None);
-        return !facts.PortNeedsToken && !Admission.IsStranger(facts);
+        return !facts.PortNeedsToken && !facts.IsAtOtherHost && !Admission.IsStranger(facts);
     }
 
     /// <summary>

@@ -14,6 +14,9 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? c
     /// <summary>True if the node knows of PicoEndpoints, customers' records or workload clusters.</summary>
     public bool HasDeclarations => claims is not null || ownership is { HasRecords: true };
 
+    /// <summary>True if a PicoEndpoint, a customer's entry or a cluster's item has <paramref name="endpointId"/>.</summary>
+    public bool IsRecorded(string endpointId) => claims?.OwnerOf(endpointId) is not null || EntryOf(endpointId).IsReserved;
+
     /// <summary>What the PicoEndpoint and the customer's entry of <paramref name="endpointId"/> ask for.</summary>
     public EndpointPolicy Declared(string endpointId) => Declared(endpointId, EntryOf(endpointId));
 

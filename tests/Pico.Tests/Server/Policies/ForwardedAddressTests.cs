@@ -23,13 +23,13 @@ public sealed class ForwardedAddressTests
         // These requests share a connection and a Host, and must not share their headers.
         for (var round = 0; round < 2; round++)
         {
-            Assert.Equal(["x-forwarded-for: 127.0.0.1"], ForwardedIn(await site.AskAsync("GET web", OfAGateway)));
+            Assert.Equal(["x-forwarded-for: 127.0.0.1"], ForwardedIn(await site.AskAsync("GET pico", [.. OfAGateway, "x-pico-endpoint: web"])));
             Assert.Equal(
                 [
-                    "forwarded: for=127.0.0.1;host=web.example.com;proto=http", "x-forwarded-for: 127.0.0.1", "x-forwarded-host: web.example.com",
+                    "forwarded: for=127.0.0.1;host=pico.example.com;proto=http", "x-forwarded-for: 127.0.0.1", "x-forwarded-host: pico.example.com",
                     "x-forwarded-proto: http",
                 ],
-                ForwardedIn(await site.AskAsync("GET web", "x-pico-endpoint: usual")));
+                ForwardedIn(await site.AskAsync("GET pico", "x-pico-endpoint: usual")));
         }
     }
 

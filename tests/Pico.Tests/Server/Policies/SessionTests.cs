@@ -48,7 +48,7 @@ public sealed class SessionTests
         await using var site = await Site.StartAsync(way, configure: o => o.Proxy.TrustedProxies = ["127.0.0.1"]);
         await site.AddAgentAsync("web?session=cookie", await site.AddServiceAsync("web"));
         await site.AddAgentAsync("api?session=cookie", await site.AddServiceAsync("api"));
-        var (web, api) = (CookieOf(await site.AskAsync("GET web")), CookieOf(await site.AskAsync("GET web", "x-pico-endpoint: api")));
+        var (web, api) = (CookieOf(await site.AskAsync("GET web")), CookieOf(await site.AskAsync("GET api")));
 
         foreach (var value in new[] { "", "0000000000000000", "ffffffffffffffff", "\"x\"", "-1", new string('a', 4000), api.Split('=')[1] })
         {
@@ -58,7 +58,7 @@ public sealed class SessionTests
 
         foreach (var endpoint in new[] { "web", "api" })
         {
-            var answer = await site.AskAsync("GET web", $"x-pico-endpoint: {endpoint}", $"Cookie: pico-web=ffffffffffffffff; {api}; {web}");
+            var answer = await site.AskAsync("GET pico", $"x-pico-endpoint: {endpoint}", $"Cookie: pico-web=ffffffffffffffff; {api}; {web}");
             Assert.Equal((endpoint, null), (answer.Body, answer["set-cookie"]));
         }
 

@@ -12,7 +12,7 @@ public sealed class EveryWayInTests
 {
     private const string Get = "GET / HTTP/1.1\r\nHost: orders.test\r\n";
     private const string Post = "POST / HTTP/1.1\r\nHost: orders.test\r\n";
-    private const string Url = "GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n";
+    private const string Url = "GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n";
     private const string Loop = "CDN-Loop: pico;endpoint=orders, pico;endpoint=orders\r\n";
     private const string Bad = "400 bad_request";
     private const string Unsayable = "";
@@ -65,17 +65,17 @@ public sealed class EveryWayInTests
         },
 
         // A login for the door must not reach an endpoint that happens to have the name of the URL's host. Only the proxy port has a door.
-        new("door's bearer", $"GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\nProxy-Authorization: Bearer {Jwt}\r\n", "200")
+        new("door's bearer", $"GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\nProxy-Authorization: Bearer {Jwt}\r\n", "200")
         {
             WithAuth = "407 unauthorized",
             OwnPort = "200",
         },
-        new("door's password", $"GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n{DoorCaller.Basic("acme-net", Jwt)}", "200")
+        new("door's password", $"GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n{DoorCaller.Basic("acme-net", Jwt)}", "200")
         {
             WithAuth = "407 unauthorized",
             OwnPort = "200",
         },
-        new("URL without a login", "GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n", "200")
+        new("URL without a login", "GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n", "200")
         {
             Token = "",
             WithAuth = "407 unauthorized",
@@ -93,7 +93,7 @@ public sealed class EveryWayInTests
         new("URL with an expired token", Url, "200") { Token = Bearer(TokenMint.Create("ES256", Now.AddDays(-1))), WithAuth = "401 token_expired" },
         new("URL with an early token", Url, "200") { Token = Bearer(TokenMint.Create("ES256", Now.AddDays(1))), WithAuth = "401 unauthorized" },
         new("URL with a header of Pico's", Url, "200") { Token = "X-Pico-Authorization: Bearer word\r\n", WithAuth = "401 unauthorized" },
-        new("other proxy's password", $"GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n{DoorCaller.Basic("ann", "x")}", "200"),
+        new("other proxy's password", $"GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n{DoorCaller.Basic("ann", "x")}", "200"),
     ];
 
     public static MatrixTheoryData<string, bool> Ways => new(All, [false, true]);
@@ -104,7 +104,7 @@ public sealed class EveryWayInTests
     [MemberData(nameof(Ways))]
     public async Task Request_OfEachRow_HasItsOutcome_AndReachesTheServiceOnlyIfItIsAdmitted(string way, bool hasAuth)
     {
-        await using var ways = await StartAsync(hasAuth);
+        await using var ways = await StartAsync(hasAuth, o => o.Proxy.BaseDomain = "test");
         var (expected, found) = (new List<string>(), new List<string>());
 
         foreach (var row in Table.Where(row => row.OutcomeOf(way, hasAuth) != Unsayable))

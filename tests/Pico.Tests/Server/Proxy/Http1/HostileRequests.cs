@@ -244,8 +244,8 @@ public static class HostileRequests
             "GET / HTTP/1.1\r\nHost: orders.test\r\nX-Real-IPs: kept\r\n~\r\n"
         },
         {
-            "GET / HTTP/1.1\r\nHost: victim.test\r\nx-pico-endpoint: ORDERS\r\n\r\n",
-            "GET / HTTP/1.1\r\nHost: victim.test\r\n~\r\n"
+            "GET / HTTP/1.1\r\nHost: pico.example\r\nx-pico-endpoint: ORDERS\r\n\r\n",
+            "GET / HTTP/1.1\r\nHost: pico.example\r\n~\r\n"
         },
         {
             "GET //victim.test/../x?y=http://victim.test/ HTTP/1.1\r\nHost: orders.test\r\n\r\n",

@@ -42,6 +42,10 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
         return AssertNothingAllocated(request, Ok, options, hidden: authorization.Length);
     }
 
+    [Fact]
+    public Task Header_AtAHostThatNamesNoEndpoint_AllocatesNothing() => AssertNothingAllocated(
+        Fixtures.Proxy.Bytes.Of("GET / HTTP/1.1\r\nHost: pico.example.com\r\nx-pico-endpoint: orders\r\n\r\n"), Ok);
+
     [Theory]
     [InlineData("", "Vary: x-pico-endpoint, x-pico-authorization\r\n")]
     [InlineData("Vary: Origin\r\n", ", x-pico-endpoint, x-pico-authorization")]

@@ -271,11 +271,13 @@ public sealed class Http1RelayTests
     public async Task AbsoluteTarget_BecomesOriginFormWithItsHost()
     {
         var seen = new TaskCompletionSource<string>();
-        await using var harness = await Http1Harness.StartAsync(head =>
-        {
-            seen.SetResult(head);
-            return Ok;
-        });
+        await using var harness = await Http1Harness.StartAsync(
+            head =>
+            {
+                seen.SetResult(head);
+                return Ok;
+            },
+            new() { BaseDomain = "test" });
         var client = harness.Connect();
 
         await client.SendAsync("GET http://orders.test:81?a=%2F HTTP/1.1\r\nHost: other.test\r\n\r\n");

@@ -94,12 +94,14 @@ public sealed class SmugglingTests
     {
         expected = expected.Replace("~", Http1RelayTests.Trail(expected.Split("Host: ")[1].Split('\r')[0]), StringComparison.Ordinal);
         var got = new TaskCompletionSource<string>();
-        await using var harness = await Http1Harness.StartAsync(async stream =>
-        {
-            got.SetResult(await stream.ReadAsync(expected.Length));
-            await stream.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
-            await stream.ReadHeadAsync();
-        });
+        await using var harness = await Http1Harness.StartAsync(
+            async stream =>
+            {
+                got.SetResult(await stream.ReadAsync(expected.Length));
+                await stream.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
+                await stream.ReadHeadAsync();
+            },
+            new() { BaseDomain = "test" });
         var client = harness.Connect();
 
         await client.SendAsync(request);
