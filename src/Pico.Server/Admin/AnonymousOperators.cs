@@ -1,8 +1,11 @@
+using System.Net;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Auth;
+using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Tunnels;
 
 namespace Pico.Server.Admin;
 
@@ -12,8 +15,33 @@ internal static class AnonymousOperators
     /// <summary>Answers 403 and returns true, unless the request may pass. Probes do not come here.</summary>
     public static async Task<bool> TryRefuseAsync(HttpContext context, AuthGates gates)
     {
+        if (MayBeRebound(context))
+        {
+            const string Message = "Refused a request from localhost for another hostname, as a web page sends it after DNS rebinding. "
+                + "Use localhost or an IP address in the URL, make a local proxy send that Host, or require tokens with --admin.auth.* on the server.";
+            gates.Refusals.Record("admin.auth", Message);
+            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", Message);
+            return true;
+        }
+
         const string Remedy = "run 'pico token key' and set --admin.auth.public-key-files";
         return await gates.TryRefuseAsync(context, OriginOf(context), gates.AnonymousOperators, Remedy);
+    }
+
+    // A page cannot rebind a name to a port with TLS, whose certificate would not match.
+    // A service mesh's sidecar connects from another loopback address, such as 127.0.0.6, and a browser never does.
+    private static bool MayBeRebound(HttpContext context)
+    {
+        var peer = context.Connection.RemoteIpAddress;
+        var isLocal = IPAddress.Loopback.Equals(peer) || IPAddress.IPv6Loopback.Equals(peer);
+        return isLocal && !context.Request.IsHttps && !IsLocalName(TunnelUpgrade.HostOf(context));
+    }
+
+    private static bool IsLocalName(string host)
+    {
+        if (host is "" or "localhost" || host.EndsWith(".localhost", StringComparison.Ordinal) || IPAddress.TryParse(host, out _))
+            return true;
+        return host.Equals(Dns.GetHostName(), StringComparison.OrdinalIgnoreCase) || host.Equals(Environment.MachineName, StringComparison.OrdinalIgnoreCase);
     }
 
     // The port trusts no proxy, so whomever one names must pass too.

@@ -17,7 +17,7 @@ internal sealed partial class RecentRefusals(TimeProvider time, ILogger logger)
         [.. _entries.Values.Select(static entry => entry.Latest).OfType<RefusedAccess>().Where(each => time.GetUtcNow() - each.At < TcpWarnings.Memory)];
 
     /// <summary>Records one refusal. Each option has its own throttle, so that a scanner at one port hides no refusal at another.</summary>
-    /// <param name="option">The option that the refusal is about. It must be a constant, which bounds the memory.</param>
+    /// <param name="option">The option or header that the refusal is about. It must be a constant, which bounds the memory.</param>
     /// <param name="message">Who was refused, and the remedy, in whole sentences.</param>
     public void Record(string option, string message)
     {

@@ -5,8 +5,10 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Net.Http.Headers;
 using Pico.Options;
+using Pico.Server.Auth;
 using Pico.Server.Errors;
 
 namespace Pico.Server.Tunnels;
@@ -60,6 +62,16 @@ internal static class TunnelUpgrade
         {
             await Problem.WriteAsync(
                 context, StatusCodes.Status400BadRequest, "bad_request", $"The WebSocket must offer the subprotocol {SubProtocol} (Sec-WebSocket-Protocol).");
+            return null;
+        }
+
+        // Browsers let any page open a WebSocket to any address, including a port that kubectl forwards. They always send Origin.
+        if (context.Request.Headers.ContainsKey(HeaderNames.Origin))
+        {
+            var message = $"Refused a tunnel from {AddressOf(context)}, because its request has an Origin header, as a web page's has. "
+                + "Use the pico CLI, and make sure that no proxy adds that header.";
+            context.RequestServices.GetRequiredService<AuthGates>().Refusals.Record("Origin", message);
+            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", message);
             return null;
         }
 

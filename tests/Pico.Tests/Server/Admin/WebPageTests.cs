@@ -1,0 +1,47 @@
+using System.Net;
+using System.Net.WebSockets;
+using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
+
+namespace Pico.Tests.Server.Admin;
+
+/// <summary>A page of another site gets nothing from ports on loopback, such as those that kubectl forwards.</summary>
+public sealed class WebPageTests
+{
+    [Theory(Timeout = 120_000)]
+    [InlineData("/pico/v1/tunnel")]
+    [InlineData("/pico/v1/forward")]
+    public async Task Tunnel_WithAnOrigin_IsRefused(string path)
+    {
+        await using var server = await TestServer.StartAsync();
+        var port = path == "/pico/v1/tunnel" ? server.Server.UpstreamAddress : server.Server.ProxyAddress;
+
+        var refusal = await Assert.ThrowsAsync<WebSocketException>(
+            () => TestAgent.ConnectAsync(port, path: path, configure: options => options.SetRequestHeader("Origin", "https://other.example")));
+
+        Assert.Contains("'403'", refusal.Message, StringComparison.Ordinal);
+        await using var program = await TestAgent.ConnectAsync(port, path: path);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("/status", "other.example:8003", false, HttpStatusCode.Forbidden)]
+    [InlineData("/metrics", "localhost.other.example", false, HttpStatusCode.Forbidden)]
+    [InlineData("/status", "other.example:8003", true, HttpStatusCode.OK)]
+    [InlineData("/ready", "other.example:8003", false, HttpStatusCode.OK)]
+    [InlineData("/status", "LOCALHOST:8003", false, HttpStatusCode.OK)]
+    [InlineData("/status", "pico.localhost", false, HttpStatusCode.OK)]
+    [InlineData("/status", "[::1]:8003", false, HttpStatusCode.OK)]
+    [InlineData("/status", "10.1.2.3", false, HttpStatusCode.OK)]
+    [InlineData("/status", null, false, HttpStatusCode.OK)]
+    public async Task AdminPort_WithoutTokens_RefusesAForeignHostFromLoopback(string path, string? host, bool hasAuth, HttpStatusCode status)
+    {
+        await using var server = await TestServer.StartAsync(o => o.Admin.Auth.Secret = hasAuth ? TokenMint.Secret : "");
+        using var client = new HttpClient();
+        client.DefaultRequestHeaders.Host = host ?? Dns.GetHostName();
+        client.DefaultRequestHeaders.Authorization = new("Bearer", TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow()));
+
+        using var response = await client.GetAsync($"http://{server.Server.AdminAddress}{path}", PortClients.Stop);
+
+        Assert.Equal(status, response.StatusCode);
+    }
+}
