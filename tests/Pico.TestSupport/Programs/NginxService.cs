@@ -17,7 +17,8 @@ public sealed class NginxService(TempFolder folder, BackgroundProcess process, i
     }
 
     /// <summary>Starts nginx; <paramref name="server"/> is the inside of its <c>server</c> block, <paramref name="prepare"/> fills its document root.</summary>
-    public static async Task<NginxService> StartAsync(string server, Action<TempFolder>? prepare = null, CertificateFiles? tls = null)
+    /// <remarks><paramref name="http"/> goes into its <c>http</c> block.</remarks>
+    public static async Task<NginxService> StartAsync(string server, Action<TempFolder>? prepare = null, CertificateFiles? tls = null, string http = "")
     {
         var folder = new TempFolder();
         var port = Ports.Free();
@@ -29,6 +30,7 @@ public sealed class NginxService(TempFolder folder, BackgroundProcess process, i
             http {
               access_log off; root {{folder.Path}}; client_max_body_size 0; server_tokens off; keepalive_requests 1000000;
               client_body_temp_path b; proxy_temp_path p; fastcgi_temp_path f; uwsgi_temp_path u; scgi_temp_path s;
+              {{http}}
               server { listen 127.0.0.1:{{port}} {{ssl}}; {{server}} }
             }
             """);

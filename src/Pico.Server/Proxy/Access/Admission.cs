@@ -30,6 +30,9 @@ internal static class Admission
         Error: ProxyError.MissingEndpoint or ProxyError.InvalidEndpoint or ProxyError.NoAvailableUpstreams or ProxyError.EndpointNotPermitted,
     };
 
+    /// <summary>True if a token or an allowlist has admitted the client, so that other clients might not get the same response.</summary>
+    public static bool IsProtected(in TokenResult token, EndpointPolicy policy) => token.IsValid || policy.Access.Networks is not null;
+
     /// <summary>True if the caller must verify the client's token before it calls <see cref="Decide"/>.</summary>
     public static bool NeedsToken(in AdmissionFacts facts)
     {

@@ -68,6 +68,10 @@ internal readonly record struct ContextAdmission(
         return PicoVary.Of(sent.HasEndpoint && mayChoose, sent.HasToken && Pass is null && Token.IsValid);
     }
 
+    /// <summary>True for a GET or HEAD whose response is for this client only (<see cref="PrivateCaching"/>).</summary>
+    public bool IsProtected(HttpRequest request) =>
+        Admission.IsProtected(Token, Policy) && (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method));
+
     /// <summary>Tells that watch where the request goes. False if it must not be sent: its permission has ended, or its client has reset it.</summary>
     public static bool MayPass(HttpContext context, Upstream upstream) =>
         context.Features.Get<StreamWatch>()?.Follow(upstream) != false && !GeneralPath.IsUploadReset(context);

@@ -16,7 +16,7 @@ internal static class ResponseHeadWriter
     /// </summary>
     public static void Write(
         IBufferWriter<byte> output, in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields, bool chunked, ConnectionOptions connection,
-        HeadRewrite? rewrite = null, PicoVary? vary = null)
+        HeadRewrite? rewrite = null, PicoVary? vary = null, bool isPrivate = false)
     {
         WriteStatusLine(output, response, head);
 
@@ -24,10 +24,13 @@ internal static class ResponseHeadWriter
         var runStart = -1;
         var runEnd = -1;
         var hasLength = false;
+        var hasCacheControl = false;
         var hasUpgrade = response.Status == 101;
         foreach (ref readonly var field in fields)
         {
             var passes = Passes(field, response, head, fields, ref hasLength);
+            if (isPrivate && passes && field.Known == KnownHeader.Other)
+                passes = PassesIfPrivate(field.Name(head), field.Value(head), ref hasCacheControl);
             var rewritten = passes ? rewrite?.FindResponseField(field.Name(head), field.Value(head)) : null;
             if (passes && rewritten is null && field.Start != lastVary)
             {
@@ -57,6 +60,8 @@ internal static class ResponseHeadWriter
             output.Write(head[runStart..runEnd]);
         if (vary is not null && lastVary < 0 && PicoVary.MayAddLine(response.Status))
             WriteVary(output, "Vary"u8, default, vary);
+        if (isPrivate && (hasCacheControl || PrivateCaching.MayAddLine(response.Status)))
+            WritePrivate(output, response, head, hasCacheControl ? fields : []);
         if (rewrite is not null)
             RewrittenField.Write(output, "Set-Cookie"u8, rewrite.NewCookie);
         var closes = (connection & ConnectionOptions.Close) != 0;
@@ -102,6 +107,25 @@ internal static class ResponseHeadWriter
         output.Write(listed);
         output.Write(listed.IsEmpty ? default : ", "u8);
         output.Write(vary.Names);
+        output.Write("\r\n"u8);
+    }
+
+    private static bool PassesIfPrivate(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, ref bool hasCacheControl)
+    {
+        var isCacheControl = PrivateCaching.IsCacheControl(name);
+        hasCacheControl |= isCacheControl;
+        return !isCacheControl && !PrivateCaching.Overrides(name, value);
+    }
+
+    private static void WritePrivate(IBufferWriter<byte> output, in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields)
+    {
+        output.Write("Cache-Control: private"u8);
+        foreach (ref readonly var field in fields)
+        {
+            if (PrivateCaching.IsCacheControl(field.Name(head)) && !HopByHop.IsDropped(field, response.Connection, head, fields))
+                PrivateCaching.WriteKept(output, field.Value(head));
+        }
+
         output.Write("\r\n"u8);
     }
 

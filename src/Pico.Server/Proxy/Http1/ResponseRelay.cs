@@ -214,7 +214,7 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
         if (_head.Status == 426 && !_request.IsHttp10)
             connection |= ConnectionOptions.Upgrade;
         var chunked = !_request.IsHttp10 && _head.Status != 204;
-        ResponseHeadWriter.Write(output, _head, head, fields.Fields, chunked, connection, _request.Rewrite, _request.Vary);
+        ResponseHeadWriter.Write(output, _head, head, fields.Fields, chunked, connection, _request.Rewrite, _request.Vary, _request.IsPrivate);
     }
 
     /// <summary>
@@ -264,7 +264,8 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
 }
 
 /// <summary>What of a request decides how its response is passed on.</summary>
-internal readonly record struct RequestTraits(bool IsHead, bool IsHttp10, bool KeepsAlive, bool IsUpgrade, HeadRewrite? Rewrite = null, PicoVary? Vary = null);
+internal readonly record struct RequestTraits(
+    bool IsHead, bool IsHttp10, bool KeepsAlive, bool IsUpgrade, HeadRewrite? Rewrite = null, PicoVary? Vary = null, bool IsPrivate = false);
 
 /// <summary>Why the client's connection may have to be closed after a response.</summary>
 /// <param name="IsAsked">It is to be closed in any case.</param>

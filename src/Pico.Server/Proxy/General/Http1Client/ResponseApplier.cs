@@ -36,6 +36,7 @@ internal static class ResponseApplier
 
         lines.Complete();
         PicoVary.AddToResponse(context);
+        PrivateCaching.ApplyToResponse(context);
     }
 
     /// <summary>Passes a trailer section on, if the client's protocol has a place for it.</summary>

@@ -14,6 +14,9 @@ namespace Pico.Tests.Server.Proxy.Http1;
 [Collection(nameof(Alone))]
 public sealed class Http1AllocationTests(ITestOutputHelper output)
 {
+    private const string Header = "x-pico-endpoint: orders\r\n";
+    private const string Private = "Cache-Control: private\r\n";
+
     private static readonly byte[] Get = Fixtures.Proxy.Bytes.Of("GET /a/b?c=d HTTP/1.1\r\nHost: orders.test\r\nUser-Agent: test\r\nAccept: */*\r\nAccept-Encoding: gzip\r\nCookie: a=b\r\n\r\n");
     private static readonly byte[] Post = Fixtures.Proxy.Bytes.Of("POST /a HTTP/1.1\r\nHost: orders.test\r\nContent-Length: 10\r\n\r\n0123456789");
     private static readonly byte[] Ok = Fixtures.Proxy.Bytes.Of("HTTP/1.1 200 OK\r\nServer: test\r\nDate: x\r\nContent-Type: text/plain\r\nContent-Length: 10\r\nConnection: keep-alive\r\n\r\n0123456789");
@@ -39,12 +42,13 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
         options.Auth.PublicKey = TokenMint.PublicKeys;
         var authorization = $"Authorization: Bearer {TokenMint.Create("RS256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "a", "orders", "team-*" } })}\r\n";
         var request = Fixtures.Proxy.Bytes.Of($"GET /a/b?c=d HTTP/1.1\r\nHost: orders.test\r\n{authorization}Accept: */*\r\n\r\n");
-        return AssertNothingAllocated(request, Ok, options, hidden: authorization.Length);
+        return AssertNothingAllocated(request, Ok, options, hidden: authorization.Length, added: Private.Length);
     }
 
     [Fact]
     public Task Header_AtAHostThatNamesNoEndpoint_AllocatesNothing() => AssertNothingAllocated(
-        Fixtures.Proxy.Bytes.Of("GET / HTTP/1.1\r\nHost: pico.example.com\r\nx-pico-endpoint: orders\r\n\r\n"), Ok);
+        Fixtures.Proxy.Bytes.Of($"GET / HTTP/1.1\r\nHost: public.test\r\n{Header}\r\n"), Ok,
+        hidden: Header.Length, added: "Vary: x-pico-endpoint\r\n".Length);
 
     [Theory]
     [InlineData("", "Vary: x-pico-endpoint, x-pico-authorization\r\n")]
@@ -53,9 +57,9 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
     {
         var options = new ProxyOptions { Auth = { PublicKey = TokenMint.PublicKeys } };
         var token = $"x-pico-authorization: Bearer {TokenMint.Create("RS256", PacedClock.Shared.GetUtcNow())}\r\n";
-        var request = Fixtures.Proxy.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.test\r\nx-pico-endpoint: orders\r\n{token}\r\n");
+        var request = Fixtures.Proxy.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.test\r\n{Header}{token}\r\n");
         var response = Fixtures.Proxy.Bytes.Of($"HTTP/1.1 200 OK\r\n{vary}Content-Length: 2\r\n\r\nok");
-        return AssertNothingAllocated(request, response, options, hidden: token.Length, added: added.Length);
+        return AssertNothingAllocated(request, response, options, hidden: Header.Length + token.Length, added: added.Length + Private.Length);
     }
 
     [Fact]

@@ -14,6 +14,7 @@ namespace Pico.Tests.Server.Proxy.Http1;
 public sealed class Http1TokenTests
 {
     private const string Ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
+    private const string Private = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nCache-Control: private\r\n\r\nok";
 
     private readonly ConcurrentQueue<string> _seen = new();
 
@@ -29,7 +30,7 @@ public sealed class Http1TokenTests
         for (var i = 0; i < 3; i++)
         {
             await client.SendAsync($"GET / HTTP/1.1\r\nHost: orders.test\r\nA: 1\r\nAuthorization: Bearer {token}\r\nB: 2\r\n\r\n");
-            Assert.Equal(Ok, await client.ReadAsync(Ok.Length));
+            Assert.Equal(Private, await client.ReadAsync(Private.Length));
         }
 
         Assert.All(_seen, head => Assert.Equal("GET / HTTP/1.1\r\nHost: orders.test\r\nA: 1\r\nB: 2\r\n" + Http1RelayTests.Trail("orders.test") + "\r\n", head));
@@ -44,7 +45,7 @@ public sealed class Http1TokenTests
 
         await client.SendAsync($"GET / HTTP/1.1\r\nHost: orders.test\r\nAuthorization: Basic YTpi\r\nX-Pico-Authorization: Bearer {Good}\r\n\r\n");
 
-        const string Varied = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nVary: x-pico-authorization\r\n\r\nok";
+        const string Varied = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nVary: x-pico-authorization\r\nCache-Control: private\r\n\r\nok";
         Assert.Equal(Varied, await client.ReadAsync(Varied.Length));
         Assert.Equal("GET / HTTP/1.1\r\nHost: orders.test\r\nAuthorization: Basic YTpi\r\n" + Http1RelayTests.Trail("orders.test") + "\r\n", Assert.Single(_seen));
     }
@@ -129,7 +130,7 @@ public sealed class Http1TokenTests
             await client.SendAsync(new string(piece));
 
         for (var i = 0; i < 5; i++)
-            Assert.Equal(Ok, await client.ReadAsync(Ok.Length));
+            Assert.Equal(Private, await client.ReadAsync(Private.Length));
         Assert.Equal(Enumerable.Range(0, 5).Select(i => $"GET /{i} HTTP/1.1"), _seen.Select(head => head.Split("\r\n")[0]));
     }
 
@@ -181,7 +182,7 @@ public sealed class Http1TokenTests
         client.EndSending();
         answers.SetResult();
 
-        Assert.Equal(Ok, await client.ReadToEndAsync());
+        Assert.Equal(Private, await client.ReadToEndAsync());
     }
 
     private static string WithoutDate(string response) => string.Join("\n", response.Split("\r\n").Where(l => !l.StartsWith("Date:", StringComparison.Ordinal)));
