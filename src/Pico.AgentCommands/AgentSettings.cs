@@ -31,7 +31,8 @@ internal sealed class AgentSettings
             effect: ChangeRule.Harmless("each endpoint's address and settings are evaluated separately"))
         .Add(
             "endpoints-file", SharedOptions.File, s => s.EndpointsFile, (s, v) => s.EndpointsFile = v,
-            "YAML file with more endpoints. Reloaded on change. It need not exist at startup.", effect: ChangeRule.OfFile(FileUse.Obeyed))
+            "YAML file with more endpoints. Reloaded on change. It need not exist at startup. If it is deleted, its endpoints end after 25 s.",
+            effect: ChangeRule.OfFile(FileUse.Obeyed))
         .Add(
             "pod-labels-file", SharedOptions.File, s => s.PodLabelsFile, (s, v) => s.PodLabelsFile = v,
             "Pod labels file (downward API), for a shared endpoints file. An endpoint with a selector is served only on matching pods. "

@@ -1,6 +1,8 @@
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
+using Pico.Options;
 using Pico.Options.Definitions;
+using Pico.Options.Net;
 using Pico.Options.Types;
 
 namespace Pico.AgentCommands;
@@ -16,6 +18,25 @@ internal static class SharedOptions
     /// <summary>A file that need not exist yet. A secret in its place is refused, since the log names the file.</summary>
     public static OptionType<string> File { get; } = OptionTypes.Matching(
         "file", "the path to a file", t => t.Length > 0 && !t.Contains('\0', StringComparison.Ordinal) && !TokenSource.IsSecret(t));
+
+    /// <summary>
+    /// Explains why a credential must not go to the servers in <paramref name="written"/>, a list with commas; null if it may.
+    /// A bare <c>HOST:PORT</c> means cleartext without saying so, except on loopback and at the usual ports of TLS.
+    /// </summary>
+    /// <param name="written">The option's value as the user wrote it.</param>
+    /// <param name="scheme">The scheme without TLS: <c>ws</c> or <c>http</c>.</param>
+    public static string? FindImplicitCleartext(string written, string scheme = "ws")
+    {
+        var bare = written.Split(',', StringSplitOptions.TrimEntries).FirstOrDefault(IsImplicitCleartext);
+        return bare is null
+            ? null
+            : $"'{Secrets.Hide(bare)}' has no scheme, so the credential would be sent unencrypted; "
+                + $"use {scheme}s://HOST:PORT, or {scheme}://HOST:PORT to accept that";
+    }
+
+    /// <summary>Requires a scheme in the option <paramref name="name"/> if <paramref name="hasCredential"/>. See <see cref="FindImplicitCleartext"/>.</summary>
+    public static OptionSet<T> RequireScheme<T>(this OptionSet<T> options, string name, Func<T, bool> hasCredential, string scheme = "ws")
+        where T : class, new() => options.WrittenRule(name, (o, written) => hasCredential(o) ? FindImplicitCleartext(written, scheme) : null);
 
     /// <summary>Adds TLS with the servers that <paramref name="servers"/> gives; <paramref name="schemes"/> says which of their URLs mean TLS.</summary>
     public static OptionSet<T> AddServerTls<T>(
@@ -57,12 +78,19 @@ internal static class SharedOptions
     /// <summary>Adds the credential for the server, as text or in a <paramref name="file"/>; <paramref name="fileIs"/> says when that is read.</summary>
     public static OptionSet<T> AddToken<T>(
         this OptionSet<T> options, Func<T, string> get, Action<T, string> set, Func<T, string> getFile, Action<T, string> setFile,
-        OptionType<string> file, string fileIs)
+        OptionType<string> file, string fileIs, string scheme = "ws")
         where T : class, new() => options
         .Add(
             "token", OptionTypes.Matching("token", "printable ASCII without spaces, at most 16 KiB; without the word Bearer", TokenSource.IsToken), get, set,
             "Token (JWT or customer's secret) for the server. Other local users can see arguments, so prefer token-file or the environment variable.",
             secret: true, effect: ChangeRule.Harmless("the token is checked by the vendor's server and grants no access to this machine"))
         .Add("token-file", file, getFile, setFile, $"File with the token for the server. {fileIs}", effect: ChangeRule.OfFile(FileUse.Sent))
-        .Rule("token", o => get(o).Length > 0 && getFile(o).Length > 0 ? "cannot be combined with token-file; specify only one" : null);
+        .Rule("token", o => get(o).Length > 0 && getFile(o).Length > 0 ? "cannot be combined with token-file; specify only one" : null)
+        .RequireScheme("server", o => get(o).Length + getFile(o).Length > 0, scheme);
+
+    private static bool IsImplicitCleartext(string text)
+    {
+        var url = OptionTypes.WithScheme(text);
+        return url != text && HostName.TryParseUrl(url, out var parsed) && parsed is { Scheme: "http", IsLoopback: false };
+    }
 }

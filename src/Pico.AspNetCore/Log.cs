@@ -22,16 +22,6 @@ internal static partial class Log
     [LoggerMessage(4004, LogLevel.Information, "The application is running on a test server, so no tunnel is opened")]
     public static partial void RunsOnTestServer(ILogger logger);
 
-    [LoggerMessage(4005, LogLevel.Warning,
-        "The web server uses Windows authentication, but requests from Pico's tunnel bypass it and arrive as anonymous. "
-        + "Protect restricted routes with RequireAuthorization, RefusePico or PathPrefixes")]
-    public static partial void TunnelSkipsServerLogin(ILogger logger);
-
-    [LoggerMessage(4006, LogLevel.Warning,
-        "The configuration key {Key} does not restrict access, because it is outside the Pico section. "
-        + "Use the form Pico:PathPrefixes, or PICO__PATHPREFIXES (two underscores) for an environment variable")]
-    public static partial void StrayKey(ILogger logger, string key);
-
     [LoggerMessage(4007, LogLevel.Warning, "Check Pico's configuration: {Reason}")]
     public static partial void IgnoredOption(ILogger logger, string reason);
 }

@@ -86,7 +86,4 @@ public sealed class PicoOptions
 
     /// <summary>Configured values that have no effect. They are logged at startup.</summary>
     internal List<string> BindingWarnings { get; } = [];
-
-    /// <summary>The <see cref="Configuration.ConfiguredList.IsOverride"/> of <see cref="Servers"/>.</summary>
-    internal bool HasServerOverride { get; set; }
 }

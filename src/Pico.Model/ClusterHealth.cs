@@ -30,7 +30,6 @@ public static class ClusterHealth
             .. certificates.Select(port => JudgePort(port, now)),
             .. FindEndingAuthorities(fleet, now),
             IngressEnd(seen) is { } end ? JudgeIngress(end, CertificateWarning.PeriodOf(seen, end), now) : null,
-            .. FindEmptyKeys(fleet),
             .. FindRefusals(fleet),
             .. lists.Select(FindBroken),
             .. lists.Select(FindDifference),
@@ -73,12 +72,6 @@ public static class ClusterHealth
                 Replaces = same.Max(static seen => seen.Replaces),
             }),
     ];
-
-    private static IEnumerable<HealthFinding> FindEmptyKeys(FleetSnapshot fleet) =>
-        from report in fleet.Reports
-        from option in report.EmptyKeys
-        group report.Node by option into nodes
-        select new HealthFinding(HealthCause.EmptyKey, $"At {Names(nodes)}: {EmptyKey.Explain(nodes.Key)}") { Name = nodes.Key };
 
     private static IEnumerable<HealthFinding> FindRefusals(FleetSnapshot fleet) =>
         from report in fleet.Reports

@@ -51,7 +51,6 @@ public static class FindingTable
         new(HealthCause.ListDiffers, FindingSubject.File, Error, "Lists differ") { ProblemState = "differs" },
         new(HealthCause.CertificateEnded, Certificate, Error, "Certificate expired"),
         new(HealthCause.CertificateEnding, Certificate, Warning, "Certificate expiring"),
-        new(HealthCause.EmptyKey, Option, Warning, "Empty key"),
         new(HealthCause.AccessRefused, Option, Warning, "Access refused"),
         new(HealthCause.BalancerFailed, Balancer, Error, "Load balancer failed"),
         new(HealthCause.ServerNotJoined, FindingSubject.Server, Error, "Server not joined"),
@@ -160,9 +159,6 @@ public enum HealthCause
 
     /// <summary>A certificate has expired.</summary>
     CertificateEnded,
-
-    /// <summary>A port asks for no credential, because the option with its keys was given empty.</summary>
-    EmptyKey,
 
     /// <summary>A warning: a server has lately refused somebody whom an option could admit. See <see cref="RefusedAccess"/>.</summary>
     AccessRefused,

@@ -37,7 +37,7 @@ public sealed record NodeReport(
     /// <summary>The clients that it has lately refused because their endpoints do not exist.</summary>
     public IReadOnlyList<UnknownEndpointRefusals> UnknownEndpoints { get; init; } = [];
 
-    /// <summary>The key options that were set but empty, which leaves ports unauthenticated.</summary>
+    /// <summary>Always empty, because an empty key stops a server. Readers of version 0.15.0 expect it.</summary>
     public IReadOnlyList<string> EmptyKeys { get; init; } = [];
 
     /// <summary>Whom it has lately refused because no option admits them; at most one for each option.</summary>

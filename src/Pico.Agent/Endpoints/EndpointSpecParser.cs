@@ -76,6 +76,15 @@ internal static class EndpointSpecParser
     // No endpoint ID has a dot or a colon, and every network has.
     private static bool IsOfList(string text) => text.Split('&')[0] is var part && (part == "token" || part.Split('/')[0].AsSpan().ContainsAny('.', ':'));
 
+    // A path may contain these characters, so "health=/ready?access=…" would be a valid health check of an open endpoint.
+    private static string? FindSwallowedSetting(string key, string setting)
+    {
+        var names = setting.Split('?', ';').Skip(1).Where(part => part.Contains('=', StringComparison.Ordinal)).Select(part => part.Split('=')[0]);
+        return names.FirstOrDefault(name => EndpointBuilder.Settings.Contains(name, StringComparer.OrdinalIgnoreCase)) is { } swallowed
+            ? $"'{swallowed}' would be part of the value of '{key}': separate settings with &. If the value does contain ? or ;, encode it as %3F or %3B"
+            : null;
+    }
+
     private static EndpointSpec? ParseOne(string text, ICollection<string> errors)
     {
         var slash = text.IndexOf('/', StringComparison.Ordinal);
@@ -114,7 +123,7 @@ internal static class EndpointSpecParser
                 (shown, error) = (UrlText.HideQuery(text), $"\"{key}\" is not a known setting: expected {EndpointBuilder.SettingNames}");
             else if (TokenSource.IsSecret(value))
                 shown = UrlText.HideQuery(text);
-            Report(error);
+            Report(error ?? FindSwallowedSetting(key, setting));
         }
 
         void Report(string? error)

@@ -78,7 +78,14 @@ internal sealed record ServiceAddress(string? Scheme, string Host, int Port)
             return octal;
         // Status, logs and invitations then show where 127.1 or 0x7f000001 leads.
         if (!host.Contains(':', StringComparison.Ordinal) && IPAddress.TryParse(host, out var literal))
+        {
+            // 192.0.5 is 192.0.0.5, so a forgotten number would publish another machine. None is in 0.0.0.0/16: see PortMappingNotice.
+            var isHarmless = IPAddress.IsLoopback(literal) || literal.GetAddressBytes() is [0, 0, _, _];
+            if (!isHarmless && host.Count('.') < 3)
+                return $"{host} is interpreted as {literal}: use four decimal numbers";
             host = literal.ToString();
+        }
+
         address = new ServiceAddress(scheme, host, port);
         return null;
     }

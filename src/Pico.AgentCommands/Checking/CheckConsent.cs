@@ -42,7 +42,7 @@ internal static class CheckConsent
         var sendsNewRequest = asked.Select(RequestOf).Except(installed.SelectMany(other => AllEndpoints.Of(other.Settings)).Select(RequestOf)).Any();
         if (!(usesNewFile || sendsNewRequest) || await IsRunningAsync(settings, context))
             return true;
-        return await Question.AskAsync(context, "This file is not in effect. Allow the check to perform the actions above?", Unasked);
+        return await Question.AskAsync(context, "This file is not in effect. Allow the check to perform the actions above?", Unasked) ?? true;
 
         // Values from flags or environment variables need no consent, because the administrator chose them.
         bool IsFromFile(string option) =>

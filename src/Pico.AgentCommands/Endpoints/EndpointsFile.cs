@@ -10,7 +10,8 @@ namespace Pico.AgentCommands.Endpoints;
 /// <summary>
 /// Reloads the endpoints file when its folder changes, and on SIGHUP.
 /// Also polls every few seconds, because a symbolic link can lead to an unwatched folder. If the
-/// file is missing, the previous endpoints stay. If it has a mistake, only what narrows access applies (<see cref="FaultyEndpointsFile"/>).
+/// file is unreadable, the previous endpoints stay, and if it is missing, they stay for 25 s.
+/// If it has a mistake, only what narrows access applies (<see cref="FaultyEndpointsFile"/>).
 /// Both are logged, and shown in the status. With a pod labels file, several pods share the endpoints file:
 /// selectors must match the labels, flags take precedence, and an invalid endpoint does not affect the others.
 /// </summary>
@@ -26,6 +27,9 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     private const string Referral = $"# pico: read {SettingsFile}\n";
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long a deleted file's endpoints stay, so that a deployment can replace it. The poll after 25 s may come a moment early.</summary>
+    private static readonly TimeSpan DeletedCountsAfter = TimeSpan.FromSeconds(25) - FileWatcher.SettleTime;
+
     private readonly WatchedFile _file = new(path, time, YamlText.MaxSize);
     private readonly WatchedFile _settingsFile = new(Path.Combine(Path.GetDirectoryName(path) ?? "", SettingsFile), time, YamlText.MaxSize);
     private readonly WatchedFile _labelsFile = new(labelsPath, time, YamlText.MaxSize);
@@ -34,6 +38,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
     private (string File, string Labels)? _content;
     private string? _unreadable;
     private bool _wasEmpty;
+    private long? _missingSince;
     private volatile IReadOnlyList<EndpointSpec> _endpoints = [];
     private volatile string[] _mistakes = [];
     private volatile string? _gone;
@@ -106,10 +111,11 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
         {
             ReportUnreadable(e);
+            WithdrawIfDeleted(e);
             return;
         }
 
-        (_unreadable, _gone) = (null, null);
+        (_unreadable, _gone, _missingSince) = (null, null, null);
         if (IsBeingSaved(content.File) || content == _content)
             return;
         _content = content;
@@ -153,6 +159,17 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
 
         _gone = $"the endpoints file {path} cannot be read, so the previous endpoints are still served: {_unreadable}";
         LogGone(path, _unreadable);
+    }
+
+    private void WithdrawIfDeleted(Exception failure)
+    {
+        var isDeleted = failure is FileNotFoundException or DirectoryNotFoundException && !File.Exists(path);
+        _missingSince = isDeleted ? _missingSince ?? time.GetTimestamp() : null;
+        if (_missingSince is not { } since || _content is null || time.GetElapsedTime(since) < DeletedCountsAfter)
+            return;
+        LogDeleted(path);
+        (_content, _endpoints) = (null, []);
+        (_gone, _mistakes) = ($"the endpoints file {path} was deleted, so its endpoints are no longer served", []);
     }
 
     // The kubelet replaces a shared file at once.
@@ -234,6 +251,9 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
 
     [LoggerMessage(3105, LogLevel.Warning, "Cannot watch {File} for changes; polling it every {Seconds} s: {Reason}")]
     private partial void LogNotWatched(string file, string reason, double seconds);
+
+    [LoggerMessage(3110, LogLevel.Warning, "The endpoints file {File} was deleted; serving no endpoints from it until it is restored")]
+    private partial void LogDeleted(string file);
 
     [LoggerMessage(3109, LogLevel.Warning, "The endpoints file {File} is empty: {Outcome}")]
     private partial void LogEmpty(string file, string outcome);

@@ -73,8 +73,8 @@ internal sealed record InstallPlan(IReadOnlyList<Change> Changes, byte[]? Previo
         foreach (var line in lines.Append(""))
             await context.Out.WriteLineAsync(PrintableText.Of(line));
 
-        const string Unasked = "this widens access, but there is no terminal to prompt on, so the install continues. To prevent that, use --if-wider refuse.";
-        return !mayAsk || (ifWider == IfWider.Ask && await Question.AskAsync(context, "This widens access. Install anyway?", Unasked));
+        const string Unasked = "this widens access, but there is no terminal to prompt on.";
+        return !mayAsk || (ifWider == IfWider.Ask && await Question.AskAsync(context, "This widens access. Install anyway?", Unasked) is true);
     }
 
     private static async Task<InstallPlan> OfUpdateAsync(InstalledAgent agent, IServiceSetup setup, AgentSettings settings, byte[] content, DateTimeOffset now)

@@ -6,7 +6,7 @@ namespace Pico.AgentCommands.Installing;
 /// <summary>What <c>install</c> does if the new file would give the vendor more access.</summary>
 internal enum IfWider
 {
-    /// <summary>Asks at a terminal. Without one it warns, and installs.</summary>
+    /// <summary>Asks at a terminal. Without one it refuses.</summary>
     Ask,
 
     /// <summary>Installs without asking.</summary>
@@ -31,7 +31,7 @@ internal sealed class InstallSettings
             "if-wider", OptionTypes.Choice(("ask", IfWider.Ask), ("install", IfWider.Install), ("refuse", IfWider.Refuse)),
             s => s.IfWider, (s, v) => s.IfWider = v,
             "What to do if installing would widen access, use a new local file or start a stopped service. 'refuse' fails; "
-            + "'install' proceeds; 'ask' prompts or, without a terminal, warns and proceeds.");
+            + "'install' proceeds; 'ask' prompts or, without a terminal, fails.");
 
     /// <summary>The agent's configuration.</summary>
     public string File { get; set; } = "";

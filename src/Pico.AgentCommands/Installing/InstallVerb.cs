@@ -43,7 +43,7 @@ internal static class InstallVerb
             Examples =
             [
                 ("Install or update", $"{program} install acme.yaml"),
-                ("In a script: fail rather than widen access", $"{program} install acme.yaml --if-wider refuse"),
+                ("In a script: install even if access widens", $"{program} install acme.yaml --if-wider install"),
                 ("Apply the vendor's new secret", $"{program} install acme.token"),
             ],
             Docs = "docs/customers.md",

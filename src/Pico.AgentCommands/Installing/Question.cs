@@ -5,14 +5,14 @@ namespace Pico.AgentCommands.Installing;
 /// <summary>Asks the administrator before a vendor's file gets more access.</summary>
 internal static class Question
 {
-    /// <summary>Returns true if the answer is yes. Without a terminal, prints <paramref name="warning"/> and returns true.</summary>
-    public static async Task<bool> AskAsync(VerbContext context, string question, string warning)
+    /// <summary>Returns true if the answer is yes. Without a terminal, prints <paramref name="warning"/> and returns null.</summary>
+    public static async Task<bool?> AskAsync(VerbContext context, string question, string warning)
     {
         // A caller that supplies its own writers counts as having no terminal.
         if (Console.IsInputRedirected || Console.IsErrorRedirected || context.Error != Console.Error)
         {
             context.Warn(warning);
-            return true;
+            return null;
         }
 
         await context.Error.WriteAsync($"{question} [y/N] ");

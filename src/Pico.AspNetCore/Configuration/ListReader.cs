@@ -37,7 +37,7 @@ internal sealed class ListReader(IConfiguration configuration, List<string> warn
                 items = Array.FindAll(items, item => item.Source >= rival.Source); // an array must not inherit the items that the rival has replaced
         }
 
-        return new(winner.Path, Array.ConvertAll(items, item => item.Text), IsOverride: winner != preferred);
+        return new(winner.Path, Array.ConvertAll(items, item => item.Text));
     }
 
     private static IEnumerable<IConfigurationProvider> SourcesOf(IConfiguration configuration) => configuration is IConfigurationRoot root
@@ -76,5 +76,4 @@ internal sealed class ListReader(IConfiguration configuration, List<string> warn
 /// <summary>A list from the configuration.</summary>
 /// <param name="Path">The key that sets it.</param>
 /// <param name="Items">Its items, which may be invalid.</param>
-/// <param name="IsOverride">True if it wins over another notation only because its source is later.</param>
-internal sealed record ConfiguredList(string Path, string[] Items, bool IsOverride);
+internal sealed record ConfiguredList(string Path, string[] Items);

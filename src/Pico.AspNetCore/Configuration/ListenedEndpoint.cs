@@ -1,3 +1,5 @@
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -31,11 +33,6 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         string.Join(' ', Options.Servers), Options.Token ?? "", Options.TokenFile ?? "", Options.TokenProvider,
         Tls, Proxy, Options.Name ?? "", Options.Connections, Options.CongestionControl);
 
-    /// <summary>A message for each configured value that has no effect.</summary>
-    public IEnumerable<string> Warnings => HasUnusedTls
-        ? Options.BindingWarnings.Append("no server URL begins with wss://, so the tunnel is not encrypted, and the TLS options are ignored")
-        : Options.BindingWarnings;
-
     private bool HasUnusedTls => Tls != TlsSettings.Default && !Options.Servers.Any(server => server is { IsAbsoluteUri: true, Scheme: "wss" or "https" });
 
     private TlsSettings Tls => new()
@@ -59,6 +56,14 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
             from section in services.GetRequiredService<IConfiguration>().GetSection(OptionsBinder.EndpointsSection).GetChildren()
             where !ids.Contains(section.Key, StringComparer.OrdinalIgnoreCase)
             select $"{section.Path}: The application does not listen on this endpoint. It calls ListenOnPico for {string.Join(", ", ids)}.");
+        errors.AddRange(StrayKeys.Find(services.GetRequiredService<IConfiguration>()).Select(StrayKeys.Explain));
+        if (BypassesServerLogin(services, endpoints))
+        {
+            errors.Add(
+                "The web server uses Windows authentication, but requests from Pico's tunnel bypass it and arrive as anonymous. "
+                + "Set Pico:PathPrefixes to the paths that the tunnel may reach (/ for all), or set an authorization FallbackPolicy.");
+        }
+
         return errors.Count == 0 ? endpoints : throw new OptionsValidationException(OptionsBinder.Section, typeof(PicoOptions), errors.Distinct());
     }
 
@@ -75,6 +80,11 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
         CongestionControl = Options.CongestionControl,
         Advice = Advice,
     };
+
+    private static bool BypassesServerLogin(IServiceProvider services, ListenedEndpoint[] endpoints) =>
+        services.GetService<IServerIntegratedAuth>() is { IsEnabled: true }
+        && services.GetService<IOptions<AuthorizationOptions>>()?.Value.FallbackPolicy is null
+        && Array.Exists(endpoints, static endpoint => endpoint.Options.PathPrefixes.Count == 0);
 
     private static ListenedEndpoint Read(string id, PicoOptions options, List<string> errors)
     {
@@ -114,9 +124,8 @@ internal sealed record ListenedEndpoint(EndpointSpec Spec, PicoOptions Options)
             yield return "No server is configured: set Pico:Server (or Server in this endpoint's ListenOnPico call) to a URL such as wss://tunnel.example.com.";
             agent.Servers = new AgentOptions().Servers; // keeps Validate from reporting the same problem
         }
-        else if (HasUnusedTls && !Options.HasServerOverride)
+        else if (HasUnusedTls)
         {
-            // An override only gets a warning: up to 0.8.0 it was ignored, so the application started.
             yield return "No server URL begins with wss://, so CaFile, CertificateFile and ServerName would not be used.";
         }
 

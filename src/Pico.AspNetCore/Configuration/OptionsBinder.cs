@@ -104,7 +104,6 @@ internal static class OptionsBinder
 
     private static string? SetServers(PicoOptions options, ConfiguredList list)
     {
-        options.HasServerOverride = list.IsOverride;
         options.Servers.Clear();
         foreach (var text in list.Items)
         {

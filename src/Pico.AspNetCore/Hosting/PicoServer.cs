@@ -51,7 +51,7 @@ internal sealed class PicoServer(IServer? own, IServiceProvider services) : ISer
     {
         var endpoints = ListenedEndpoint.ReadAll(services);
         var logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(Log.Category);
-        foreach (var warning in endpoints.SelectMany(endpoint => endpoint.Warnings).Distinct())
+        foreach (var warning in endpoints.SelectMany(endpoint => endpoint.Options.BindingWarnings).Distinct())
             Log.IgnoredOption(logger, warning);
 
         if (own is not null && Array.TrueForAll(endpoints, endpoint => endpoint.Options.OpenPorts))

@@ -2,10 +2,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Pico.AspNetCore.Configuration;
 using Pico.AspNetCore.Requests;
 
 namespace Pico.AspNetCore.Hosting;
@@ -18,10 +16,6 @@ internal sealed class PicoStartupFilter(IServer server, ILoggerFactory loggers) 
     {
         RequirePicoServer();
         IisBypass.RequireUsable(application.ApplicationServices.GetServices<IStartupFilter>());
-        if (application.ApplicationServices.GetService<IServerIntegratedAuth>() is { IsEnabled: true })
-            Log.TunnelSkipsServerLogin(loggers.CreateLogger(Log.Category));
-        foreach (var key in StrayKeys.Find(application.ApplicationServices.GetRequiredService<IConfiguration>()))
-            Log.StrayKey(loggers.CreateLogger(Log.Category), key);
         application.Use(rest => context => context.Features.Get<IPicoFeature>() is PicoFeature tunnel && !tunnel.Reaches(context.Request.Path)
             ? AnswerNotFound(context)
             : rest(context));

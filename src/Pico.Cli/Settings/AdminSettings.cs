@@ -1,4 +1,5 @@
 using Pico.Agent.Endpoints;
+using Pico.AgentCommands;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 
@@ -11,6 +12,7 @@ internal sealed class AdminSettings
     public static OptionSet<AdminSettings> OfServer { get; } = new OptionSet<AdminSettings>()
         .Add("server", OptionTypes.HttpPort, s => s.Server, (s, v) => s.Server = v, "The server's admin port.")
         .Add("token-file", OptionTypes.ExistingFile, s => s.TokenFile, (s, v) => s.TokenFile = v, "File with the admin port's token.")
+        .RequireScheme("server", s => s.TokenFile.Length > 0, "http")
         .Add(
             "timeout", OptionTypes.Duration(TimeSpan.FromMilliseconds(10)), s => s.Timeout, (s, v) => s.Timeout = v,
             "Timeout for each response.");

@@ -15,7 +15,8 @@ internal sealed class BenchSettings
     public static OptionSet<BenchSettings> Definitions { get; } = new OptionSet<BenchSettings>()
         .Add("server", OptionTypes.HttpPort, s => s.Server, (s, v) => s.Server = v, "The proxy port's client-facing URL.")
         .AddServerTls(s => s.ServerTls, (s, v) => s.ServerTls = v, s => [new Uri(s.Server)], "https://")
-        .AddToken(s => s.Token, (s, v) => s.Token = v, s => s.TokenFile, (s, v) => s.TokenFile = v, OptionTypes.ExistingFile, "Read once at startup.")
+        .AddToken(
+            s => s.Token, (s, v) => s.Token = v, s => s.TokenFile, (s, v) => s.TokenFile = v, OptionTypes.ExistingFile, "Read once at startup.", "http")
         .Add(
             "connections", OptionTypes.Number(1, MaxConnections), s => s.Connections, (s, v) => s.Connections = v,
             "Number of connections; each sends requests sequentially.")

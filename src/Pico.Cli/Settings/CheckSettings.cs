@@ -29,6 +29,8 @@ internal sealed class CheckSettings
             "Endpoint to register. No other agent should serve it.")
         .Add("token-file", OptionTypes.ExistingFile, s => s.TokenFile, (s, v) => s.TokenFile = v, "File with the agent's token.")
         .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "File with the client's token.")
+        .RequireScheme("server", s => s.TokenFile.Length > 0)
+        .RequireScheme("proxy", s => s.ClientTokenFile.Length > 0, "http")
         .Add(
             "requests", OptionTypes.Number(1, MostRequests), s => s.Requests, (s, v) => s.Requests = v,
             "How many consecutive requests must succeed, each on a new connection.")

@@ -132,6 +132,8 @@ internal sealed class ControllerSettings
         .Add(
             "agent.server", OptionTypes.Matching("url", "URLs, as for the agent's --server", t => AgentSettings.Definitions.Check("server", t) is null),
             o => o.Server, (o, v) => o.Server = v, "The servers' upstream port.")
+        .RequireScheme("agent.server", _ => true)
+        .RequireScheme("agent.proxy-url", _ => true)
         .Add(
             "agent.server-ca", Authorities, o => o.ServerCa, (o, v) => o.ServerCa = v,
             "CA certificates for wss:// servers, in each agent's namespace. The object can be created or changed later.", defaultText: "the system CAs")

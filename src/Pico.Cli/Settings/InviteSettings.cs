@@ -86,6 +86,9 @@ internal sealed class InviteSettings
             "The secret's lifetime. By default, it never expires.")
         .Add("namespace", Name, s => s.Namespace, (s, v) => s.Namespace = v, "The namespace of Pico's release, for a new PicoCustomer.")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")
+        .WrittenRule("server", (s, written) => s.WritesInvitation ? FindImplicitCleartext(written) : null)
+        .WrittenRule("client", (s, _) => s.Clients.Count == 0 ? "is empty, so each endpoint would get a Service; specify NAMESPACE/SERVICEACCOUNT" : null)
+        .WrittenRule("from", (s, _) => s.From.Count == 0 ? "is empty, so it restricts nothing; specify a namespace or a network" : null)
         .Rules(s => s.Problems());
 
     public string Customer { get; set; } = "";
@@ -163,11 +166,13 @@ internal sealed class InviteSettings
     public IReadOnlyList<EndpointSpec> AgentEndpoints => [.. Endpoints.Select(endpoint => endpoint with { Id = $"{Customer}-{endpoint.Id}" })];
 
     // Without a scheme, any port that ends in 443, such as 30443, implies TLS. The agent's own parser infers TLS for fewer ports, for compatibility.
-    private static Uri? ReadServer(string text)
-    {
-        var meansTls = OptionTypes.WithScheme(text) != text && text.EndsWith("443", StringComparison.Ordinal);
-        return SharedOptions.Server.TryParse(meansTls ? $"wss://{text}" : text, out var url) ? url : null;
-    }
+    private static string WithTls(string text) =>
+        OptionTypes.WithScheme(text) != text && text.EndsWith("443", StringComparison.Ordinal) ? $"wss://{text}" : text;
+
+    private static Uri? ReadServer(string text) => SharedOptions.Server.TryParse(WithTls(text), out var url) ? url : null;
+
+    private static string? FindImplicitCleartext(string written) =>
+        SharedOptions.FindImplicitCleartext(string.Join(',', written.Split(',', StringSplitOptions.TrimEntries).Select(WithTls)));
 
     private static bool IsImage(string text) => text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or ':' or '@');
 

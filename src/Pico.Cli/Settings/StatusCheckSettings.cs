@@ -19,6 +19,7 @@ internal sealed class StatusCheckSettings
         .Include(AdminSettings.Definitions, s => s.Admin)
         .AddServerTls(s => s.Admin.ServerTls, (s, v) => s.Admin.ServerTls = v, s => [new Uri(s.Admin.Server), new Uri(s.Proxy)], "https://")
         .Add("client-token-file", OptionTypes.ExistingFile, s => s.ClientTokenFile, (s, v) => s.ClientTokenFile = v, "File with the client's token for the proxy port.")
+        .RequireScheme("proxy", s => s.ClientTokenFile.Length > 0, "http")
         .Add(
             "path", PathType, s => s.Path, (s, v) => s.Path = v,
             "Path to GET. Choose one without side effects.")

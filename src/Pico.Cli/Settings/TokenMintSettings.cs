@@ -21,7 +21,8 @@ internal sealed class TokenMintSettings
         .Add(
             "endpoints", OptionTypes.List(OptionTypes.Matching("pattern", "an endpoint ID, or a prefix such as team-a-*", TokenRequest.IsEndpointPattern)),
             s => s.Endpoints, (s, v) => s.Endpoints = v,
-            "Endpoints that the holder may register or call: IDs or prefixes such as team-a-*.", defaultText: "every endpoint")
+            "Endpoints that the holder may register or call: IDs, prefixes such as team-a-*, or '*' for all. Required.")
+        .Rule("endpoints", s => s.Endpoints.Count == 0 ? "value is required; specify IDs or prefixes such as orders,team-a-*, or '*' for every endpoint" : null)
         .Add(
             "expires", OptionTypes.Duration(TimeSpan.FromSeconds(1), Longest, "never"), s => s.Lifetime, (s, v) => s.Lifetime = v,
             "Token lifetime.")

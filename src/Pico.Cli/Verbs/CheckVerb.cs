@@ -56,8 +56,6 @@ internal static class CheckVerb
         try
         {
             await SendAllAsync(settings, last, either.Token); // 3.
-            foreach (var warning in await AskForWarningsAsync(settings, context.Stopping))
-                context.Warn($"on the server, {warning}");
             if (last.RefusesClient)
                 return context.Fail($"{proxy} rejected the client. {AdviceOnToken(settings)} Response: {last.Text}");
             await context.Out.WriteLineAsync(
@@ -145,30 +143,6 @@ internal static class CheckVerb
 
         return false;
     }
-
-    private static async Task<IEnumerable<string>> AskForWarningsAsync(CheckSettings settings, CancellationToken stop)
-    {
-        var server = settings.Server;
-        var address = new Uri($"{(server.Scheme == "wss" ? "https" : "http")}://{server.Authority}{server.AbsolutePath.TrimEnd('/')}/pico/v1/tunnel");
-        try
-        {
-            using var client = HttpDoor.Open(address, settings.ServerTls, new SocketsHttpHandler { AllowAutoRedirect = false });
-            client.Timeout = RequestTimeout;
-            if (await new TokenSource(settings.TokenFile).ReadAsync(stop) is { Length: > 0 } token)
-                client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
-            using var response = await client.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, stop);
-            var emptyKeys = ReadList(response, EmptyKey.Header).Select(EmptyKey.Explain);
-            return emptyKeys.Concat(ReadList(response, MissingAudience.Header).Select(MissingAudience.Explain));
-        }
-        catch (Exception e) when (e is HttpRequestException or TaskCanceledException { InnerException: TimeoutException } || HttpDoor.IsWrongSetting(e))
-        {
-            return []; // a gateway may pass only upgrades, and that fails no check
-        }
-    }
-
-    private static string[] ReadList(HttpResponseMessage response, string header) => response.Headers.TryGetValues(header, out var lines)
-        ? [.. string.Join(',', lines).Split(',', StringSplitOptions.TrimEntries).Select(item => PrintableText.Of(item))]
-        : [];
 
     private static string AdviceOnToken(CheckSettings settings) =>
         $"Specify --client-token-file with a valid token that permits the endpoint {settings.Endpoint}. "

@@ -31,11 +31,15 @@ internal static class ControllerVerb
 
     /// <summary>The agent's options, so that annotations can set them.</summary>
     internal static AgentOptionRules AgentOptions { get; } =
-        new(AgentSettings.Definitions.Definitions.Select(d => d.Name).ToHashSet(StringComparer.Ordinal), AgentSettings.Definitions.Check)
+        new(AgentSettings.Definitions.Definitions.Select(d => d.Name).ToHashSet(StringComparer.Ordinal), CheckAgentOption)
         {
             FindDoubts = AgentSettings.FindDoubts,
             FindConflicts = AgentSettings.Definitions.FindConflicts,
         };
+
+    // A sidecar always has a token, and would refuse to start.
+    private static string? CheckAgentOption(string name, string value) =>
+        AgentSettings.Definitions.Check(name, value) ?? (name == "server" ? SharedOptions.FindImplicitCleartext(value) : null);
 
     private static async Task<int> RunAsync(ControllerSettings settings, VerbContext context)
     {

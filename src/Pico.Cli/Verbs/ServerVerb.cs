@@ -72,7 +72,6 @@ internal static class ServerVerb
         settings.Server.Admin.LogLevels = new ServerLogLevels(levels);
         settings.Server.Proxy.ReadPortsFile = YamlMapping.ToJson;
         settings.Server.Upstream.Auth.ReadDocuments = YamlDocuments.Read;
-        settings.Server.GivenEmpty = [.. context.Effective.Where(option => option is { IsDefault: false, Value: "" }).Select(option => option.Name)];
         settings.Server.Tracing.Variables = TracingVariables();
         await using var trimming = TimeProvider.System.CreateTimer(static _ => BlockPool.TrimAll(), null, TrimInterval, TrimInterval);
         try

@@ -39,10 +39,12 @@ internal static class ConfigurationLoader
 
         var isAllRead = problems.Count == 0 && !hasUnreadFlags;
         var effective = new List<EffectiveOption>();
+        var writtenItems = new Dictionary<string, IReadOnlyList<string>>();
         foreach (var option in options.Options)
         {
             var name = option.Definition.Name;
             var source = "";
+            IReadOnlyList<string> written = [];
             string? mistaken = null, doubt = null;
             foreach (var values in (IReadOnlyDictionary<string, RawValue>[])[file, variables, flags])
             {
@@ -55,7 +57,7 @@ internal static class ConfigurationLoader
                 var isShared = values == variables || (values == file && isSharedFile);
                 if (wrong.Length > 0 && !(isShared && flags.ContainsKey(name) && others.Any(o => o.Name == name && o.Allowed != option.Definition.Allowed)))
                     problems.AddRange(wrong);
-                source = raw.Source;
+                (source, written) = (raw.Source, raw.Items);
             }
 
             // Only the value in force counts: a file may have a placeholder that a variable overrules.
@@ -64,19 +66,18 @@ internal static class ConfigurationLoader
                 problems.Add(new(name, source, mistaken));
             else if (option.Definition.IsSecret && Secrets.IsPlaceholder(value))
                 problems.Add(new(name, source, Secrets.PlaceholderProblem));
-            // An unset variable of a script or a template leaves such a value, and the port then asks for less, or for no token at all.
-            if (source.Length > 0 && value.Length == 0 && name.Contains(".auth.", StringComparison.Ordinal) && !problems.Exists(p => p.Key == name))
-                warnings.Add(new(name, source, "is empty, so it restricts nothing; specify a value, or omit the option"));
             if (doubt is not null)
                 warnings.Add(new(name, source, doubt));
             if (source.Length > 0)
                 warnings.AddRange(options.AskWarnings(target, name).Select(warning => new ConfigurationProblem(name, source, warning)));
+            writtenItems[name] = written;
             effective.Add(new(name, option.Definition.Show(value), source));
         }
 
-        if (path is not null && isAllRead && FindEmptiness(content, effective.Exists(option => !option.IsDefault)) is { } emptiness)
-            warnings.Add(new(path, "", emptiness));
-        AskRules(options, target, effective, isAllRead, problems);
+        EmptyProtections.CheckOptions(effective, problems, warnings);
+        if (path is not null && isAllRead)
+            EmptyProtections.CheckFile(path, content, effective.Exists(option => !option.IsDefault), problems, warnings);
+        AskRules(options.AskRules(target).Concat(options.AskWrittenRules(target, writtenItems)), effective, isAllRead, problems);
         return new(target, effective, problems, warnings) { File = path, Content = content };
     }
 
@@ -89,12 +90,12 @@ internal static class ConfigurationLoader
         return messages.Select(m => new ConfigurationProblem(definition.Name, raw.Source, m));
     }
 
-    private static void AskRules<T>(OptionSet<T> options, T target, List<EffectiveOption> effective, bool isAllRead, List<ConfigurationProblem> problems)
-        where T : class, new()
+    private static void AskRules(
+        IEnumerable<(string Name, string Problem)> broken, List<EffectiveOption> effective, bool isAllRead, List<ConfigurationProblem> problems)
     {
         // Skip rule errors for values that failed to parse: those are already reported, and the rule saw a different value.
         var told = problems.Select(p => p.Key).ToHashSet();
-        foreach (var (name, message) in options.AskRules(target))
+        foreach (var (name, message) in broken)
         {
             var source = effective.FirstOrDefault(e => e.Name == name)?.Source ?? "";
             // What seems to be missing may stand in what could not be read.
@@ -113,15 +114,5 @@ internal static class ConfigurationLoader
             return raw.Items[0];
         problems.Add(new(ConfigFile.Name, raw.Source, $"'{Secrets.Hide(string.Join(' ', raw.Items))}' {flaw}"));
         return null;
-    }
-
-    // A failed template leaves such a file. One with only comments may be a sample that waits for its first option, if the others are set elsewhere.
-    private static string? FindEmptiness(byte[] content, bool hasOtherSources)
-    {
-        var lines = InputFile.Decode(content).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (lines.Length == 0)
-            return "the configuration file is empty, so it sets no options";
-        var setsNothing = Array.TrueForAll(lines, static line => line is ['#', ..] or "---" or "{}" or "null");
-        return setsNothing && !hasOtherSources ? "the configuration file sets no options, so the defaults apply" : null;
     }
 }

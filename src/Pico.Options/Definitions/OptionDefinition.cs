@@ -10,8 +10,11 @@ public sealed class OptionDefinition
     /// <summary>What every environment variable of Pico begins with.</summary>
     public const string VariablePrefix = "PICO_";
 
-    /// <summary>The words in the names of options that guard something. <c>config</c> is one, since the file may hold all others.</summary>
-    private static readonly FrozenSet<string> GuardWords = FrozenSet.Create("auth", "ca", "config", "key", "keys", "secret", "tls", "token");
+    /// <summary>
+    /// The words in the names of options that guard something.
+    /// The <c>config</c> file may hold all others, and a port without its <c>bind</c> listens everywhere.
+    /// </summary>
+    private static readonly FrozenSet<string> GuardWords = FrozenSet.Create("auth", "bind", "ca", "config", "key", "keys", "secret", "tls", "token");
 
     internal OptionDefinition(string name, string typeName, string allowed, string defaultText, string description, bool isSecret, bool isList, bool isSwitch)
     {

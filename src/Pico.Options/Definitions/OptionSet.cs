@@ -13,6 +13,7 @@ public sealed class OptionSet<T>
     private readonly List<BoundOption<T>> _options = [];
     private readonly List<Func<T, IEnumerable<(string Name, string Problem)>>> _rules = [];
     private readonly List<(string Name, Func<T, string?> Find)> _warnings = [];
+    private readonly List<(string Name, Func<T, string, string?> Find)> _writtenRules = [];
 
     /// <summary>The options, in the order in which they are shown.</summary>
     public IEnumerable<OptionDefinition> Definitions => _options.Select(o => o.Definition);
@@ -23,6 +24,13 @@ public sealed class OptionSet<T>
     internal IReadOnlyList<BoundOption<T>> Options => _options;
 
     internal IEnumerable<(string Name, string Problem)> AskRules(T target) => _rules.SelectMany(rule => rule(target));
+
+    internal IEnumerable<(string Name, string Problem)> AskWrittenRules(T target, IReadOnlyDictionary<string, IReadOnlyList<string>> written) =>
+        from rule in _writtenRules
+        from item in written.GetValueOrDefault(rule.Name) ?? []
+        let problem = rule.Find(target, item)
+        where problem is not null
+        select (rule.Name, problem);
 
     internal IEnumerable<string> AskWarnings(T target, string name) => _warnings.Where(w => w.Name == name).Select(w => w.Find(target)).OfType<string>();
 
@@ -66,6 +74,8 @@ public sealed class OptionSet<T>
             _rules.Add(target => rule(select(target)));
         foreach (var (name, find) in part._warnings)
             _warnings.Add((name, target => find(select(target))));
+        foreach (var (name, find) in part._writtenRules)
+            _writtenRules.Add((name, (target, item) => find(select(target), item)));
         HasLog |= part.HasLog;
         return this;
     }
@@ -82,6 +92,13 @@ public sealed class OptionSet<T>
     /// <paramref name="name"/>, in words for people, or null.
     /// </summary>
     public OptionSet<T> Rule(string name, Func<T, string?> problem) => Rules(target => problem(target) is { } message ? [(name, message)] : []);
+
+    /// <summary>As <see cref="Rule"/>, for what parsing loses. It gets each item of the option as the user wrote it, and is not asked for a default.</summary>
+    public OptionSet<T> WrittenRule(string name, Func<T, string, string?> problem)
+    {
+        _writtenRules.Add((name, problem));
+        return this;
+    }
 
     /// <summary>As <see cref="Rule"/>, for a value that is allowed and yet probably a mistake. The verb still runs.</summary>
     public OptionSet<T> Warning(string name, Func<T, string?> doubt)

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
-using Pico.Model;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;
@@ -16,14 +15,12 @@ namespace Pico.Server.Auth;
 internal sealed class AuthGates : IAsyncDisposable
 {
     private readonly ILogger _logger;
-    private readonly AuthSettings _settings;
     private int _hasWarnedOfClients;
 
     /// <summary>Reads nothing yet.</summary>
     public AuthGates(AuthSettings settings, TimeProvider time, ILogger<AuthGates> logger)
     {
         _logger = logger;
-        _settings = settings;
         Refusals = new(time, logger);
         var local = new LocalNetworks(time);
         AnonymousClients = new("proxy", settings.AnonymousFrom.Proxy, local);
@@ -114,6 +111,7 @@ internal sealed class AuthGates : IAsyncDisposable
         {
             // Together, since each gate with the cluster's keys waits for an API server that hangs.
             await Task.WhenAll(All.Select(gate => gate.StartAsync(cancellationToken)));
+            new SharedKeys([.. All.Where(gate => gate != Controller).Select(gate => gate.Issuers)], _logger).Start();
         }
         catch (FormatException e)
         {
@@ -122,9 +120,6 @@ internal sealed class AuthGates : IAsyncDisposable
 
         if (!Upstream.IsEnabled)
             AuthLog.NoAgentKeys(_logger);
-        foreach (var warning in _settings.FindPortsWithoutAudience().Select(MissingAudience.Explain))
-            AuthLog.NoAudience(_logger, warning);
-        new SharedKeys([.. All.Where(gate => gate != Controller).Select(gate => gate.Issuers)], _logger).Start();
     }
 
     /// <summary>

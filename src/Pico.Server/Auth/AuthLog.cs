@@ -42,9 +42,6 @@ internal static partial class AuthLog
         + "Set proxy.client-audience, or auth.serviceAccounts.enabled in the chart")]
     public static partial void ItemWithoutAudience(ILogger logger, string workloadCluster);
 
-    [LoggerMessage(2716, LogLevel.Warning, "{Warning}")]
-    public static partial void NoAudience(ILogger logger, string warning);
-
     [LoggerMessage(2767, LogLevel.Error, "Internal error while closing the connections of a token that is no longer valid.")]
     public static partial void NotEnded(ILogger logger, Exception exception);
 

@@ -20,26 +20,9 @@ internal sealed record AuthSettings(
     /// <summary>The audience of the ServiceAccount tokens that count as clients'; empty if none do.</summary>
     public string ClientAudience { get; init; } = "";
 
-    /// <summary>The options that were given empty, and whose ports therefore ask for no credential.</summary>
-    public IReadOnlyList<string> EmptyKeys { get; init; } = [];
-
     /// <summary>Each port's <c>allow-unauthenticated-from</c>.</summary>
     public (IReadOnlyList<string> Proxy, IReadOnlyList<string> Upstream, IReadOnlyList<string> Admin) AnonymousFrom { get; init; } = ([], [], []);
 
     /// <summary>True if the admin port verifies the controller's ServiceAccount token.</summary>
     public bool AdmitsController { get; init; }
-
-    /// <summary>Returns the ports that admit any token of the issuer behind their <c>jwks-url</c>, whichever application it is for.</summary>
-    public IEnumerable<string> FindPortsWithoutAudience()
-    {
-        if (LacksAudience(Proxy) && !Proxy.RequireEndpoints)
-            yield return "proxy";
-        if (LacksAudience(Upstream) && !Upstream.RequireEndpoints)
-            yield return "upstream";
-        // The admin port does not look at a token's endpoints, so require-endpoints does not protect it.
-        if (LacksAudience(Admin))
-            yield return "admin";
-    }
-
-    private static bool LacksAudience(TokenAuthOptions port) => port.JwksUrl.Length > 0 && port.Audience.Length == 0;
 }

@@ -108,7 +108,6 @@ internal static class ServerComposition
         app.On(ServerPort.Upstream, upstream => upstream
             .Use(app.Services.GetRequiredService<AgentBalancers>().InvokeAsync)
             .Use(app.Services.GetRequiredService<OwnCertificates>().ObserveAsync)
-            .UseCheckWarnings(options.Auth)
             .UseTunnels());
         app.On(ServerPort.Admin, admin => admin.UseAdmin());
         app.Services.StartHousekeeping();

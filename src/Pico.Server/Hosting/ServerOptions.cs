@@ -46,14 +46,10 @@ public sealed class ServerOptions
     /// <summary><c>drain-delay</c>. While clients still come it is up to three times as long, or a third of <see cref="GracePeriod"/>.</summary>
     public TimeSpan DrainDelay { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The names of the options that were given with an empty value. The status warns of those that leave a port open.</summary>
-    public IReadOnlyList<string> GivenEmpty { get; set; } = [];
-
     /// <summary>What each port asks its clients for.</summary>
     internal AuthSettings Auth => new(Proxy.Auth, Upstream.Auth, Upstream.Issuers, Upstream.Platform, Admin.Auth, Proxy.OpenEndpoints)
     {
         AdmitsController = Admin.AsksControllerForToken,
-        EmptyKeys = EmptyKeyOptions.Find(this),
         ClientAudience = Proxy.ClientAudience,
         AnonymousFrom = (Proxy.AllowUnauthenticatedFrom, Upstream.AllowUnauthenticatedFrom, Admin.AllowUnauthenticatedFrom),
     };

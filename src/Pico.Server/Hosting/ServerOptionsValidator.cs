@@ -40,6 +40,11 @@ public static class ServerOptionsValidator
         IssuerRules.Check(upstream.Issuers, "upstream.auth.issuers", errors);
         TokenAuthRules.Check(options.Admin.Auth, "admin.auth", errors);
         CheckClientAudience(options, errors);
+        TokenAuthRules.CheckProvider(proxy.Auth, "proxy.auth", errors);
+        TokenAuthRules.CheckProvider(upstream.Auth, "upstream.auth", errors);
+        TokenAuthRules.CheckProvider(options.Admin.Auth, "admin.auth", errors, readsEndpoints: false);
+        CheckProxyProtocol("proxy", proxy.ProxyProtocol, proxy.TrustedProxies, errors);
+        CheckProxyProtocol("upstream", upstream.ProxyProtocol, upstream.TrustedProxies, errors);
         if (proxy.ProxyProtocolFromHttpProxy && (!(proxy.ProxyProtocol || proxy.PortsFile.Length > 0 || proxy.Ports.Any(p => p.ProxyProtocol)) || proxy.TrustedProxies.Count == 0))
         {
             errors.Add(new(
@@ -53,6 +58,16 @@ public static class ServerOptionsValidator
         var named = errors.Select(e => e.Key).ToHashSet();
         errors.AddRange(ServerDefinitions.Rooms.Check(options).Concat(ServerDefinitions.Node.Check(options)).Where(e => !named.Contains(e.Key)));
         return errors;
+    }
+
+    private static void CheckProxyProtocol(string port, bool isOn, IReadOnlyList<string> trusted, List<OptionError> errors)
+    {
+        if (isOn && trusted.Count == 0)
+        {
+            errors.Add(new(
+                $"{port}.proxy-protocol", "true",
+                $"'false', unless {port}.trusted-proxies lists your load balancers; otherwise anyone could name any address"));
+        }
     }
 
     // Only the audience tells a client's token from an agent's or the controller's. The verifier ignores a slash at its end.

@@ -22,9 +22,6 @@ internal sealed class TrustedNetworks
         }
     }
 
-    /// <summary>True if there are none.</summary>
-    public bool IsEmpty => _networks.Length == 0;
-
     /// <summary>One sentence for each network that is probably mistyped.</summary>
     public IReadOnlyList<string> Doubts => _doubts;
 

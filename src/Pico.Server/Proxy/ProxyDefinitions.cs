@@ -48,7 +48,7 @@ internal static class ProxyDefinitions
             "Networks whose X-Forwarded-* and Forwarded headers are trusted and passed on. From other senders, these headers are replaced.")
         .Add(
             "proxy.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,
-            "Require a PROXY protocol header (v1 or v2). Applies to proxy.trusted-proxies if set, otherwise to all connections.")
+            "Require a PROXY protocol header (v1 or v2) from proxy.trusted-proxies, which must be set.")
         .Add(
             "proxy.proxy-protocol-from-http-proxy", OptionTypes.Switch, o => o.ProxyProtocolFromHttpProxy, (o, v) => o.ProxyProtocolFromHttpProxy = v,
             "Also trust X-Forwarded-* and Forwarded from trusted proxies that send the PROXY protocol. Enable only if they are HTTP proxies.")

@@ -36,7 +36,6 @@ internal sealed partial class TunnelAcceptor(
     public async Task AcceptAsync(HttpContext context)
     {
         var token = await authenticator.AuthenticateAsync(context); // 1
-        context.Features.Set(token); // middleware adds warnings to the response if this is an operator's token
         if (token is null || await TunnelUpgrade.TryAcceptAsync(context) is null) // 2
             return;
         var offer = new TunnelOffer(token, TunnelUpgrade.AddressOf(context))

@@ -57,6 +57,8 @@ internal static class IssuerDefinitions
         issuer.Tokens.JwksUrl = Text(item, "jwks-url");
         issuer.Tokens.JwksFile = Text(item, "jwks-file");
         issuer.Tokens.PublicKeyFiles = List(item, "public-key-files");
+        if (item.TryGetProperty("issuer", out var iss) && iss.ValueKind == JsonValueKind.String && issuer.Tokens.Issuer.Length == 0)
+            errors.Add($"issuer '{name}' has an empty 'issuer', which restricts nothing; specify the tokens' iss, or omit the key");
         if (issuer.Tokens.Audience.Length == 0)
             errors.Add($"issuer '{name}' has an empty audience, which would accept tokens issued for other applications");
         return issuer;

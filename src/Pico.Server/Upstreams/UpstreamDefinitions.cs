@@ -19,7 +19,7 @@ internal static class UpstreamDefinitions
             "Networks trusted to report agent addresses (X-Forwarded-For or Forwarded).")
         .Add(
             "upstream.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,
-            "Require a PROXY protocol header (v1 or v2). Applies to upstream.trusted-proxies if set, otherwise to all connections.")
+            "Require a PROXY protocol header (v1 or v2) from upstream.trusted-proxies, which must be set.")
         .Add(
             "upstream.max-tunnels", OptionTypes.Number(0, int.MaxValue), o => o.MaxTunnels, (o, v) => o.MaxTunnels = v,
             "Maximum tunnels. Further agents must try another server. 0: no limit.")

@@ -115,17 +115,6 @@ public sealed class NotesTests
         Assert.Equal(warns, (await Helm.NotesAsync(values, "--values", ValueSets.File(set))).Contains("24 ports", StringComparison.Ordinal));
 
     [Theory]
-    [InlineData("{}", true)]
-    [InlineData("auth: {clients: {audience: pico}}", false)]
-    [InlineData("auth: {clients: {requireEndpoints: true}}", false)]
-    public async Task Notes_WarnOfAJwksUrl_WithoutAnAudience(string values, bool warns)
-    {
-        var notes = await Helm.NotesAsync(values, "--set", "server.config.proxy.auth.jwks-url=https://example.com/keys");
-
-        Assert.Equal(warns, notes.Contains("auth.clients.audience", StringComparison.Ordinal));
-    }
-
-    [Theory]
     [InlineData("eks", "14m", "15m", "EKS")]
     [InlineData("aks", "29m", "30m", "AKS")]
     [InlineData("gke-private", "59m", "1h", "GKE")]

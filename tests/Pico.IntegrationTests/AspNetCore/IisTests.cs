@@ -50,14 +50,22 @@ public sealed class IisTests(SharedServer shared)
         Assert.False(app.App.Lifetime.ApplicationStopping.IsCancellationRequested);
     }
 
-    [Fact]
-    public async Task OutOfProcess_WithWindowsAuthentication_WarnsThatTheTunnelDoesNotPassIt()
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task OutOfProcess_WithWindowsAuthentication_StartsOnlyIfTheTunnelIsRestricted(bool hasPrefix, bool hasPolicy)
     {
         await using var app = new TunneledApp(new("ws://127.0.0.1:1"), o => o.AutoStart = false, builder => UseIis(builder, "windows;"));
+        if (hasPrefix)
+            app.Builder.Configuration["Pico:PathPrefixes"] = "/api";
+        if (hasPolicy)
+            app.Builder.Services.AddAuthorizationBuilder().AddFallbackPolicy("users", policy => policy.RequireAuthenticatedUser());
 
-        await app.StartAsync(_ => { });
+        var failure = await Record.ExceptionAsync(() => app.StartAsync(_ => { }));
 
-        Assert.Contains(app.Warnings, warning => warning.Contains("arrive as anonymous", StringComparison.Ordinal));
+        Assert.Equal(hasPrefix || hasPolicy, failure is null);
+        Assert.Equal(failure is not null, $"{failure}".Contains("arrive as anonymous", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -89,7 +97,6 @@ public sealed class IisTests(SharedServer shared)
         var app = new TunneledApp(server.Upstream, host: builder => UseIis(builder, "anonymous;"));
         await app.StartAsync(web => web.Run(context => context.Response.WriteAsync(Describe(context))));
         await app.WaitForAsync(PicoStatus.Connected);
-        Assert.DoesNotContain(app.Warnings, warning => warning.Contains("anonymous", StringComparison.Ordinal));
         return app;
     }
 

@@ -28,7 +28,6 @@ public sealed class ListOptionsTests
     [InlineData("Server=ws://a PathPrefixes:0=/x | PathPrefixes=", "a /x", null)]
     [InlineData("Server=ws://a PathPrefixes=/x | PathPrefixes:0=y", "a /x", "has an invalid item")]
     [InlineData("Servers=ws://a | Servers:0=", "a", "has an invalid item")]
-    [InlineData("Servers:0=wss://a CaFile=ca.pem | Server=ws://b", "b", "the TLS options are ignored")]
     public async Task List_ComesFromTheLatestSource(string sources, string expected, string? warning)
     {
         foreach (var isNested in new[] { false, true })
@@ -55,6 +54,16 @@ public sealed class ListOptionsTests
         var failure = await Assert.ThrowsAsync<OptionsValidationException>(() => app.StartAsync(_ => { }));
 
         Assert.Contains("Pico:Server: \"wx://b\"", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task LaterServer_WithoutTls_DoesNotDropTheTlsOptionsInSilence()
+    {
+        await using var app = Create("Servers:0=wss://a CaFile=ca.pem | Server=ws://b", isNested: false);
+
+        var failure = await Assert.ThrowsAsync<OptionsValidationException>(() => app.StartAsync(_ => { }));
+
+        Assert.Contains("wss://", failure.Message, StringComparison.Ordinal);
     }
 
     private static TunneledApp Create(string sources, bool isNested)

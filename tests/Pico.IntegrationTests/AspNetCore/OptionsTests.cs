@@ -47,14 +47,15 @@ public sealed class OptionsTests(SharedServer shared)
     [InlineData("Pico:PathPrefixes:0", false)]
     [InlineData("PICO_SERVER", false)]
     [InlineData("Other:PathPrefixes", false)]
-    public async Task Start_WithARestrictionOutsideItsSection_Warns(string key, bool warns)
+    public async Task Start_WithARestrictionOutsideItsSection_Fails(string key, bool fails)
     {
         await using var app = new TunneledApp(ServerAddresses.Free([]).Upstream, o => o.AutoStart = false);
         app.Builder.Configuration[key] = "/api";
 
-        await app.StartAsync(_ => { });
+        var failure = await Record.ExceptionAsync(() => app.StartAsync(_ => { }));
 
-        Assert.Equal(warns, app.Warnings.Any(warning => warning.Contains($"{key.Split(':')[0]} does not restrict access", StringComparison.Ordinal)));
+        Assert.Equal(fails, failure is not null);
+        Assert.Equal(fails, $"{failure}".Contains($"{key.Split(':')[0]} does not restrict access", StringComparison.Ordinal));
     }
 
     [Fact]

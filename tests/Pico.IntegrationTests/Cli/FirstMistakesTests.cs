@@ -53,42 +53,6 @@ public sealed class FirstMistakesTests(SharedServer shared) : IDisposable
     }
 
     [Fact]
-    public async Task EmptySecret_Starts_AndStatusAndCheckWarn_ButAStrangerIsNotTold()
-    {
-        const string Warning = "proxy.auth.secret is empty, so the proxy port requires no token";
-        await using var server = await ServerProcess.StartAsync(
-            "--proxy.auth.secret", "", "--upstream.auth.secret", "", "--upstream.auth.public-key-files", _folder.Write("agents.pem", TokenIssuer.Pem(_issuer)));
-        var token = _folder.Write("token", _issuer.Mint(TimeSpan.FromHours(1), "pico-check"));
-
-        var status = await StatusAsync(server);
-        var check = await PicoProgram.RunAsync("check", "--server", $"{server.Upstream}", "--proxy", $"{server.Proxy}", "--token-file", token);
-        await using var stranger = await RawConnection.ConnectAsync(server.Upstream);
-        await stranger.SendAsync("GET /pico/v1/tunnel HTTP/1.1\r\nHost: a\r\n\r\n");
-
-        Assert.All([status.Succeeded().Text, check.Succeeded().Error], text => Assert.Contains(Warning, text, StringComparison.Ordinal));
-        Assert.DoesNotContain("upstream.auth.secret", status.Text + check.Error, StringComparison.Ordinal);
-        Assert.DoesNotContain("proxy.auth", await stranger.ReadHeadAsync(), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData(null)]
-    [InlineData("orders")]
-    [InlineData("*")]
-    public async Task EmptySecret_IsNotNamedToAnAdmittedAgent(string? permitted)
-    {
-        var keys = permitted is null ? "" : _folder.Write("agents.pem", TokenIssuer.Pem(_issuer));
-        var login = permitted is null ? "" : $"Authorization: Bearer {_issuer.Mint(TimeSpan.FromHours(1), permitted)}\r\n";
-        await using var server = await ServerProcess.StartAsync("--proxy.auth.secret", "", "--upstream.auth.public-key-files", keys);
-        await using var agent = await RawConnection.ConnectAsync(server.Upstream);
-
-        await agent.SendAsync($"GET /pico/v1/tunnel HTTP/1.1\r\nHost: a\r\n{login}\r\n");
-        var head = await agent.ReadHeadAsync();
-
-        Assert.StartsWith("HTTP/1.1 426 ", head, StringComparison.Ordinal);
-        Assert.DoesNotContain("Pico-Empty-Keys", head, StringComparison.OrdinalIgnoreCase);
-    }
-
-    [Fact]
     public async Task Watch_EndsWhenItsPipeCloses_AlsoIfNothingChanges()
     {
         var server = await shared.StartedAsync();

@@ -34,12 +34,13 @@ public sealed class MissingFileTests : IDisposable
     }
 
     [Fact]
-    public async Task Server_WithAnEmptyConfiguration_StartsAndNamesTheFile()
+    public async Task Server_WithAnEmptyConfiguration_DoesNotStart_AndNamesTheFile()
     {
         var file = _folder.Write("server.yaml", "");
 
-        await using var server = await ServerProcess.StartAsync("--config", file);
+        await using var server = ServerProcess.Launch(ServerAddresses.Free([]), Surroundings.Here, "--config", file);
 
+        Assert.Equal(2, await server.Process.WaitForExitAsync(BackgroundProcess.StartPatience));
         await server.Process.WaitForLogAsync($"{file}: the configuration file is empty");
     }
 

@@ -9,7 +9,7 @@ namespace Pico.IntegrationTests.Cli;
 public sealed class OperatorTests
 {
     [Theory]
-    [InlineData("agent.token", "mint", "--key", "@pico.key", "--out", "@agent.token")]
+    [InlineData("agent.token", "mint", "--key", "@pico.key", "--endpoints", "*", "--out", "@agent.token")]
     [InlineData("pico.key", "key", "--out", "@")]
     public async Task Force_OverAServicesFile_KeepsOwnerGroupAndMode(string name, params string[] arguments)
     {
@@ -61,7 +61,8 @@ public sealed class OperatorTests
         };
         var surroundings = new Surroundings { Environment = environment };
         await using var server = ServerProcess.Launch(
-            ServerAddresses.Free([]), surroundings, "--cluster.bind-addr", "127.0.0.1:0", "--upstream.auth.jwks-url", "http://keys.invalid/jwks");
+            ServerAddresses.Free([]), surroundings, "--cluster.bind-addr", "127.0.0.1:0", "--upstream.auth.jwks-url", "http://keys.invalid/jwks",
+            "--upstream.auth.require-endpoints");
         await server.WaitUntilReadyAsync();
         await Curl.RunAsync(["-H", "x-pico-endpoint: nobody", server.Proxy.ToString()]);
         await using var status = PicoProgram.Start("status", surroundings, ["--server", "http://status.invalid"]);

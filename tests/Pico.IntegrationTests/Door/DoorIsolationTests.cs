@@ -16,7 +16,7 @@ public sealed class DoorIsolationTests
         var (ofAcme, ofGlobex) = (await network.MintAsync("--endpoints acme-net --subject ann"), await network.MintAsync("--endpoints globex-net"));
 
         // Another user name, a prefix, and no endpoints at all.
-        foreach (var token in new[] { ofAcme, await network.MintAsync("--endpoints 'globex-*'"), await network.MintAsync("") })
+        foreach (var token in new[] { ofAcme, await network.MintAsync("--endpoints 'globex-*'"), await network.MintAsync("--endpoints '*'") })
         {
             Assert.Equal(ProxyError, (await network.RunAsync($"curl -sS {BySocks("globex-net")}", token)).ExitCode);
             Assert.Equal("407", await ConnectStatusAsync(network, "globex-net", token));

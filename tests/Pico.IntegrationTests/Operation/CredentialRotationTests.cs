@@ -19,15 +19,17 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         using var folder = new TempFolder();
         using var first = new TokenIssuer("first");
         using var second = new TokenIssuer("second");
+        using var firstOfClients = new TokenIssuer("first");
+        using var secondOfClients = new TokenIssuer("second");
         var jwks = folder.Write("jwks.json", TokenIssuer.Jwks(first));
-        var clientKeys = folder.Write("clients.pem", TokenIssuer.Pem(first));
+        var clientKeys = folder.Write("clients.pem", TokenIssuer.Pem(firstOfClients));
         var agentToken = folder.Write("agent.token", first.Mint(TimeSpan.FromSeconds(60), "web"));
         await using var nginx = await NginxService.StartAsync("location / { return 200 ok; }");
         await using var pico = await Deployment.StartAsync(
             $"web/http://127.0.0.1:{nginx.Port}",
             ["--upstream.auth.jwks-file", jwks, "--upstream.auth.require-endpoints", "true", "--proxy.auth.public-key-files", clientKeys, "--proxy.auth.require-endpoints", "true"],
             ["--token-file", agentToken]);
-        string[] clientTokens = [first.Mint(Hour, "web"), second.Mint(Hour, "web")];
+        string[] clientTokens = [firstOfClients.Mint(Hour, "web"), secondOfClients.Mint(Hour, "web")];
         var clientToken = clientTokens[0];
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(20) };
         await using var load = SteadyLoad.Start(RequestsPerSecond, _ => AskAsync(http, pico.Proxy, Volatile.Read(ref clientToken)), maxOpen: RequestsPerSecond);
@@ -40,12 +42,12 @@ public sealed class CredentialRotationTests(ITestOutputHelper output)
         folder.Write("jwks.json", TokenIssuer.Jwks(second));
 
         // The same for clients: keys, tokens, keys.
-        folder.Write("clients.pem", TokenIssuer.Pem(first, second));
-        await Eventually.TrueAsync("the server takes clients' tokens of the second key", Hour / 60, async token => await IsTakenAsync(pico, second.Mint(Hour, "web"), token));
+        folder.Write("clients.pem", TokenIssuer.Pem(firstOfClients, secondOfClients));
+        await Eventually.TrueAsync("the server takes clients' tokens of the second key", Hour / 60, token => IsTakenAsync(pico, clientTokens[1], token));
         Volatile.Write(ref clientToken, clientTokens[1]);
         await load.RunOnAsync(RequestsPerSecond, TimeSpan.FromSeconds(30));
-        folder.Write("clients.pem", TokenIssuer.Pem(second));
-        await Eventually.TrueAsync("the server takes none of the first key", Hour / 60, async token => !await IsTakenAsync(pico, first.Mint(Hour, "web"), token));
+        folder.Write("clients.pem", TokenIssuer.Pem(secondOfClients));
+        await Eventually.TrueAsync("the server takes none of the first key", Hour / 60, async token => !await IsTakenAsync(pico, clientTokens[0], token));
 
         // Until the token that the agent began with has expired, and what ran with it had its time.
         await Eventually.TrueAsync("the requests of 75 s are sent", Hour / 20, () => load.Count > 75 * RequestsPerSecond || !load.Failures.IsEmpty);

@@ -46,7 +46,7 @@ internal sealed class VerdictScene : IAsyncDisposable
                 .. StatusPageTests.Options($"pico-{i}", i == 0 ? first : Ports.Free(), first), "--cluster.key", key, "--kube-config", kubeConfig,
                 "--proxy.service-ports", "20000-20009", "--proxy.restart-wait", "0", "--upstream.auth.jwks-file", keys,
                 "--upstream.auth.revoked-file", _folder.Write($"revoked-{i}", $"known-at-{i}\n"),
-                "--proxy.auth.jwks-file", keys, "--proxy.open-endpoints", "*", "--proxy.auth.revoked-file", _folder.Write($"clients-{i}", "# nobody\n"),
+                "--proxy.auth.secret", new('x', 40), "--proxy.open-endpoints", "*", "--proxy.auth.revoked-file", _folder.Write($"clients-{i}", "# nobody\n"),
                 .. i == 1 ? EndingCertificate.Options(_folder, "proxy", days: 10) : [],
             ];
             Nodes.Add(_parts.Add(ServerProcess.Launch(ServerAddresses.Free(options), i == 1 ? secondNode : Surroundings.Here, options)));

@@ -94,13 +94,13 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("rm /etc/pico-agent/acme.yaml; ./pico-agent install acme.yaml");
 
         WriteFile($"token: {_secret}\n{taken}");
-        await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "cannot listen on");
+        await RunAsync("./pico-agent install acme.yaml --if-wider install", exitCode: 1, "cannot listen on");
 
         await RunAsync("if grep bind-addr /etc/pico-agent/acme.yaml; then false; fi; until pico-agent status; do sleep 0.2; done");
         await RequestAsync();
 
         // Access that was ended stays ended.
-        await RunAsync("systemctl disable --now pico-agent@acme; ./pico-agent install acme.yaml", exitCode: 1, "cannot listen on");
+        await RunAsync("systemctl disable --now pico-agent@acme; ./pico-agent install acme.yaml --if-wider install", exitCode: 1, "cannot listen on");
         await RunAsync("systemctl is-enabled pico-agent@acme || systemctl is-active pico-agent@acme", exitCode: 3, "disabled\ninactive");
     }
 
@@ -116,12 +116,14 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         const string Reload = "systemctl daemon-reload";
         await PretendSystemdAsync(systemd);
         WriteFile("token-file: /etc/token\nserver-tls: {ca-file: /etc/ca.pem}", "tcp://localhost:");
-        await RunAsync($"echo {_secret} >/etc/token; install -m 644 /etc/ssl/certs/ca-certificates.crt /etc/ca.pem; ./pico-agent install acme.yaml");
+        await RunAsync($"echo {_secret} >/etc/token; install -m 644 /etc/ssl/certs/ca-certificates.crt /etc/ca.pem");
+        await RunAsync("./pico-agent install acme.yaml", exitCode: 1, "use --if-wider install");
+        await RunAsync("./pico-agent install acme.yaml --if-wider install");
         await RunAsync($"{Restart}; {UntilWell}; systemctl disable pico-agent@acme");
         using (var client = await ConnectAsync())
         {
             await client.GetStream().WriteAsync("GET / HTTP/1.0\r\n"u8.ToArray());
-            await RunAsync("./pico-agent install acme.yaml; systemctl is-enabled pico-agent@acme", part: NotRestarted);
+            await RunAsync("./pico-agent install acme.yaml --if-wider install; systemctl is-enabled pico-agent@acme", part: NotRestarted);
             await client.GetStream().WriteAsync("\r\n"u8.ToArray());
             using var reader = new StreamReader(client.GetStream());
             Assert.EndsWith("web", await reader.ReadToEndAsync(), StringComparison.Ordinal);
@@ -146,7 +148,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         ];
         foreach (var change in changes)
         {
-            await RunAsync($"{change}; old=$({Process}); ./pico-agent install acme.yaml; test $old != $({Process})");
+            await RunAsync($"{change}; old=$({Process}); ./pico-agent install acme.yaml --if-wider install; test $old != $({Process})");
             await RunAsync($"old=$({Process}); ./pico-agent install acme.yaml; test $old = $({Process})", part: NotRestarted);
         }
     }
@@ -176,7 +178,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         WriteFile("");
         var hash = Hash().Match(await RunAsync("./pico-agent install acme.yaml")).Groups[1].Value;
         await RunAsync("sleep 1; pico-agent status acme", exitCode: 1, "NOT CONNECTED");
-        await RunAsync($"old=$({Process}); ./pico-agent install acme.yaml; test $old != $({Process})");
+        await RunAsync($"old=$({Process}); ./pico-agent install acme.yaml --if-wider install; test $old != $({Process})");
 
         _folder.Write("customers.yaml", Fixtures.Customers.RecordOfHashes("acme", [hash], ["web"]));
 
@@ -190,7 +192,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
         await RunAsync("pico-agent check --config more/acme.yaml", exitCode: 1, "The file has no secret");
 
         // Another agent comes and goes, and the command stays.
-        await RunAsync("cp acme.yaml other.yaml; ./pico-agent install other.yaml; pico-agent uninstall other; pico-agent status");
+        await RunAsync("cp acme.yaml other.yaml; ./pico-agent install other.yaml --if-wider install; pico-agent uninstall other; pico-agent status");
     }
 
     [Fact]
@@ -209,7 +211,7 @@ public sealed partial class ServiceTests(ITestOutputHelper output) : IAsyncLifet
 
         await RunAsync("./pico-agent install acme.yaml --if-wider refuse", exitCode: 1, "WIDENS   acme-web: until 2099");
         await RunAsync("echo n | script -qec './pico-agent install acme.yaml' /dev/null", exitCode: 1, "is stopped, and will be started");
-        await RunAsync($"./pico-agent install {Installed}; ./pico-agent status", part: "until 2099");
+        await RunAsync($"./pico-agent install {Installed} --if-wider install; ./pico-agent status", part: "until 2099");
         await RequestAsync();
 
         var secret = CustomerSecret.Create();

@@ -50,7 +50,7 @@ public sealed class EndpointPortTests
         await using var pico = await Deployment.StartAsync(
             $"web/127.0.0.1:{web.Port},rpc/h2c://127.0.0.1:{grpc.Port}",
             [
-                "--proxy.tls.certificate-file", tls.Certificate, "--proxy.tls.key-file", tls.Key,
+                "--proxy.tls.certificate-file", tls.Certificate, "--proxy.tls.key-file", tls.Key, "--proxy.trusted-proxies", "127.0.0.1",
                 "--proxy.ports", $"web=localhost:{plain},web=127.0.0.1:{secure}?tls&proxy-protocol", "--proxy.ports", $"rpc=127.0.0.1:{rpc}",
             ]);
 

@@ -43,7 +43,7 @@ public sealed class ForwardedTests(SharedServer shared)
     public async Task ProxyProtocol_FromHAProxy_GivesTheClientsAddress(string version)
     {
         await using var nginx = await NginxService.StartAsync(Show);
-        await using var web = await shared.ExposeAsync(nginx.Port, options: ["--proxy.proxy-protocol", "true"]);
+        await using var web = await shared.ExposeAsync(nginx.Port, options: ["--proxy.proxy-protocol", "true", "--proxy.trusted-proxies", "127.0.0.1"]);
         await using var balancer = await HAProxyService.StartAsync(web.Server, TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10), version);
 
         var reply = await Curl.RunAsync(["-H", web.Header, "--interface", "127.0.0.9", balancer.Proxy.ToString()]);
@@ -58,7 +58,7 @@ public sealed class ForwardedTests(SharedServer shared)
     {
         using var folder = new TempFolder();
         await using var nginx = await NginxService.StartAsync(Show);
-        await using var web = await shared.ExposeAsync(nginx.Port, options: ["--proxy.proxy-protocol", "true"]);
+        await using var web = await shared.ExposeAsync(nginx.Port, options: ["--proxy.proxy-protocol", "true", "--proxy.trusted-proxies", "127.0.0.1"]);
         await using var balancer = await HAProxyService.StartAsync(web.Server, Idle, Idle, version, await TlsAsync(folder), "mode tcp");
 
         foreach (var http in (string[])["--http1.1", "--http2-prior-knowledge"])

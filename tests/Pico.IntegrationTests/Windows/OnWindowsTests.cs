@@ -115,7 +115,7 @@ public sealed class OnWindowsTests : IDisposable
             Assert.Contains("RUNNING", (await RunSystemAsync("sc", "query", $"pico-agent-{_name}")).Text, StringComparison.Ordinal);
 
             (await RunSystemAsync("icacls", secret, "/grant", $"{_name}:R")).Succeeded();
-            var again = await Command.RunAsync(_agent, "install", _folder.File($"{_name}.yaml"), "--force");
+            var again = await Command.RunAsync(_agent, "install", _folder.File($"{_name}.yaml"), "--force", "--if-wider", "install");
             Assert.Contains($"{_name} can read or change it", again.Error, StringComparison.Ordinal);
         }
         finally
@@ -140,7 +140,7 @@ public sealed class OnWindowsTests : IDisposable
     private async Task InstallAsync(string lines)
     {
         var file = _folder.Write($"{_name}.yaml", $"server: {Server}\nendpoints: [web/1]\n{lines}\n");
-        (await new Command(_agent, "install", file, "--force") { Timeout = TimeSpan.FromMinutes(2) }.RunAsync()).Succeeded();
+        (await new Command(_agent, "install", file, "--force", "--if-wider", "install") { Timeout = TimeSpan.FromMinutes(2) }.RunAsync()).Succeeded();
     }
 
     /// <summary>Takes one connection, and gives the client's certificate and the first line that it sends.</summary>

@@ -235,7 +235,8 @@ public sealed partial class WineTests(Wine wine, ITestOutputHelper output) : ICl
         Assert.Equal((HttpStatusCode.OK, "web"), (response.StatusCode, await response.Content.ReadAsStringAsync()));
     }
 
-    private Task<string> InstallAsync(string file, int exitCode = 0, string part = "") => RunAsync([Wine.Installer, Agent, "install", file], exitCode, part);
+    private Task<string> InstallAsync(string file, int exitCode = 0, string part = "") =>
+        RunAsync([Wine.Installer, Agent, "install", file, "--if-wider", "install"], exitCode, part);
 
     private async Task<string> RunAsync(string[] command, int exitCode = 0, string part = "")
     {

@@ -35,7 +35,7 @@ public sealed class ShortTokenTests : IDisposable
     [Fact]
     public async Task ShortToken_KeepsItsKeyId()
     {
-        var (_, token, _) = await CommandLine.RunAsync("token", "mint", "--key", await MakeKeyAsync("ES256"), "--kid", "k1", "--short");
+        var (_, token, _) = await CommandLine.RunAsync("token", "mint", "--key", await MakeKeyAsync("ES256"), "--endpoints", "a", "--kid", "k1", "--short");
 
         Assert.Equal("""{"alg":"ES256","kid":"k1"}""", Part(token, 0));
     }
@@ -48,7 +48,7 @@ public sealed class ShortTokenTests : IDisposable
         var (key, file) = (await MakeKeyAsync(algorithm), _folder.File("job.token"));
 
         var (exitCode, output, error) = await CommandLine.RunAsync(
-            "token", "mint", "--key", key, "--subject", new string('s', subjectLength), "--short", "--out", file);
+            "token", "mint", "--key", key, "--endpoints", "a", "--subject", new string('s', subjectLength), "--short", "--out", file);
 
         Assert.Equal((2, "", false), (exitCode, output, File.Exists(file)));
         Assert.Contains("a SOCKS5 password is limited to 255", error, StringComparison.Ordinal);
@@ -57,15 +57,13 @@ public sealed class ShortTokenTests : IDisposable
     }
 
     [Theory]
-    [InlineData(null, "the SOCKS5 and HTTP proxy will reject this token")]
+    [InlineData("*", "the SOCKS5 and HTTP proxy will reject this token")]
     [InlineData("acme-*", "the SOCKS5 and HTTP proxy will reject this token")]
     [InlineData("acme-net,globex-*", "globex-* has no effect on the SOCKS5 and HTTP proxy")]
     [InlineData("acme-net", null)]
-    public async Task ShortToken_ThatDoesNotNameItsEndpointsInFull_IsMadeWithAWarning(string? endpoints, string? warning)
+    public async Task ShortToken_ThatDoesNotNameItsEndpointsInFull_IsMadeWithAWarning(string endpoints, string? warning)
     {
-        string[] options = endpoints is null ? [] : ["--endpoints", endpoints];
-
-        var (exitCode, token, error) = await CommandLine.RunAsync(["token", "mint", "--key", await MakeKeyAsync("ES256"), "--short", .. options]);
+        var (exitCode, token, error) = await CommandLine.RunAsync("token", "mint", "--key", await MakeKeyAsync("ES256"), "--short", "--endpoints", endpoints);
 
         Assert.Equal((0, 3), (exitCode, token.Split('.').Length));
         Assert.Equal(warning is not null, error.Contains(warning ?? "HTTP proxy", StringComparison.Ordinal));
@@ -74,7 +72,8 @@ public sealed class ShortTokenTests : IDisposable
     [Fact]
     public async Task CutOff_WithoutAnExpiry_IsRefused()
     {
-        var (exitCode, output, error) = await CommandLine.RunAsync("token", "mint", "--key", await MakeKeyAsync("ES256"), "--expires", "0", "--cut-off");
+        var (exitCode, output, error) = await CommandLine.RunAsync(
+            "token", "mint", "--key", await MakeKeyAsync("ES256"), "--endpoints", "a", "--expires", "0", "--cut-off");
 
         Assert.Equal((2, ""), (exitCode, output));
         Assert.Contains("needs a token that expires", error, StringComparison.Ordinal);

@@ -117,7 +117,7 @@ public sealed class UsageTests
     [InlineData("agent --endpoints a/1", "PICO_HOME")]
     [InlineData("agent --endpoints a/1", "PICO_BROKEN")]
     [InlineData("agent --endpoints a/1", "PICO_UPSTREAM_AUTH_PUBLIC_KEY_FILE")]
-    [InlineData("token mint --key /etc/hostname", "PICO_DEV")]
+    [InlineData("token mint --key /etc/hostname --endpoints a", "PICO_DEV")]
     public async Task Variable_ThatIsNoMisspeltGuard_StopsNobody(string commandLine, string variable)
     {
         var (exitCode, _, error) = await CommandLine.RunInAsync(new() { [variable] = "value" }, [.. commandLine.Split(' '), "--print-config"]);

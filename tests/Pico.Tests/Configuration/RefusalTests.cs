@@ -42,7 +42,7 @@ public sealed class RefusalTests
     }
 
     [Theory]
-    [InlineData("PICO_GROUP_BIND_ADRR", "PICO_GROUP_BIND_ADRR (environment): no such option; it is ignored; did you mean PICO_GROUP_BIND_ADDR?")]
+    [InlineData("PICO_GROUP_TIMEOTU", "PICO_GROUP_TIMEOTU (environment): no such option; it is ignored; did you mean PICO_GROUP_TIMEOUT?")]
     [InlineData("PICO_SDK_PATH", "PICO_SDK_PATH (environment): no such option; it is ignored")]
     public void Variable_ThatIsUnknown_IsWarnedOfWithTheNearest(string variable, string warning)
     {
@@ -80,7 +80,6 @@ public sealed class RefusalTests
     public void File_ThatIsBroken_IsRefusedAndNothingThrown(string yaml) => Assert.NotEmpty(SampleOptions.Problems(yaml: yaml));
 
     [Theory]
-    [InlineData("")]
     [InlineData("# nothing\n")]
     [InlineData("{}")]
     [InlineData("group:\n")]

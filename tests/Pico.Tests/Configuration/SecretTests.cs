@@ -38,7 +38,7 @@ public sealed class SecretTests : IDisposable
     [InlineData($"pico-agent agent a/1 --print-config --token {Placeholder}")]
     [InlineData("pico-agent agent a/1 --print-config --http-proxy http://ann:${PASSWORD}@127.0.0.1:1")]
     [InlineData($"{Typed.Server} --proxy.auth.secret-files @secret")]
-    [InlineData("pico token mint --key @secret")]
+    [InlineData("pico token mint --endpoints a --key @secret")]
     public async Task Placeholder_AsASecret_IsRefused(string line)
     {
         _folder.Write("server.yaml", $"upstream: {{auth: {{secret: \"{Placeholder}\"}}}}");
@@ -84,7 +84,8 @@ public sealed class SecretTests : IDisposable
     [InlineData("https://john.doe:/hunter2@idp.example/keys", "https://…@idp.example/keys")]
     [InlineData("https://john.doe:20251?hunter2@idp.example/keys", "https://…@…")]
     public async Task Url_ThatIsAccepted_IsPrintedWithoutWhatMayBeSecret(string url, string shown) =>
-        AssertHasNoSecret(await _folder.ExpectAsync($"pico server --print-config --proxy.auth.jwks-url {url}", 0, $"jwks-url: '{shown}'"));
+        AssertHasNoSecret(await _folder.ExpectAsync(
+            $"pico server --print-config --proxy.auth.require-endpoints --proxy.auth.jwks-url {url}", 0, $"jwks-url: '{shown}'"));
 
     [Fact]
     public async Task Status_OfAUrlThatMayHoldAPassword_FailsWithoutIt()

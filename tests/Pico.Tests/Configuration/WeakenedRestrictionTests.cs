@@ -13,14 +13,14 @@ public sealed class WeakenedRestrictionTests
     [InlineData("PICO_UPSTREAM_AUTH_AUDIENCE", "", true)]
     [InlineData("PICO_PROXY_AUTH_REQUIRE_ENDPOINTS", "false", false)]
     [InlineData("PICO_PROXY_OPEN_ENDPOINTS", "", false)]
-    public void OptionForTokens_ThatIsEmpty_IsWarnedOf(string variable, string value, bool warns)
+    public void OptionForTokens_ThatIsEmpty_IsRefused(string variable, string value, bool isRefused)
     {
         var environment = new Dictionary<string, string> { [variable] = value };
 
         var loaded = ConfigurationLoader.Load(ServerSettings.Definitions, new Dictionary<string, RawValue>(), environment, []);
 
-        Assert.Empty(loaded.Problems);
-        Assert.Equal(warns, loaded.Warnings.Any(warning => warning.Source == variable && warning.Message.StartsWith("is empty", StringComparison.Ordinal)));
+        Assert.Equal(isRefused ? [variable] : [], loaded.Problems.Select(problem => problem.Source));
+        Assert.All(loaded.Problems, problem => Assert.StartsWith("is empty", problem.Message, StringComparison.Ordinal));
     }
 
     [Theory]

@@ -21,6 +21,7 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
     private readonly ILogger _logger;
     private readonly Lock _access = new();
     private readonly Dictionary<KeySource, Task> _refreshes = []; // under _access
+    private volatile IReadOnlySet<string> _withheld = new HashSet<string>();
     private FileWatcher? _watcher;
 
     /// <summary>
@@ -52,6 +53,13 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
 
     /// <summary>The <see cref="KeyParser.Thumbprint"/> of each key.</summary>
     public IEnumerable<string> Thumbprints => All.Where(static key => key.CanComputeJwkThumbprint()).Select(KeyParser.Thumbprint);
+
+    /// <summary>The thumbprints of keys that verify nothing, because another port has them (<see cref="SharedKeys"/>).</summary>
+    public IReadOnlySet<string> Withheld
+    {
+        get => _withheld;
+        set => _withheld = value;
+    }
 
     /// <summary>The keys of all sources at this moment.</summary>
     public IEnumerable<SecurityKey> All => _sources.SelectMany(static source => source.Keys);
@@ -121,7 +129,7 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
         {
             foreach (var key in source.Serves(issuer) ? source.UsableKeys : [])
             {
-                if (KeySource.MayVerify(key, algorithm, keyId))
+                if (KeySource.MayVerify(key, algorithm, keyId) && !IsWithheld(key))
                     found.Add(key);
             }
         }
@@ -140,6 +148,9 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
         lock (_access)
             return [.. _sources.Where(source => source.Serves(issuer)).Select(source => _refreshes.GetValueOrDefault(source, Task.CompletedTask))];
     }
+
+    /// <summary>Raises <see cref="Changed"/>, after a change of <see cref="Withheld"/>.</summary>
+    public void RaiseChanged() => Changed?.Invoke();
 
     /// <inheritdoc/>
     public void Dispose()
@@ -176,6 +187,8 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
         yield return new ApiServerKeySource($"--{prefix} (this cluster's keys)", platform, discovered, time);
         yield return discovered;
     }
+
+    private bool IsWithheld(SecurityKey key) => _withheld.Count > 0 && _withheld.Contains(KeyParser.Thumbprint(key));
 
     private void Watch()
     {

@@ -37,6 +37,8 @@ internal static class PortRules
         { Alpn: not "", Tls: false } => "a port without 'alpn', unless 'tls' is also set",
         { Alpn: not "", Protocol: PortProtocol.Http } => "a TCP port when 'alpn' is set, because an HTTP port selects h2 or http/1.1 itself",
         _ when !Array.TrueForAll(port.AlpnProtocols, IsAlpnName) => "one or more protocol names in 'alpn' (such as postgresql), separated by '+'",
+        { ProxyProtocol: true } when proxy.TrustedProxies.Count == 0 =>
+            "a port without 'proxy-protocol', unless proxy.trusted-proxies lists your load balancers; otherwise anyone could name any address",
         { Tokens: true, Open: true } => "either 'tokens' or 'open', but not both",
         { Tokens: true, Protocol: PortProtocol.Tcp } => "an HTTP port when 'tokens' is set, because a TCP client cannot send a token",
         { Tokens: true } when !proxy.Auth.IsEnabled => "a port without 'tokens', unless proxy.auth is set to provide the verification keys",

@@ -76,7 +76,8 @@ public sealed class CredentialPolicyTests : IAsyncDisposable
     public async Task Server_ThatCannotFetchItsKeys_DoesNotRefuseAToken()
     {
         _node.Answer = "503 Service Unavailable";
-        await using var server = await TestServer.LaunchAsync(options => options.Upstream.Auth.JwksUrl = $"http://127.0.0.1:{_node.Port}/keys");
+        await using var server = await TestServer.LaunchAsync(
+            options => (options.Upstream.Auth.JwksUrl, options.Upstream.Auth.RequireEndpoints) = ($"http://127.0.0.1:{_node.Port}/keys", true));
         var token = new Credential("eyJhbGciOiJFUzI1NiIsImtpZCI6ImEifQ.e30.c2lnbmF0dXJl"); // ES256, with the key ID "a"
         var dialer = CreateDialer(new($"ws://{server.Server.UpstreamAddress}"));
 

@@ -75,7 +75,7 @@ public sealed class EndpointsFileTests : IDisposable
     }
 
     [Fact]
-    public async Task MissingFile_IsWaitedFor_AndStaysInForceWhenItGoesAway()
+    public async Task MissingFile_IsWaitedFor_AndAtFirstStaysInForceWhenItGoesAway()
     {
         var watching = Start(out var errors);
         Assert.Empty(errors);
@@ -89,6 +89,28 @@ public sealed class EndpointsFileTests : IDisposable
 
         Assert.Equal(["a"], _table.Endpoints.Keys);
         await StopAsync(watching);
+    }
+
+    [Theory]
+    [InlineData(20, 1)]
+    [InlineData(25, 0)]
+    public void DeletedFile_WithdrawsItsEndpoints_After25Seconds_UntilItReturns(int seconds, int served)
+    {
+        var time = new TestClock();
+        var file = new EndpointsFile(FilePath, "", [], time, _log);
+        Replace(Yaml(("a", 1)));
+        file.Load();
+
+        File.Delete(FilePath);
+        file.Load();
+        time.Advance(TimeSpan.FromSeconds(seconds));
+        file.Load();
+
+        Assert.Equal(served, file.Endpoints.Count);
+        Replace(Yaml(("a", 1)));
+        file.Load();
+        Assert.Single(file.Endpoints);
+        Assert.Empty(file.Problems);
     }
 
     [Fact]

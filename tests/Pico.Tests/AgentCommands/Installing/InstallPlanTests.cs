@@ -61,6 +61,16 @@ public sealed class InstallPlanTests : IDisposable
         Assert.False((await PlanAsync(Plain)).Outweighs(report));
     }
 
+    [Fact]
+    public async Task Install_WithoutATerminal_WidensAccessOnlyIfItIsToldTo()
+    {
+        var wider = await PlanAsync($"{Plain}token-file: /root/login");
+
+        Assert.False((await ConfirmAsync(wider, IfWider.Ask)).GoesOn);
+        Assert.True((await ConfirmAsync(wider, IfWider.Install)).GoesOn);
+        Assert.True((await ConfirmAsync(await PlanAsync($"{Plain}token: ours"), IfWider.Ask)).GoesOn);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -242,10 +252,10 @@ public sealed class InstallPlanTests : IDisposable
     private Task<InstallPlan> PlanAsync(string config, params InstalledAgent[] others) =>
         new AgentInAFolder(_installed).PlanAsync(_home.Write("acme.yaml", config), others);
 
-    private async Task<(bool GoesOn, string Text)> ConfirmAsync(InstallPlan plan)
+    private async Task<(bool GoesOn, string Text)> ConfirmAsync(InstallPlan plan, IfWider ifWider = IfWider.Refuse)
     {
         using var output = new StringWriter();
-        var goesOn = await plan.ConfirmAsync(new AgentInAFolder(_installed), IfWider.Refuse, new VerbContext("install", output, output, [], [], default));
+        var goesOn = await plan.ConfirmAsync(new AgentInAFolder(_installed), ifWider, new VerbContext("install", output, output, [], [], default));
         return (goesOn, output.ToString().TrimEnd());
     }
 }

@@ -65,7 +65,7 @@ public sealed class TokenVerbTests : IDisposable
     {
         var key = (await MakeKeyAsync("ES256"))[0];
         var file = _folder.File("agent.token");
-        string[] mint = ["token", "mint", "--key", key, "--out", file];
+        string[] mint = ["token", "mint", "--key", key, "--endpoints", "*", "--out", file];
 
         Assert.Equal((0, file + "\n"), Outcome(await CommandLine.RunAsync(mint)));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
@@ -83,7 +83,7 @@ public sealed class TokenVerbTests : IDisposable
         var file = _folder.Write("agent.token", "old");
         File.SetUnixFileMode(file, mode);
 
-        var (exitCode, _, error) = await CommandLine.RunAsync("token", "mint", "--key", key, "--out", file, "--force");
+        var (exitCode, _, error) = await CommandLine.RunAsync("token", "mint", "--key", key, "--endpoints", "*", "--out", file, "--force");
 
         Assert.Equal((0, mode, warns), (exitCode, File.GetUnixFileMode(file), error.Contains("is world-readable", StringComparison.Ordinal)));
     }
@@ -109,12 +109,12 @@ public sealed class TokenVerbTests : IDisposable
     public async Task Output_NeverShowsTheTokenOrTheSecret()
     {
         var secret = (await MakeKeyAsync("HS256"))[0];
-        var token = (await CommandLine.RunAsync("token", "mint", "--key", secret)).Out.Trim();
+        var token = (await CommandLine.RunAsync("token", "mint", "--key", secret, "--endpoints", "*")).Out.Trim();
         var text = (await File.ReadAllTextAsync(secret, TestContext.Current.CancellationToken)).Trim();
         foreach (string[] arguments in new string[][]
         {
             ["inspect", token, "--key", secret], ["inspect", token, "--output", "json"], ["inspect", token[..^4]], ["inspect", token + "." + token],
-            ["mint", "--key", secret, "--algorithm", "ES256"], ["mint", "--key", secret, "--out", _folder.File("t")],
+            ["mint", "--key", secret, "--endpoints", "*", "--algorithm", "ES256"], ["mint", "--key", secret, "--endpoints", "*", "--out", _folder.File("t")],
         })
         {
             var (_, output, error) = await CommandLine.RunAsync(["token", .. arguments]);
@@ -134,7 +134,7 @@ public sealed class TokenVerbTests : IDisposable
         await File.WriteAllTextAsync(weak, "hunter2", TestContext.Current.CancellationToken);
         foreach (var (file, expected) in new[] { (pair[1], "no PEM private key"), (pair[2], "JSON"), (encrypted, "encrypted"), (weak, "has 7 bytes") })
         {
-            var (exitCode, output, error) = await CommandLine.RunAsync("token", "mint", "--key", file);
+            var (exitCode, output, error) = await CommandLine.RunAsync("token", "mint", "--key", file, "--endpoints", "*");
             Assert.Equal((2, ""), (exitCode, output));
             Assert.Contains(expected, error, StringComparison.Ordinal);
             Assert.DoesNotContain("hunter2", error, StringComparison.Ordinal);

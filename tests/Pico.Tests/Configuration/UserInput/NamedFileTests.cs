@@ -33,15 +33,15 @@ public sealed class NamedFileTests : IDisposable
         _folder.ExpectAsync($"pico forward --print-config --server wss://localhost --server-tls.ca-file {_folder.Path}", 2, IsDirectory);
 
     [Theory]
-    [InlineData("", "", "server.yaml: the configuration file is empty")]
-    [InlineData("\uFEFF \r\n\n", " --node-id a", "server.yaml: the configuration file is empty")]
-    [InlineData("# Managed by Ansible\n---\n", "", "server.yaml: the configuration file sets no options")]
-    [InlineData("{}\n", "", "server.yaml: the configuration file sets no options")]
-    public Task Configuration_ThatSetsNothing_IsAcceptedWithAWarning(string yaml, string flags, string warning)
+    [InlineData("", "", 2, "server.yaml: the configuration file is empty")]
+    [InlineData("\uFEFF \r\n\n", " --node-id a", 2, "server.yaml: the configuration file is empty")]
+    [InlineData("# Managed by Ansible\n---\n", "", 0, "server.yaml: the configuration file sets no options")]
+    [InlineData("{}\n", "", 0, "server.yaml: the configuration file sets no options")]
+    public Task Configuration_ThatSetsNothing_IsAcceptedWithAWarning_UnlessItIsEmpty(string yaml, string flags, int exitCode, string message)
     {
         _folder.Write("server.yaml", yaml);
 
-        return _folder.ExpectAsync($"pico server --print-config --config @server.yaml{flags}", 0, warning);
+        return _folder.ExpectAsync($"pico server --print-config --config @server.yaml{flags}", exitCode, message);
     }
 
     [Theory]

@@ -29,7 +29,7 @@ public sealed class OddAddressTests : IDisposable
     [InlineData("pico agent web/80 --http-proxy http://NAME:3128")]
     [InlineData("pico forward 15432=db --server ws://NAME")]
     [InlineData("pico server --cluster.join NAME:8002")]
-    [InlineData("pico server --upstream.auth.jwks-url https://NAME/keys")]
+    [InlineData("pico server --upstream.auth.jwks-url https://NAME/keys --upstream.auth.require-endpoints")]
     [InlineData("pico status --server http://NAME:8003")]
     public async Task HostName_IsRefusedLikeAnyWrongOne_OnlyIfItHasNoAsciiForm(string line)
     {

@@ -11,8 +11,6 @@ using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Settings;
 using Pico.Server.Auth;
-using Pico.Server.Auth.Claims;
-using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Kubernetes;
@@ -104,30 +102,8 @@ public sealed class OrdinaryMistakeTests : IDisposable
     public Task Secret_ThatOnlyResemblesAFileOrAHiddenValue_IsAccepted(string line) => _folder.ExpectAsync($"{line} --print-config", 0, "'(secret)'");
 
     [Theory]
-    [InlineData("proxy.auth.secret", true)]
-    [InlineData("upstream.auth.public-key-files", true)]
-    [InlineData("upstream.auth.issuers", true)]
-    [InlineData("cluster.key", true)]
-    [InlineData("proxy.auth.audience", false)]
-    [InlineData("admin.auth.secret", false)]
-    public void EmptyOption_IsReported_OnlyIfItLeavesItsPortOpen(string option, bool isReported) =>
-        Assert.Equal(isReported, EmptyKeyOptions.Find(new() { GivenEmpty = [option], Admin = { Auth = { SecretFiles = ["admin.secret"] } } }).Count == 1);
-
-    [Theory]
-    [InlineData("pico-check", "", "", true)]
-    [InlineData("pico-*", "", "", false)]
-    [InlineData("pico-check", "pico", "", false)]
-    [InlineData("pico-check", "", "pico-check/default", false)]
-    public void EmptyOption_IsToldOnlyToATokenIssuedForTheCheck(string permitted, string customer, string account, bool isTold)
-    {
-        Assert.True(EndpointPatterns.TryParse([permitted], out var endpoints, out _));
-
-        Assert.Equal(isTold, EmptyKeyOptions.IsOfOperator(new() { Identity = "a", Endpoints = endpoints, Customer = customer, Account = account }));
-    }
-
-    [Theory]
     [InlineData("agents.example.com:30443", "wss://agents.example.com:30443")]
-    [InlineData("agents.example.com:8001", "ws://agents.example.com:8001")]
+    [InlineData("localhost:8001", "ws://localhost:8001")]
     [InlineData("ws://agents.example.com:30443", "ws://agents.example.com:30443")]
     public async Task ServerWithoutAScheme_GetsTlsInAnInvitation_IfItsPortEndsIn443(string given, string written)
     {

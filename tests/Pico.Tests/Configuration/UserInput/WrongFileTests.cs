@@ -16,7 +16,7 @@ public sealed class WrongFileTests : IDisposable
     [InlineData($"{Typed.Server} --upstream.auth.public-key-files @private", "upstream.auth.public-key-files")]
     [InlineData($"{Typed.Server} --cluster.join 127.0.0.1:1 --cluster.key-files @wrong", "cluster.key-files")]
     [InlineData($"{Typed.Server} --proxy.tls.certificate-file @wrong --proxy.tls.key-file @private", "proxy.tls.certificate-file")]
-    [InlineData("pico token mint --key @wrong", "wrong")]
+    [InlineData("pico token mint --endpoints a --key @wrong", "wrong")]
     [InlineData("pico status --server https://127.0.0.1:1 --server-tls.ca-file @wrong", "the CA file")]
     [InlineData("pico status --server 127.0.0.1:1 --token-file @wrong", "the token file")]
     [InlineData("pico bench web --server 127.0.0.1:1 --token-file @wrong", "the token file")]

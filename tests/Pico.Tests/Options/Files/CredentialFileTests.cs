@@ -63,7 +63,8 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
     [InlineData("server.pfx", "a PFX")]
     [InlineData("ed.key", "Ed25519")]
     [InlineData("two.key", "a second private key begins at line 9")]
-    public Task Mint_WithWhatCannotSign_IsRefused(string key, string cause) => Folder.ExpectAsync($"pico token mint --key @{key} --expires 1h", 2, cause);
+    public Task Mint_WithWhatCannotSign_IsRefused(string key, string cause) =>
+        Folder.ExpectAsync($"pico token mint --endpoints a --key @{key} --expires 1h", 2, cause);
 
     [Theory]
     [InlineData("sec1.key", "sec1.pub")]
@@ -73,7 +74,7 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
     [InlineData("rsa2.key", "same-kid.json")]
     public async Task Token_OfAKey_IsVerifiedByItsPublicHalf(string key, string half)
     {
-        await Folder.ExpectAsync($"pico token mint --key @{key} --kid k1 --out @token --force", 0, "permits");
+        await Folder.ExpectAsync($"pico token mint --endpoints a --key @{key} --kid k1 --out @token --force", 0, "permits");
         await Folder.ExpectAsync($"pico token inspect --file @token --key @{half}", 0, half);
     }
 

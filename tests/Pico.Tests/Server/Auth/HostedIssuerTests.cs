@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Pico.Model;
 using Pico.Server.Auth;
 using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Agent;
@@ -18,71 +17,62 @@ public sealed class HostedIssuerTests : IDisposable
 {
     private readonly Accounts _issuer = new("key-1");
     private readonly RecordingLogger _log = new();
-    private readonly TempFolder _folder = new();
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     private string Token => _issuer.Token(PacedClock.Shared.GetUtcNow(), null);
 
-    public void Dispose()
+    public void Dispose() => _log.Dispose();
+
+    [Theory]
+    [InlineData("proxy", "", "", false, "proxy.auth.audience proxy.auth.issuer")]
+    [InlineData("upstream", "pico", "", false, "upstream.auth.issuer")]
+    [InlineData("upstream", "pico", "https://issuer.example.com", false, "")]
+    [InlineData("proxy", "", "", true, "")]
+    [InlineData("admin", "", "https://issuer.example.com", true, "admin.auth.audience")]
+    [InlineData("admin", "pico", "https://issuer.example.com", false, "")]
+    public void Port_NeedsAudienceAndIssuer_UnlessRequireEndpointsProtectsIt(string port, string audience, string issuer, bool requires, string lacking)
     {
-        _log.Dispose();
-        _folder.Dispose();
+        var options = new ServerOptions();
+        var auth = Trust(options, port, "https://issuer.example.com/keys");
+
+        (auth.Audience, auth.Issuer, auth.RequireEndpoints) = (audience, issuer, requires);
+
+        Assert.Equal(lacking, string.Join(' ', ServerOptionsValidator.Validate(options).Select(error => error.Key)));
     }
 
     [Theory(Timeout = 120_000)]
-    [InlineData("proxy", "", true)]
-    [InlineData("upstream", "", true)]
-    [InlineData("admin", "", true)]
-    [InlineData("upstream", "pico", false)]
-    public async Task Port_WithoutAnAudience_Works_ButTheLogAndTheCheckWarn(string port, string audience, bool warns)
+    [InlineData(null, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task Token_WithoutEndpoints_PermitsThem_OnlyIfTheOperatorSaysSo_OrTheKeyIsHisOwn(bool? requires, bool permits)
     {
         await using var keys = await ServeAsync(_issuer.Jwks);
-        await using var server = await TestServer.LaunchAsync(options => Trust(options, port, keys.Urls.First()).Audience = audience, _log);
-        var token = _folder.Write("token", Token);
+        var options = new TokenAuthOptions { JwksUrl = keys.Urls.First(), Secret = TokenMint.Secret, RequireEndpoints = requires };
+        await using var gate = new TokenGate(options, "proxy.auth", PacedClock.Shared, _log);
+        await gate.StartAsync(Stop);
 
-        var check = await CommandLine.RunAsync(
-            "check", "--server", $"{server.Server.UpstreamAddress}", "--proxy", $"{server.Server.ProxyAddress}",
-            "--token-file", token, "--client-token-file", token, "--requests", "1", "--timeout", "100s");
+        var ofProvider = await gate.VerifyAsync($"Bearer {Token}", Stop);
+        var own = await gate.VerifyAsync($"Bearer {TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow())}", Stop);
 
-        var warning = $"{port}.auth.jwks-url is set without an audience";
-        Assert.True(check.ExitCode == 0, check.Error);
-        Assert.Equal(warns, check.Error.Contains(warning, StringComparison.Ordinal));
-        Assert.Equal(warns, _log.ToString().Contains(warning, StringComparison.Ordinal));
-    }
-
-    [Theory]
-    [InlineData("proxy", false)]
-    [InlineData("upstream", false)]
-    [InlineData("admin", true)]
-    public void RequireEndpoints_EndsTheWarning_AtThePortsThatItProtects(string port, bool warns)
-    {
-        var options = new ServerOptions();
-
-        Trust(options, port, "https://issuer.example.com/keys").RequireEndpoints = true;
-
-        Assert.Equal(warns, options.Auth.FindPortsWithoutAudience().Contains(port));
+        Assert.Equal(permits, ofProvider.Token!.Endpoints.Permit("payroll"));
+        Assert.Equal(requires != true, own.Token!.Endpoints.Permit("payroll"));
+        Assert.Equal(requires is null, _log.ToString().Contains("require-endpoints is not false", StringComparison.Ordinal));
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task MissingAudience_IsNotRevealedToStrangersOrCustomers()
+    public async Task Provider_ThatIsUnreachable_RemovesNoKey()
     {
-        var customers = new TestCustomers();
-        var secret = customers.Add("pico", "{name: check}");
-        await using var keys = await ServeAsync(_issuer.Jwks);
-        await using var server = await TestServer.LaunchAsync(options => Trust(options, "upstream", keys.Urls.First()).CustomerSource = customers);
+        var (clock, keys) = (new TestClock(PacedClock.Shared.GetUtcNow()), await ServeAsync(_issuer.Jwks));
+        await using var gate = new TokenGate(new() { JwksUrl = keys.Urls.First() }, "proxy.auth", clock, _log);
+        await gate.StartAsync(Stop);
+        var token = (await gate.VerifyAsync($"Bearer {Token}", Stop)).Token!;
 
-        Assert.True(await IsRevealedAsync(Token));
-        Assert.False(await IsRevealedAsync(secret));
-        Assert.False(await IsRevealedAsync("wrong"));
+        await keys.DisposeAsync();
+        clock.Advance(TimeSpan.FromMinutes(6));
 
-        async Task<bool> IsRevealedAsync(string token)
-        {
-            using var client = new HttpClient();
-            client.DefaultRequestHeaders.Authorization = new("Bearer", token);
-            using var response = await client.GetAsync($"http://{server.Server.UpstreamAddress}/pico/v1/tunnel", Stop);
-            return response.Headers.Contains(MissingAudience.Header);
-        }
+        await _log.WaitForAsync("keeping the previous keys", Site.Patience);
+        Assert.False(token.HasLostKey);
     }
 
     [Theory(Timeout = 120_000)]
@@ -94,7 +84,7 @@ public sealed class HostedIssuerTests : IDisposable
         await using var keys = await ServeAsync("down for maintenance");
         await using var server = await TestServer.LaunchAsync(options =>
         {
-            Trust(options, port, keys.Urls.First());
+            Trust(options, port, keys.Urls.First()).RequireEndpoints = true;
             options.Upstream.Auth.CustomerSource = customers;
         });
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await ProbeAsync());

@@ -198,34 +198,66 @@ public sealed class MistakesAtGatesTests : IDisposable
     [InlineData("agents", "", true)]
     [InlineData("pico", "pico/", true)]
     [InlineData("agents", "clients", false)]
-    public async Task Key_ForAgentsAndClients_IsWarnedOf_UnlessAudiencesTellThemApart(string ofAgents, string ofClients, bool warns)
+    public async Task Key_ForAgentsAndClients_FailsTheStart_UnlessAudiencesTellThemApart(string ofAgents, string ofClients, bool fails)
     {
         var key = TokenMint.Curves["ES256"].ExportParameters(includePrivateParameters: false).Q;
         var jwks = $$"""{"kty": "EC", "crv": "P-256", "kid": "1", "x": "{{Base64UrlEncoder.Encode(key.X)}}", "y": "{{Base64UrlEncoder.Encode(key.Y)}}"}""";
-        await using var server = await TestServer.StartAsync(
-            o =>
-            {
-                (o.Upstream.Auth.PublicKey, o.Upstream.Auth.Audience) = (TokenMint.Es256Key, ofAgents);
-                (o.Proxy.Auth.JwksFile, o.Proxy.Auth.Audience) = (_folder.Write("jwks", jwks), ofClients);
-            },
-            _log);
+        var options = new ServerOptions();
+        (options.Upstream.Auth.PublicKey, options.Upstream.Auth.Audience) = (TokenMint.Es256Key, ofAgents);
+        (options.Proxy.Auth.JwksFile, options.Proxy.Auth.Audience) = (_folder.Write("jwks", jwks), ofClients);
+        await using var gates = new AuthGates(options.Auth, _clock, new Logger<AuthGates>(_log));
 
-        Assert.Equal(warns, Warnings.Any(warning => warning.StartsWith("--upstream.auth and --proxy.auth trust the same key", StringComparison.Ordinal)));
+        var failure = await Record.ExceptionAsync(() => gates.StartAsync(Stop));
+
+        Assert.Equal(fails, failure is not null);
+        Assert.True(failure?.Message.StartsWith("--upstream.auth and --proxy.auth trust the same key", StringComparison.Ordinal) != false, failure?.Message);
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Key_ThatBecomesThatOfAnotherPort_IsWarnedOfThen()
+    public async Task KeyUrl_ForAgentsAndClients_FailsTheStart_AlsoWhileItIsUnreachable()
+    {
+        var options = new ServerOptions();
+        options.Upstream.Auth.JwksUrl = options.Proxy.Auth.JwksUrl = $"http://127.0.0.1:{Pico.TestSupport.Ports.Free()}/keys";
+        await using var gates = new AuthGates(options.Auth, _clock, new Logger<AuthGates>(_log));
+
+        Assert.Contains("trust the same key", (await Record.ExceptionAsync(() => gates.StartAsync(Stop)))?.Message, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Key_ThatBecomesThatOfAnotherPort_OpensOnlyThePortThatHadIt()
     {
         var options = new ServerOptions();
         (options.Upstream.Auth.Secret, options.Admin.Auth.SecretFiles) = (TokenMint.Secret, [_folder.Write("secret", RandomNumberGenerator.GetHexString(64))]);
         await using var gates = new AuthGates(options.Auth, _clock, new Logger<AuthGates>(_log));
         await gates.StartAsync(Stop);
-        Assert.Empty(Warnings);
 
         _folder.Write("secret", TokenMint.Secret);
         _clock.Advance(TokenKeys.RefreshInterval);
 
-        await _log.WaitForAsync("--upstream.auth and --admin.auth trust the same key", Site.Patience);
+        await _log.WaitForAsync("--admin.auth and --upstream.auth trust the same key", Site.Patience);
+        Assert.False((await gates.Admin.VerifyAsync($"Bearer {Sign("{}")}", Stop)).IsValid);
+        Assert.True((await gates.Upstream.VerifyAsync($"Bearer {Sign("{}")}", Stop)).IsValid);
+    }
+
+    [Theory]
+    [InlineData("""{}""", true)]
+    [InlineData("""{"aud": ["other", "pico"]}""", true)]
+    [InlineData("""{"aud": "canteen", "pico": {"endpoints": ["payroll"]}}""", true)]
+    [InlineData("""{"aud": "canteen", "custom:pico.endpoints": "payroll"}""", true)]
+    [InlineData("""{"aud": "canteen"}""", false)]
+    [InlineData("""{"pico": {"maxStreams": 5}}""", true)]
+    [InlineData("""{"pico": {"endpoints": ["payroll"], "later": 1}}""", true)]
+    [InlineData("""{"pico": {"later": null}}""", true)]
+    [InlineData("""{"pico": {"endponts": ["wiki"]}}""", false)]
+    [InlineData("""{"endpoints": ["wiki"]}""", false)]
+    [InlineData("""{"pico_endpoint_ids": ["wiki"]}""", false)]
+    public async Task Token_GrantsOnlyWhatItClearlySays(string claims, bool permits)
+    {
+        await using var gate = await StartAsync([]);
+
+        var result = await gate.VerifyAsync($"Bearer {Sign(claims)}", Stop);
+
+        Assert.Equal(permits, result.Token?.Endpoints.Permit("payroll") == true);
     }
 
     [Theory]

@@ -13,7 +13,6 @@ public sealed class AdminProxyHeaderTests
     [Theory]
     [InlineData(true, "127.0.0.1", Version1, 200)]
     [InlineData(true, "127.0.0.1", Version2Local, 200)]
-    [InlineData(true, "", Version1, 200)]
     [InlineData(true, "127.0.0.1", "", 200)]
     [InlineData(true, "192.0.2.9", Version1, 400)]
     [InlineData(false, "127.0.0.1", Version1, 400)]
@@ -22,7 +21,7 @@ public sealed class AdminProxyHeaderTests
         await using var server = await TestServer.StartAsync(options =>
         {
             options.Proxy.ProxyProtocol = speaksIt;
-            options.Proxy.TrustedProxies = trusted.Length > 0 ? [trusted] : [];
+            options.Proxy.TrustedProxies = [trusted];
         });
         using var client = new TcpClient();
         await client.ConnectAsync(server.Server.AdminAddress, TestContext.Current.CancellationToken);

@@ -82,7 +82,7 @@ public sealed class PicoServerTests : IAsyncDisposable
     [Fact]
     public async Task Ready_WhileTheKeysOfAPortCannotBeRead_IsNot()
     {
-        await using var server = await TestServer.LaunchAsync(o => o.Proxy.Auth.JwksUrl = "http://127.0.0.1:1/keys");
+        await using var server = await TestServer.LaunchAsync(o => (o.Proxy.Auth.JwksUrl, o.Proxy.Auth.RequireEndpoints) = ("http://127.0.0.1:1/keys", true));
 
         using var answer = await server.AdminAsync("/ready");
 

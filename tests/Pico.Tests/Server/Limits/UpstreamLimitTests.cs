@@ -221,7 +221,7 @@ public sealed class UpstreamLimitTests
         await using var server = await StartAsync(o =>
         {
             o.Proxy.Limits.ConnectionsPerClient = 1;
-            o.Proxy.ProxyProtocol = true;
+            (o.Proxy.ProxyProtocol, o.Proxy.TrustedProxies) = (true, ["127.0.0.1"]);
         });
         using var one = await ConnectAndAskAsync(server.Server.ProxyAddress, "PROXY TCP4 192.0.2.1 192.0.2.9 1000 80\r\n");
 

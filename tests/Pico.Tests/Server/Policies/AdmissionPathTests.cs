@@ -66,12 +66,13 @@ public sealed class AdmissionPathTests
         });
         var (claims, clock) = (new TestClaims(), new TestClock(PacedClock.Shared.GetUtcNow()));
         await using var server = await TestServer.StartAsync(
-            o => (o.Proxy.Auth.JwksUrl, o.Upstream.Claims) = ($"http://127.0.0.1:{issuer.Port}/", claims), time: clock);
+            o => (o.Proxy.Auth.JwksUrl, o.Proxy.Auth.RequireEndpoints, o.Upstream.Claims) = ($"http://127.0.0.1:{issuer.Port}/", true, claims), time: clock);
         clock.Advance(TimeSpan.FromSeconds(11)); // from now on an unknown key makes the server fetch again
         await using var agent = await server.ServeHttpAsync("web");
         using var http = new HttpClient { DefaultRequestVersion = new(version), DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
         http.DefaultRequestHeaders.Host = "web.example.com";
-        http.DefaultRequestHeaders.Authorization = new("Bearer", TokenMint.Create("RS256", clock.GetUtcNow(), keyId: "new"));
+        var token = TokenMint.Create("RS256", clock.GetUtcNow(), new { endpoints = new[] { "web" } }, keyId: "new");
+        http.DefaultRequestHeaders.Authorization = new("Bearer", token);
 
         var asking = http.GetAsync($"http://{server.Server.ProxyAddress}/", Stop);
         await asked.Task.WaitAsync(Stop);

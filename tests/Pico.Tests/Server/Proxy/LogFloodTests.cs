@@ -133,7 +133,7 @@ public sealed class LogFloodTests : IDisposable
             {
                 if (hasTls)
                     (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
-                o.Proxy.TlsPassthroughBindAddress = "127.0.0.1:0";
+                (o.Proxy.TlsPassthroughBindAddress, o.Proxy.TrustedProxies) = ("127.0.0.1:0", ["127.0.0.1"]);
                 o.Proxy.Ports = [Port("db") with { Tls = hasTls }, Port("web") with { Tls = hasTls, ProxyProtocol = hasTls }];
             });
             await using var database = await server.ServeTcpAsync("db");

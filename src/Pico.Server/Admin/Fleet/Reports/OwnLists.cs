@@ -23,9 +23,6 @@ internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSett
         ("admin.auth.revoked-file", gates.Admin.Revoked, new(time)),
     ];
 
-    /// <inheritdoc cref="RecentRefusals.All"/>
-    public IReadOnlyList<RefusedAccess> Refusals => gates.Refusals.All;
-
     private bool AwaitsCustomers => customers is { IsEnabled: true, IsKnown: false };
 
     /// <summary>Subscribes to events. Call once, before the server starts.</summary>

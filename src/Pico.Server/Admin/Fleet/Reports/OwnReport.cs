@@ -63,8 +63,7 @@ internal sealed class OwnReport(
             Lists = setup.Lists.Look(),
             Certificates = setup.Certificates.OfPorts(),
             SeenCertificates = setup.Certificates.Seen(),
-            EmptyKeys = setup.Auth.EmptyKeys,
-            Refusals = setup.Lists.Refusals,
+            Refusals = setup.Gates.Refusals.All,
             Troubles = setup.Outcomes.Troubles,
             UnknownEndpoints = setup.Outcomes.UnknownEndpoints,
             WorkloadAgents = setup.Clusters.ReportAgents(),
@@ -111,5 +110,5 @@ internal sealed class OwnReport(
 
 /// <summary>Groups the report's sources for the operator's configuration, the outcomes of TCP connections and the agents' silence.</summary>
 internal sealed record OwnSetup(
-    OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes, AuthSettings Auth, OwnWorkloadClusters Clusters, OwnCredentials Credentials,
+    OwnLists Lists, OwnCertificates Certificates, TcpOutcomes Outcomes, AuthGates Gates, OwnWorkloadClusters Clusters, OwnCredentials Credentials,
     OwnContact Contact, OwnRoutes Routes);

@@ -193,7 +193,7 @@ function refuse(problem) {
   details.close();
   setAttribute(find("connection"), "data-state", "wait");
   setText(find("connection-text"), "Not signed in");
-  setText(find("sign-in-reason"), token.get() ? problem.message : "Create a token with 'pico token mint', using a key from admin.auth.");
+  setText(find("sign-in-reason"), token.get() ? problem.message : "Create a token with a key from admin.auth: pico token mint --key KEY --endpoints '*'");
   if (!find("sign-in").open)
     find("sign-in").showModal();
 }

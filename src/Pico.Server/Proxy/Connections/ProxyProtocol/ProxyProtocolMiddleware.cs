@@ -7,8 +7,8 @@ using Pico.Server.Node;
 namespace Pico.Server.Proxy.Connections.ProxyProtocol;
 
 /// <summary>
-/// Reads the PROXY protocol header (before TLS) and sets the connection's addresses from it. <see cref="ProxySender"/> keeps the real peer. If
-/// trusted proxies are configured, only they send the header. Otherwise every connection must.
+/// Reads the PROXY protocol header (before TLS) and sets the connection's addresses from it. <see cref="ProxySender"/> keeps the real peer.
+/// Only trusted proxies send the header.
 /// </summary>
 internal sealed partial class ProxyProtocolMiddleware(
     ProxyOptions options, TrustedNetworks trusted, TimeProvider time, ILogger<ProxyProtocolMiddleware> logger)
@@ -16,7 +16,7 @@ internal sealed partial class ProxyProtocolMiddleware(
     /// <summary>Reads the header, then runs <paramref name="next"/>.</summary>
     public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        if (!trusted.IsEmpty && !trusted.Contains((connection.RemoteEndPoint as IPEndPoint)?.Address))
+        if (!trusted.Contains((connection.RemoteEndPoint as IPEndPoint)?.Address))
         {
             await next(connection);
             return;
@@ -52,7 +52,7 @@ internal sealed partial class ProxyProtocolMiddleware(
     /// </summary>
     public async Task SkipHeaderAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        var maySend = trusted.IsEmpty || trusted.Contains((connection.RemoteEndPoint as IPEndPoint)?.Address);
+        var maySend = trusted.Contains((connection.RemoteEndPoint as IPEndPoint)?.Address);
         if (!maySend || await ConnectionPeeker.PeekAsync(connection.Transport.Input, HeaderLength, options.RequestHeadTimeout, time) == PeekEnd.Decided)
             await next(connection);
 

@@ -146,12 +146,12 @@ public sealed class RemotePortTests : IAsyncDisposable
     [Fact(Timeout = 120_000)]
     public async Task ControllersToken_ReadsThePorts_AndNothingElse()
     {
-        await using var server = await LaunchAsync(admin: a => a.Auth.Secret = TokenMint.Secret);
+        await using var server = await LaunchAsync(admin: a => a.Auth.PublicKey = TokenMint.Es256Key);
         using var http = new HttpClient();
         var controller = _accounts.Token(Now, "pico", "pico-admin");
 
         Assert.Equal(200, await AskAsync("GET", "/status/ports", controller));
-        Assert.Equal(200, await AskAsync("GET", "/status/ports", Token("*")));
+        Assert.Equal(200, await AskAsync("GET", "/status/ports", TokenMint.Create("ES256", Now)));
         Assert.Equal(401, await AskAsync("GET", "/status/tunnels", controller));
         Assert.Equal(401, await AskAsync("POST", "/drain", controller));
         Assert.Equal(401, await AskAsync("GET", "/status/ports", null));
@@ -198,7 +198,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         _port = await FakeApiPort.StartAsync(_api);
         return await TestServer.LaunchAsync(o =>
         {
-            (o.Proxy.ServicePorts, o.Proxy.Auth.Secret, o.Upstream.Auth.Secret) = (Range, TokenMint.Secret, TokenMint.Secret);
+            (o.Proxy.ServicePorts, o.Proxy.Auth.Secret, o.Upstream.Auth.Secret) = (Range, $"clients-{TokenMint.Secret}", TokenMint.Secret);
             o.Admin.ControllerAccount = "pico/app";
             admin?.Invoke(o.Admin);
             o.Upstream.Issuers = hasAccounts ? [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }] : [];

@@ -23,14 +23,14 @@ public sealed class TcpPortTests
         await using var server = await TestServer.StartAsync(o =>
         {
             (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
-            o.Proxy.ProxyProtocol = !hasHeader;
+            (o.Proxy.ProxyProtocol, o.Proxy.TrustedProxies) = (!hasHeader, ["127.0.0.1"]);
             o.Proxy.Ports = [Port("db") with { Tls = hasTls, ProxyProtocol = hasHeader }];
         });
         await using var agent = await server.ServeTcpAsync("db");
         await using var tcp = await ConnectAsync((await server.PortAsync("db")).Port);
         await using var tls = new SslStream(tcp, leaveInnerStreamOpen: true, (_, shown, _, _) => certificate.Equals(shown));
         if (hasHeader)
-            await tcp.WriteAsync("PROXY TCP4 192.0.2.7 192.0.2.1 1234 5432\r\n"u8.ToArray(), Stop);
+            await tcp.WriteAsync("PROXY TCP4 10.0.2.7 192.0.2.1 1234 5432\r\n"u8.ToArray(), Stop);
         if (hasTls)
             await tls.AuthenticateAsClientAsync(new() { TargetHost = "localhost", ApplicationProtocols = [new("postgresql")] }, Stop);
         Stream client = hasTls ? tls : tcp;
@@ -184,7 +184,8 @@ public sealed class TcpPortTests
         const string Permitted = "PROXY TCP4 192.0.2.7 192.0.2.1 1234 5432\r\n";
         var claims = new TestClaims();
         claims.Declare("db", "access=192.0.2.0/24&max-streams=1");
-        await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.Upstream.Claims) = ([Port("db") with { ProxyProtocol = true }], claims));
+        await using var server = await TestServer.StartAsync(
+            o => (o.Proxy.Ports, o.Proxy.TrustedProxies, o.Upstream.Claims) = ([Port("db") with { ProxyProtocol = true }], ["127.0.0.1"], claims));
         await using var agent = await server.ServeTcpAsync("db");
         var port = (await server.PortAsync("db")).Port;
 

@@ -71,7 +71,7 @@ public sealed class ProxyPortTests
     [InlineData("PROXY UNKNOWN\r\n", "127.0.0.1")]
     public async Task ProxyProtocol_HeaderGivesTheAddressThatEverythingSees(string header, string expected)
     {
-        await using var server = await StartAsync(new ProxyOptions { ProxyProtocol = true });
+        await using var server = await StartAsync(new ProxyOptions { ProxyProtocol = true, TrustedProxies = ["127.0.0.1"] });
 
         var answer = await SendRawAsync(server, Encoding.ASCII.GetBytes(header + "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"));
 
@@ -81,7 +81,7 @@ public sealed class ProxyPortTests
     [Fact]
     public async Task ProxyProtocol_V2BeforeHttp2_IsServed()
     {
-        await using var server = await StartAsync(new ProxyOptions { ProxyProtocol = true });
+        await using var server = await StartAsync(new ProxyOptions { ProxyProtocol = true, TrustedProxies = ["127.0.0.1"] });
         using var handler = new SocketsHttpHandler
         {
             ConnectCallback = async (context, cancel) =>
@@ -104,7 +104,7 @@ public sealed class ProxyPortTests
     [InlineData("\r\n\r\n\0\r\nQUIT\n\u0011")]
     public async Task ProxyProtocol_NoValidHeader_IsClosedAndOthersAreServed(string start)
     {
-        await using var server = await StartAsync(new ProxyOptions { ProxyProtocol = true, RequestHeadTimeout = TimeSpan.FromSeconds(4) });
+        await using var server = await StartAsync(new() { ProxyProtocol = true, TrustedProxies = ["127.0.0.1"], RequestHeadTimeout = TimeSpan.FromSeconds(4) });
 
         Assert.Equal("", await SendRawAsync(server, Encoding.ASCII.GetBytes(start)));
         Assert.Contains(
@@ -132,7 +132,7 @@ public sealed class ProxyPortTests
         Assert.Equal("proxy.proxy-protocol-from-http-proxy", Assert.Single(ServerOptionsValidator.Validate(options)).Key);
 
         options.Proxy.ProxyProtocol = true;
-        Assert.Single(ServerOptionsValidator.Validate(options));
+        Assert.Contains(ServerOptionsValidator.Validate(options), error => error.Key == "proxy.proxy-protocol-from-http-proxy");
 
         options.Proxy.TrustedProxies = ["10.0.0.1"];
         Assert.Empty(ServerOptionsValidator.Validate(options));

@@ -39,7 +39,8 @@ public sealed class TrueAddressTests
     [Fact]
     public async Task Handshakes_BehindTheProxyProtocol_AreCountedForEachAgent()
     {
-        await using var server = await TestServer.StartAsync(o => (o.Upstream.ProxyProtocol, o.Upstream.Limits.HandshakesPerClient) = (true, 1));
+        await using var server = await TestServer.StartAsync(
+            o => (o.Upstream.ProxyProtocol, o.Upstream.TrustedProxies, o.Upstream.Limits.HandshakesPerClient) = (true, ["127.0.0.1"], 1));
         using var first = await SendAsync(server.Server.UpstreamAddress, $"{Header}GET / HTTP/1.1\r\nHost: a\r\n\r\n");
         Assert.StartsWith("HTTP/1.1 ", await TestNode.ReadHeadAsync(first), StringComparison.Ordinal);
 

@@ -10,15 +10,16 @@ public sealed class PortOptionsTests
     [Fact]
     public void Ports_AsFlagsVariableOrYaml_AreTheSame()
     {
+        const string Trusted = "PICO_PROXY_TRUSTED_PROXIES";
         using var folder = new TempFolder();
         var file = folder.Write("pico.yaml", "proxy:\n  ports:\n    Acme-DB: ':15432'\n    web: {listen: '[::1]:15080', proxy-protocol: true, tls: false, protocol: http}\n");
         PortOptions[] ports = [new("acme-db", ":15432"), new("web", "[::1]:15080") { ProxyProtocol = true, Protocol = PortProtocol.Http }];
 
         LoadedOptions<ServerSettings>[] loaded =
         [
-            Load(new() { ["proxy.ports"] = new(["acme-db=:15432", "web=[::1]:15080?proxy-protocol&protocol=http"], "flag") }, []),
-            Load([], new() { ["PICO_PROXY_PORTS"] = string.Join(',', ports.Select(PortSpecs.Format)) }),
-            Load([], new() { ["PICO_CONFIG"] = file }),
+            Load(new() { ["proxy.ports"] = new(["acme-db=:15432", "web=[::1]:15080?proxy-protocol&protocol=http"], "flag") }, new() { [Trusted] = "::1" }),
+            Load([], new() { ["PICO_PROXY_PORTS"] = string.Join(',', ports.Select(PortSpecs.Format)), [Trusted] = "::1" }),
+            Load([], new() { ["PICO_CONFIG"] = file, [Trusted] = "::1" }),
         ];
 
         foreach (var (settings, _, problems, _) in loaded)

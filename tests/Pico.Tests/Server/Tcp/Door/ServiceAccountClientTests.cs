@@ -145,11 +145,11 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
     [InlineData("tcp", true)]
     public async Task AgentWithAJwt_AtTheRecordsId_NeverServesAnAccount_AlsoBesideTheCustomersAgent(string scheme, bool isRelayed)
     {
-        await StartAsync(isRelayed, o => (o.Upstream.Auth.PublicKey, o.Proxy.Auth.PublicKey) = (TokenMint.Es256Key, TokenMint.Es256Key));
+        await StartAsync(isRelayed, o => (o.Upstream.Auth.Secret, o.Proxy.Auth.PublicKey) = (TokenMint.Secret, TokenMint.Es256Key));
         var protocols = scheme == "h2c" ? HttpProtocols.Http2 : HttpProtocols.Http1;
         await using var workload = await Wiki.StartAsync("workload", protocols);
         await using var customer = await Wiki.StartAsync("customer", protocols);
-        StartAgent($"acme-net/{scheme}://{workload.Address}", _scene.Token("acme-net"));
+        StartAgent($"acme-net/{scheme}://{workload.Address}", TokenMint.Create("HS256", _scene.Date.GetUtcNow(), new { endpoints = new[] { "acme-net" } }));
         var secret = _scene.Customers.Add("acme", "{name: net}");
         _scene.Customers.Change("acme", record => record with { Clients = ["jobs/*"] });
         await Eventually.TrueAsync(async () => await TryGetAsync(Plain, _scene.Token("acme-net")) == "workload");
