@@ -1222,8 +1222,8 @@ spec:
               jwks:
                 description: 'The cluster''s public keys, as a string: the output
                   of `kubectl get --raw /openid/v1/jwks`. Update it when the keys
-                  change. A removed key admits no new agents, and its tunnels close
-                  within an hour unless they get a valid token.'
+                  change. A removed key admits no new agents, and its tunnels drain
+                  as if their tokens had expired.'
                 maxLength: 65536
                 type: string
               jwksUrl:

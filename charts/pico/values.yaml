@@ -240,8 +240,9 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- If true, a token without the pico.endpoints claim permits no endpoints. Otherwise, it permits every endpoint.
-    requireEndpoints: false
+    # -- If true, a token without the pico.endpoints claim permits no endpoints. If false, it permits every endpoint. If unset, only the tokens
+    # of a jwks-url need the claim.
+    requireEndpoints: null
     # -- Revoked tokens, by subject, jti or fingerprint (sha256:…). Revoking a token closes its connections without restarting the servers.
     revoked: []
   clients:
@@ -257,8 +258,9 @@ auth:
     issuer: ""
     # -- Required audience (aud), if set.
     audience: ""
-    # -- If true, a token without the pico.endpoints claim permits no endpoints. Otherwise, it permits every endpoint.
-    requireEndpoints: false
+    # -- If true, a token without the pico.endpoints claim permits no endpoints. If false, it permits every endpoint. If unset, only the tokens
+    # of a jwks-url need the claim.
+    requireEndpoints: null
     # -- Revoked tokens (see auth.agents.revoked). Also accepts a client's ServiceAccount as NAMESPACE/NAME, which does not require keysSecret.
     revoked: []
   operators:

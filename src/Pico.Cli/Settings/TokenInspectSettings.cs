@@ -18,7 +18,7 @@ internal sealed class TokenInspectSettings
         .Add("audience", OptionTypes.AnyText, s => s.Rules.Audience, (s, v) => s.Rules.Audience = v, "Required audience (aud).")
         .Add("clock-skew", TokenAuthDefinitions.ClockSkew, s => s.Rules.ClockSkew, (s, v) => s.Rules.ClockSkew = v, "Clock skew that the server tolerates.")
         .Add(
-            "require-endpoints", OptionTypes.Switch, s => s.Rules.RequireEndpoints, (s, v) => s.Rules.RequireEndpoints = v,
+            "require-endpoints", OptionTypes.Switch, s => s.Rules.RequireEndpoints == true, (s, v) => s.Rules.RequireEndpoints = v,
             "Treat tokens without the pico.endpoints claim as granting no access.")
         .Add("output", OptionTypes.Choice<bool>(("text", false), ("json", true)), s => s.Json, (s, v) => s.Json = v, "Output format.");
 

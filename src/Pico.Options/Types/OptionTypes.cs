@@ -13,6 +13,9 @@ public static class OptionTypes
     /// <summary><c>true</c> or <c>false</c>, also as yes, no, on or off; the flag alone means <c>true</c>.</summary>
     public static OptionType<bool> Switch { get; } = new SwitchType();
 
+    /// <summary>As <see cref="Switch"/>, where an explicit <c>false</c> means more than the default.</summary>
+    public static OptionType<bool?> OptionalSwitch { get; } = new OptionalSwitchType();
+
     /// <summary>A share of a whole, from 0 to 1.</summary>
     public static OptionType<double> Fraction { get; } = new FractionType();
 

@@ -27,17 +27,19 @@ internal sealed class AuthGates : IAsyncDisposable
         AnonymousAgents = new("upstream", settings.AnonymousFrom.Upstream, local);
         AnonymousOperators = new("admin", settings.AnonymousFrom.Admin, local);
         var takesAccounts = settings.ClientAudience.Length > 0;
-        Proxy = new(settings.Proxy, "proxy.auth", time, logger) { LendsRevokedList = takesAccounts };
+        Proxy = new(settings.Proxy, "proxy.auth", time, logger) { LendsRevokedList = takesAccounts, Refusals = Refusals };
         Upstream = new(settings.Upstream, "upstream.auth", time, logger, settings.Issuers, settings.Platform, settings.ClientAudience)
         {
             CachesTokens = false,
+            Refusals = Refusals,
         };
-        Admin = new(settings.Admin, "admin.auth", time, logger) { CachesTokens = false };
+        Admin = new(settings.Admin, AuthSettings.AdminPrefix, time, logger) { CachesTokens = false };
         Controller = new(
             new(), "admin.controller-account", time, logger,
             settings.AdmitsController ? [IssuerOptions.OfThisCluster(AuthSettings.ControllerAudience)] : null, settings.Platform);
         Entries = new(Upstream.Customers, Upstream.Clusters);
         Accounts = takesAccounts ? new(settings, Proxy, Entries, time, logger) : null;
+        Accounts?.Gate.Issuers.KeysChanged += Proxy.Review;
         OpenEndpoints = settings.OpenEndpoints.Count > 0 && EndpointPatterns.TryParse(settings.OpenEndpoints, out var open, out _) ? open : null;
         if (!takesAccounts)
             Entries.Changed += WarnOfListedClients;

@@ -17,6 +17,9 @@ internal sealed record AuthSettings(
     /// <summary>The audience of the controller's token. It differs from that of agents, so neither token opens the other port.</summary>
     public const string ControllerAudience = "pico-admin";
 
+    /// <summary>The prefix of the admin port's options.</summary>
+    public const string AdminPrefix = "admin.auth";
+
     /// <summary>The audience of the ServiceAccount tokens that count as clients'; empty if none do.</summary>
     public string ClientAudience { get; init; } = "";
 

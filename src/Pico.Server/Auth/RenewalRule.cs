@@ -30,6 +30,7 @@ internal static class RenewalRule
         Warnings = VerifiedToken.Anonymous.Warnings,
         Endpoints = EndpointPatterns.None,
         Grant = null,
+        Key = null,
         IssuedAt = null,
         Expires = null,
         CutOffAt = token.CutOffAt is null ? null : VerifiedToken.LatestExpiry,

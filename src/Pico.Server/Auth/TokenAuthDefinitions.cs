@@ -34,7 +34,8 @@ public static class TokenAuthDefinitions
             "JSON Web Key Set file. Reloaded on change.")
         .Add(
             $"{prefix}.jwks-url", OptionTypes.Url("https", "http"), o => o.JwksUrl, (o, v) => o.JwksUrl = v,
-            "JSON Web Key Set URL. Refetched when a token's key is unknown. Cached keys are used during outages, until the server restarts.")
+            "JSON Web Key Set URL. Needs issuer and audience, or require-endpoints. "
+            + "Refetched when a token's key is unknown. Cached keys are used during outages, until the server restarts.")
         .Add(
             $"{prefix}.algorithms", OptionTypes.List(Algorithm), o => o.Algorithms, (o, v) => o.Algorithms = v,
             "Accepted signature algorithms.", defaultText: "all that the keys support")
@@ -43,13 +44,14 @@ public static class TokenAuthDefinitions
             "Required issuer (iss), if set.")
         .Add(
             $"{prefix}.audience", OptionTypes.AnyText, o => o.Audience, (o, v) => o.Audience = v,
-            "Required audience (aud), if set.")
+            "Required audience (aud). If unset, a token for an audience other than pico needs a pico claim.")
         .Add(
             $"{prefix}.clock-skew", ClockSkew, o => o.ClockSkew, (o, v) => o.ClockSkew = v,
             "Clock skew tolerated when validating tokens.")
         .Add(
-            $"{prefix}.require-endpoints", OptionTypes.Switch, o => o.RequireEndpoints, (o, v) => o.RequireEndpoints = v,
-            "Deny access to tokens without a pico.endpoints claim. Otherwise they permit every endpoint.")
+            $"{prefix}.require-endpoints", OptionTypes.OptionalSwitch, o => o.RequireEndpoints, (o, v) => o.RequireEndpoints = v,
+            "If true, a token without the exact pico.endpoints claim permits nothing. If false, it permits every endpoint. "
+            + "If unset, only tokens of jwks-url need the claim, which may be flat.")
         .Add(
             $"{prefix}.revoked-file", OptionTypes.ExistingFile, o => o.RevokedFile, (o, v) => o.RevokedFile = v,
             "Revoked tokens: one subject, jti or fingerprint per line. Reloaded on change. Revocation closes open connections.");

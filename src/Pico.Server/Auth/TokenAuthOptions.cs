@@ -41,8 +41,8 @@ public sealed class TokenAuthOptions
     /// <summary><c>clock-skew</c>.</summary>
     public TimeSpan ClockSkew { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary><c>require-endpoints</c>.</summary>
-    public bool RequireEndpoints { get; set; }
+    /// <summary><c>require-endpoints</c>. Null: only a token of <see cref="JwksUrl"/> needs the claim, in any spelling.</summary>
+    public bool? RequireEndpoints { get; set; }
 
     /// <summary><c>revoked-file</c>.</summary>
     public string RevokedFile { get; set; } = "";

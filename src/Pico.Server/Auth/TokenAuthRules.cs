@@ -27,7 +27,8 @@ internal static class TokenAuthRules
     {
         Try($"{prefix}.secret", "(not shown)", () => options.Secret.Length == 0 ? null : SharedSecret.OfOption(options.Secret, []));
         Try($"{prefix}.public-key", "(PEM text)", () => options.PublicKey.Length == 0 ? null : KeyParser.Pem(options.PublicKey));
-        if (!options.HasKeys && !hasOtherKeys && (options.Issuer.Length > 0 || options.Audience.Length > 0 || options.RequireEndpoints))
+        var restrictsTokens = options.Issuer.Length > 0 || options.Audience.Length > 0 || options.RequireEndpoints == true;
+        if (!options.HasKeys && !hasOtherKeys && restrictsTokens)
         {
             var (name, value) = options switch
             {

@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Pico.Options.Customers;
+using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Platform;
@@ -20,6 +21,7 @@ internal sealed class TokenGate : IAsyncDisposable
     private readonly TokenCache _cache;
     private readonly TokenWarnings _warnings;
     private readonly ILogger _logger;
+    private readonly string _prefix;
     private readonly bool _takesJwts;
     private readonly ConcurrentDictionary<TokenWatch, byte> _watches = new();
     private readonly long[] _refused = new long[Enum.GetValues<TokenFailure>().Length];
@@ -31,6 +33,7 @@ internal sealed class TokenGate : IAsyncDisposable
         PlatformAccess? platform = null, string clientAudience = "")
     {
         _logger = logger;
+        _prefix = prefix;
         _takesJwts = options.HasKeys || issuers is { Count: > 0 };
         IsEnabled = options.IsEnabled || _takesJwts;
         Customers = new CustomerBook(options, time, logger);
@@ -42,6 +45,7 @@ internal sealed class TokenGate : IAsyncDisposable
             Revoked.Changed += () => WarnOfIdleList(prefix);
         _issuers = new IssuerSet(options, issuers ?? [], platform, prefix, time, logger, clientAudience);
         Clusters.AccessChanged += Review;
+        _issuers.KeysChanged += Review;
         _warnings = new TokenWarnings(prefix, time, logger);
         _cache = new TokenCache((issuers ?? []).Select(i => i.Tokens.ClockSkew).Append(options.ClockSkew).Min(), time);
     }
@@ -51,6 +55,9 @@ internal sealed class TokenGate : IAsyncDisposable
 
     /// <summary>True if its revoked list also holds for tokens that another gate verifies.</summary>
     public bool LendsRevokedList { get; init; }
+
+    /// <summary>Is told of tokens whose claims permit nothing; null at the admin port, where that does not matter.</summary>
+    public RecentRefusals? Refusals { get; init; }
 
     /// <summary>False for a gate that verifies a token each time, so that nobody calls <see cref="Find"/>.</summary>
     public bool CachesTokens { get; init; } = true;
@@ -126,12 +133,12 @@ internal sealed class TokenGate : IAsyncDisposable
         ? TokenResult.Refused(TokenFailure.Revoked, $"the token {token.Fingerprint} was revoked") with { Holder = token }
         : Customers.FindWithdrawal(token) ?? Clusters.FindWithdrawal(token);
 
-    /// <summary>Makes a watch that calls <paramref name="end"/> when the token that it follows is withdrawn. Null unless <see cref="CanWithdraw"/>.</summary>
+    /// <summary>Makes a watch that calls <paramref name="end"/> when the token that it follows is withdrawn. Null at a port without tokens.</summary>
     /// <param name="end">Ends what the token has open.</param>
-    /// <param name="reviewed">Called after each check that has found no withdrawal.</param>
+    /// <param name="reviewed">Called after each check that has found no withdrawal. The token may have lost its key.</param>
     public TokenWatch? Watch(Action<TokenResult> end, Action? reviewed = null)
     {
-        if (!CanWithdraw)
+        if (!CanWithdraw && !IsEnabled && !LendsRevokedList)
             return null;
         var watch = new TokenWatch(this, end, reviewed);
         _watches.TryAdd(watch, 0);
@@ -142,12 +149,31 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <param name="context">The request.</param>
     /// <param name="token">What it was admitted with.</param>
     /// <param name="end">Called in place of the abort, if it is given.</param>
-    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token, Action<TokenResult>? end = null)
+    /// <param name="reviewed">As for <see cref="Watch"/>.</param>
+    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token, Action<TokenResult>? end = null, Action? reviewed = null)
     {
-        if (!CanWithdraw || Watch(end ?? (_ => context.Abort())) is not { } watch)
+        if (Watch(end ?? (_ => context.Abort()), reviewed) is not { } watch)
             return;
         context.Response.RegisterForDispose(watch);
         watch.Follow(token);
+    }
+
+    /// <summary>Has every watch check its token again.</summary>
+    public void Review()
+    {
+        // The new list is visible before the watches are read: see TokenWatch.Follow.
+        Interlocked.MemoryBarrier();
+        foreach (var (watch, _) in _watches)
+        {
+            try
+            {
+                watch.Review();
+            }
+            catch (Exception exception)
+            {
+                AuthLog.NotEnded(_logger, exception); // one fault must not keep all others in
+            }
+        }
     }
 
     /// <summary>A watch is over.</summary>
@@ -171,23 +197,6 @@ internal sealed class TokenGate : IAsyncDisposable
             AuthLog.RevokedWithoutKeys(_logger, prefix);
     }
 
-    private void Review()
-    {
-        // The new list is visible before the watches are read: see TokenWatch.Follow.
-        Interlocked.MemoryBarrier();
-        foreach (var (watch, _) in _watches)
-        {
-            try
-            {
-                watch.Review();
-            }
-            catch (Exception exception)
-            {
-                AuthLog.NotEnded(_logger, exception); // one fault must not keep all others in
-            }
-        }
-    }
-
     private async ValueTask<TokenResult> VerifySecretAsync(string secret, CancellationToken cancellationToken) => Customers.IsEnabled
         ? await Customers.VerifyAsync(secret, cancellationToken)
         : TokenResult.Refused(TokenFailure.UnknownSecret, "the token is a customer's secret, but no PicoCustomers are configured for this port");
@@ -207,6 +216,8 @@ internal sealed class TokenGate : IAsyncDisposable
         // Another spelling of exp may be the reason for a refusal.
         if ((result.Token ?? result.Holder) is { Fingerprint.Length: > 0 } signed)
             _warnings.Look(signed);
+        if (result.Token is { Warnings: [.., var reason] } barred && barred.Endpoints == EndpointPatterns.None)
+            Refusals?.Record($"{_prefix}.require-endpoints", $"The token {barred.Fingerprint} is refused for every endpoint: {reason}.");
         return result;
     }
 

@@ -33,6 +33,12 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     /// <summary>The port's <c>clock-skew</c>, which applies if it is above the issuer's own.</summary>
     public TimeSpan MinClockSkew { get; init; }
 
+    /// <summary>True for a port's own keys. Without an audience of its own, the port then refuses tokens that say they are for another application.</summary>
+    public bool RefusesOtherAudiences { get; init; }
+
+    /// <summary>False for the admin port, where a token needs no endpoints.</summary>
+    public bool ReadsEndpoints { get; init; } = true;
+
     private TimeSpan ClockSkew => MinClockSkew > options.ClockSkew ? MinClockSkew : options.ClockSkew;
 
     /// <summary>
@@ -124,7 +130,8 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         if (!result.IsValid)
             return await RefuseAsync(token, candidates, result.Exception);
         audience?.Look(token.Audiences);
-        var read = Read(token);
+        var key = issuer is { IsResource: true } ? null : keys.Track(token.SigningKey);
+        var read = Read(token, key);
         if (!read.IsValid)
             return read;
         // Within the clock skew, such a token would open streams only to have them cut.
@@ -142,6 +149,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
             Fingerprint = Fingerprint(token),
             Names = names,
             Principal = principal,
+            Key = key,
             Issuer = issuer?.Name ?? "",
         });
     }
@@ -160,7 +168,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         var signed = await Handler.ValidateTokenAsync(token, signatureOnly);
         if (!signed.IsValid)
             return Refusal(signed.Exception);
-        var read = Read(token);
+        var read = Read(token, key: null);
         return refusal with { Holder = read.Token ?? read.Holder };
     }
 
@@ -199,16 +207,19 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         _ => TokenResult.Refused(TokenFailure.Signature, "the token's signature is invalid"),
     };
 
-    private TokenResult Read(JsonWebToken token)
+    private TokenResult Read(JsonWebToken token, TrustedKey? key)
     {
         // Read from the payload itself: the handler's typed look-ups pass over a claim of another type, and that must not mean "no limits".
         if (UnverifiedJwt.ReadPart(token.EncodedPayload) is not { } payload)
             return TokenResult.Refused(TokenFailure.Malformed, "the token's claims cannot be read");
         if (issuer is { IsOfServiceAccounts: true })
             return ServiceAccountToken.Read(token, payload, issuer);
-        var claims = ClaimReader.Read(payload, options.RequireEndpoints);
+        var claims = ClaimReader.Read(payload, options.RequireEndpoints == true);
         if (claims.Refusal is { } wrong)
             return TokenResult.Refused(TokenFailure.Malformed, wrong);
+        var hasPicoClaim = payload.TryGetProperty(TokenClaims.Pico, out _) || (claims.ListsEndpoints && claims.Endpoints != EndpointPatterns.None);
+        if (NeedsEndpoints(key) && !claims.ListsEndpoints)
+            claims = ClaimReader.PermitNothing(claims, "the provider's token has no pico.endpoints claim, and require-endpoints is not false");
 
         var verified = new VerifiedToken
         {
@@ -223,10 +234,25 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
             RateLimit = claims.RateLimit,
             Warnings = claims.Warnings,
         };
+        if (IsForOtherAudience(token) && !hasPicoClaim)
+        {
+            const string Reason = "the token's audience (aud) is not 'pico', and it has no 'pico' claim; to accept it, set the port's auth.audience";
+            return TokenResult.Refused(TokenFailure.Audience, Reason) with { Holder = verified with { Fingerprint = Fingerprint(token) } };
+        }
+
         // The handler has judged only the times in their exact spelling.
         return FindUntimely(claims.NotBefore?.UtcDateTime, claims.Expires?.UtcDateTime) is { } untimely
             ? Refusal(untimely) with { Holder = verified with { Fingerprint = Fingerprint(token) } }
             : TokenResult.Valid(verified);
+    }
+
+    private bool NeedsEndpoints(TrustedKey? key) => ReadsEndpoints && options.RequireEndpoints is null && key is { IsOfProvider: true };
+
+    private bool IsForOtherAudience(JsonWebToken token)
+    {
+        if (!RefusesOtherAudiences || options.Audience.Length > 0)
+            return false;
+        return token.Audiences.Any(static audience => audience.Length > 0) && !token.Audiences.Contains(IssuerOptions.DefaultAudience);
     }
 
     /// <summary>

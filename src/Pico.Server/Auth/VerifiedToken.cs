@@ -2,6 +2,7 @@ using Pico.Model;
 using Pico.Options.Customers;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Customers;
+using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth;
@@ -28,6 +29,12 @@ internal sealed record VerifiedToken
 
     /// <summary>The named issuer or PicoWorkloadCluster whose key has verified it; empty for the port's own keys, and for secrets.</summary>
     public string Issuer { get; init; } = "";
+
+    /// <summary>The key that has verified it. Null for a secret, and for a token with a <see cref="Grant"/>, which follows the key itself.</summary>
+    public TrustedKey? Key { get; init; }
+
+    /// <summary>True if the key that has signed it is no longer trusted. The token then counts as expired.</summary>
+    public bool HasLostKey => Grant?.IsKeyRemoved ?? Key?.IsRemoved ?? false;
 
     /// <summary>Its PicoWorkloadCluster; null for every other token.</summary>
     public ClusterGrant? Grant { get; init; }

@@ -9,7 +9,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Tunnels;
 
 /// <summary>
-/// Ends an agent's tunnel when its credential expires or is withdrawn, and lets the agent renew that credential:
+/// Ends an agent's tunnel when its credential expires, loses its key or is withdrawn, and lets the agent renew that credential:
 /// <code>
 ///   RENEW ─1▶ wait for its turn ─2▶ verify ─3▶ still in force, same holder, same rights? ─4▶ swap ─5▶ follow the new one ─▶ answer
 /// </code>
@@ -26,9 +26,6 @@ internal sealed partial class TunnelAccess(
     /// <summary>The least time between two verifications for one tunnel. An earlier renewal waits, since a refusal would cost its streams.</summary>
     public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a tunnel outlasts the removal of its key from a PicoWorkloadCluster, so that the kubelet can bring it a new token.</summary>
-    public static readonly TimeSpan RemovedKeyGrace = TimeSpan.FromHours(1);
-
     /// <summary>A verification can wait for an issuer's keys, or for the customers file.</summary>
     private static readonly TimeSpan VerifyTimeout = TimeSpan.FromSeconds(30);
 
@@ -41,8 +38,6 @@ internal sealed partial class TunnelAccess(
     private DateTimeOffset? _expires = TunnelExpiry.EndOf(tunnel.Token, time.GetUtcNow());
     private CancellationTokenSource? _expiry;
     private TokenWatch? _watch;
-    private ITimer? _removedKeyTimer;
-    private DateTimeOffset _removedKeyDeadline; // when that timer fires
     private bool _isOver;
 
     /// <summary>Begins to watch the credential. Call it once the tunnel runs.</summary>
@@ -87,7 +82,6 @@ internal sealed partial class TunnelAccess(
         {
             _isOver = true;
             _watch?.Dispose();
-            _removedKeyTimer?.Dispose();
             CancelExpiry();
         }
     }
@@ -128,7 +122,7 @@ internal sealed partial class TunnelAccess(
         LogInvalid(logger, agent.Name, agent.Id, reason);
         if (tunnel.Token.IsOfWorkloadCluster)
         {
-            var deadline = _removedKeyTimer is null || _expires < _removedKeyDeadline ? _expires : _removedKeyDeadline;
+            var deadline = _expires;
             var name = PrintableText.Of(TokenVerifier.Cut(agent.Name));
             var isTemporary = RenewalAdvice.IsTemporary(refusal, renewal.Token, deadline);
             tunnels.SetRefusedRenewal(tunnel, new(time.GetUtcNow(), name, reason, RenewalAdvice.RemedyFor(refusal), deadline) { IsTemporary = isTemporary });
@@ -175,8 +169,13 @@ internal sealed partial class TunnelAccess(
 
     private void Follow()
     {
-        _watch ??= authenticator.Watch(tunnel, tunnel.Token.Grant is null ? null : FollowKey);
+        ScheduleExpiry();
+        _watch ??= authenticator.Watch(tunnel, FollowKey);
         _watch?.Follow(tunnel.Token);
+    }
+
+    private void ScheduleExpiry()
+    {
         CancelExpiry();
         if (_expires is not { } expires)
             return;
@@ -189,27 +188,11 @@ internal sealed partial class TunnelAccess(
     {
         lock (_lock)
         {
-            if (tunnel.Token.Grant!.FindMissingKey() is null)
-            {
-                _removedKeyTimer?.Dispose();
-                _removedKeyTimer = null;
-            }
-            else if (!_isOver && _removedKeyTimer is null)
-            {
-                _removedKeyDeadline = time.GetUtcNow() + RemovedKeyGrace;
-                _removedKeyTimer = time.CreateTimer(_ => EndForRemovedKey(), null, RemovedKeyGrace, Timeout.InfiniteTimeSpan);
-            }
-        }
-    }
-
-    private void EndForRemovedKey()
-    {
-        lock (_lock)
-        {
-            _removedKeyTimer?.Dispose();
-            _removedKeyTimer = null;
-            if (tunnel.Token.Grant!.FindMissingKey() is { } refusal)
-                authenticator.Dismiss(tunnel, refusal);
+            if (_isOver || !tunnel.Token.HasLostKey)
+                return;
+            LogKeyRemoved(logger, tunnel.Connection.Remote.Name, tunnel.Connection.Remote.Id);
+            _expires = time.GetUtcNow();
+            ScheduleExpiry();
         }
     }
 
@@ -241,6 +224,9 @@ internal sealed partial class TunnelAccess(
 
     [LoggerMessage(2318, LogLevel.Warning, "Refused the new credential of agent {Agent} ({AgentId}). Its tunnel keeps the previous one: {Reason}")]
     private static partial void LogInvalid(ILogger logger, string agent, string agentId, string reason);
+
+    [LoggerMessage(2718, LogLevel.Warning, "Draining a tunnel of agent {Agent} ({AgentId}), because the key that signed its token was removed.")]
+    private static partial void LogKeyRemoved(ILogger logger, string agent, string agentId);
 
     [LoggerMessage(2317, LogLevel.Error, "Internal error while renewing the credential of agent {Agent} ({AgentId}). Closing its tunnel.")]
     private static partial void LogFault(ILogger logger, Exception exception, string agent, string agentId);

@@ -7,8 +7,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Tunnels;
 
 /// <summary>
-/// Closes a tunnel when its token expires. An agent is notified so that it can replace the tunnel; new requests then stop and running ones can
-/// finish. A forward client is told to open no more streams, and its open streams continue.
+/// Closes a tunnel when its token expires or loses its key. An agent is notified so that it can replace the tunnel; new requests then stop and
+/// running ones can finish. A forward client is told to open no more streams, and its open streams continue.
 /// </summary>
 internal static class TunnelExpiry
 {
@@ -43,14 +43,18 @@ internal static class TunnelExpiry
         }
     }
 
-    /// <summary>Sends GO_AWAY to a forward client when <paramref name="token"/> has expired, unless <paramref name="stop"/> cancels the wait.</summary>
-    public static async Task TellAsync(TunnelConnection tunnel, VerifiedToken token, TimeProvider time, CancellationToken stop)
+    /// <summary>
+    /// Sends GO_AWAY to a forward client when <paramref name="token"/> has expired or <paramref name="keyRemoved"/> completes,
+    /// unless <paramref name="stop"/> cancels the wait.
+    /// </summary>
+    public static async Task TellAsync(TunnelConnection tunnel, VerifiedToken token, Task keyRemoved, TimeProvider time, CancellationToken stop)
     {
-        if (EndOf(token, time.GetUtcNow()) is not { } expires)
-            return;
-        await WallClock.WaitUntilAsync(expires, time, stop);
-        tunnel.GoAway(TunnelError.TokenExpired, Message(token));
+        var removal = keyRemoved.WaitAsync(stop);
+        await Task.WhenAny(removal, EndOf(token, time.GetUtcNow()) is { } expires ? WallClock.WaitUntilAsync(expires, time, stop) : removal);
+        if (!stop.IsCancellationRequested)
+            tunnel.GoAway(TunnelError.TokenExpired, Message(token));
     }
 
-    private static string Message(VerifiedToken token) => $"The token expired at {token.Expires:u}.";
+    private static string Message(VerifiedToken token) =>
+        token.HasLostKey ? "The server no longer trusts the key that signed the token." : $"The token expired at {token.Expires:u}.";
 }

@@ -21,4 +21,16 @@ public sealed class AnonymousAccessTests
             open.Split(' '),
             Ports.Where(port => rendering.Variable("pico-server", $"PICO_{port.ToUpperInvariant()}_ALLOW_UNAUTHENTICATED_FROM") == "0.0.0.0/0,::/0"));
     }
+
+    [Theory]
+    [InlineData("{}", "")]
+    [InlineData("{requireEndpoints: false}", "require-endpoints: false")]
+    [InlineData("{requireEndpoints: true}", "require-endpoints: true")]
+    public async Task RequireEndpoints_IsPassedOn_AlsoIfItIsFalse(string clients, string expected)
+    {
+        var rendering = await Helm.RenderWithAsync($"auth: {{clients: {clients}}}", "--set", "auth.clients.keysSecret=keys,auth.clients.jwksEntry=jwks.json");
+
+        var lines = $"{rendering.Get("ConfigMap", "pico-server").Json["data"]!["server.yaml"]}".Split('\n', StringSplitOptions.TrimEntries);
+        Assert.Equal(expected, string.Concat(lines.Where(line => line.StartsWith("require-endpoints", StringComparison.Ordinal))));
+    }
 }

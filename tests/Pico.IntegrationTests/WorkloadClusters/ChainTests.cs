@@ -72,11 +72,8 @@ public sealed class ChainTests(ITestOutputHelper output)
         await UntilAnswerAsync(scene, server, stranger, "not_ready");
 
         var next = new ClusterSigner();
-        keys.Jwks = next.Jwks;
-        scene.WriteToken(next);
+        await RotateAsync(scene, server, keys, _store, next);
 
-        await UntilTunnelHasTokenAsync(scene, server);
-        await UntilAnswerAsync(scene, server, _store, "no key on this server");
         await keys.StopAsync();
         await UntilAnswerAsync(scene, server, _store, "not_ready");
         Assert.Equal("admitted", await scene.TryTokenAsync(server, next));
@@ -109,6 +106,21 @@ public sealed class ChainTests(ITestOutputHelper output)
         await load.StopAsync();
         output.WriteLine($"{load.Count} requests");
         Assert.Empty(load.Failures);
+    }
+
+    /// <summary>Adds a key, renews the agent's token, and removes the old key. Returns when the server has noticed that.</summary>
+    internal static async Task RotateAsync(ChainScene scene, ServerProcess server, TestIssuer issuer, ClusterSigner old, ClusterSigner next)
+    {
+        issuer.Jwks = ClusterSigner.SetOf(old.CreateJwk(), next.CreateJwk());
+        scene.WriteToken(next);
+        await UntilTunnelHasTokenAsync(scene, server);
+        issuer.Jwks = next.Jwks;
+        var unknown = new ClusterSigner { Issuer = old.Issuer };
+        await Eventually.TrueAsync("the old key is refused", ChainScene.Patience, async _ =>
+        {
+            await scene.TryTokenAsync(server, unknown); // makes the server fetch the keys again
+            return (await scene.TryTokenAsync(server, old)).Contains("no key on this server", StringComparison.Ordinal);
+        });
     }
 
     internal static Task UntilAnswerAsync(ChainScene scene, ServerProcess server, ClusterSigner signer, string answer) => server.Process.WaitUntilAsync(

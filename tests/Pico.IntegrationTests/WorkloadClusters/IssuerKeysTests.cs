@@ -54,11 +54,8 @@ public sealed class IssuerKeysTests(ITestOutputHelper output)
         await using var calls = await LongCalls.OpenAsync(server, tcpPort);
 
         var next = new ClusterSigner { Issuer = issuer.Url };
-        issuer.Jwks = next.Jwks;
-        scene.WriteToken(next);
+        await ChainTests.RotateAsync(scene, server, issuer, signer, next);
 
-        await ChainTests.UntilTunnelHasTokenAsync(scene, server);
-        await ChainTests.UntilAnswerAsync(scene, server, signer, "no key on this server");
         await calls.AssertOpenAsync();
         await issuer.StopAsync();
         await ChainTests.UntilAnswerAsync(scene, server, signer, "not_ready");

@@ -3,7 +3,7 @@
 {{- $auth := dict }}
 {{- $directory := printf "/etc/pico/auth/%s" .name }}
 {{- range $key, $value := pick .auth "issuer" "audience" }}{{- with $value }}{{- $_ := set $auth $key . }}{{- end }}{{- end }}
-{{- if .auth.requireEndpoints }}{{- $_ := set $auth "require-endpoints" true }}{{- end }}
+{{- if kindIs "bool" .auth.requireEndpoints }}{{- $_ := set $auth "require-endpoints" .auth.requireEndpoints }}{{- end }}
 {{- if .auth.keysSecret }}
 {{- range $option, $entries := dict "secret-files" .auth.secretEntries "public-key-files" .auth.publicKeyEntries }}
 {{- $files := list }}{{- range $entries }}{{- $files = append $files (printf "%s/%s" $directory .) }}{{- end }}

@@ -10,6 +10,7 @@ namespace Pico.Server.Auth.Claims;
 /// (1) The exact spelling says what the token permits at most, and only a mistake in it refuses the token.
 /// (2) Each other spelling whose meaning is plain narrows that, and causes a warning. Serializers change the case of names, and people copy
 /// <c>pico.endpoints</c> from a manual as one name. (3) A claim that only looks like a restriction causes a warning too.
+/// (4) If that claim may have been meant to list the endpoints, and no other does, the token permits none.
 /// </summary>
 /// <remarks>
 /// Other spellings are: another letter case, a name with _ or -, <c>pico.endpoints</c> as one name, the container <c>piko</c>, and <c>endpoint</c>.
@@ -41,9 +42,15 @@ internal static class ClaimReader
         foreach (var (claim, isLast) in Members(claims)) // 2
             reading = NarrowByTopLevel(reading, claim, isLast, exactClaims);
         foreach (var (claim, _) in Members(claims)) // 3
-            reading = FindStray(claim, reading) is { } stray ? Warn(reading, stray) : reading;
+            reading = FindStray(claim, reading) is { } stray ? WarnOfStray(reading, claim, stray) : reading;
+        if (reading is { IsInDoubt: true, ListsEndpoints: false }) // 4
+            reading = PermitNothing(reading, $"the token has an unknown claim instead of {Example(TokenClaims.Endpoints)}");
         return reading is { CutsOff: true, Expires: null } ? Warn(reading, "'cutOff' has no effect, because the token has no 'exp'") : reading;
     }
+
+    /// <summary>Takes every endpoint from <paramref name="reading"/>, with a warning that gives the <paramref name="reason"/>.</summary>
+    public static ClaimReading PermitNothing(ClaimReading reading, string reason) =>
+        reading with { Endpoints = EndpointPatterns.None, Warnings = [.. reading.Warnings.Take(MaxWarnings - 1), $"{reason}, so it permits no endpoints"] };
 
     /// <summary>True if the top-level <paramref name="claim"/> is or contains a spelling of one that Pico obeys.</summary>
     public static bool Obeys(JsonProperty claim)
@@ -101,12 +108,12 @@ internal static class ClaimReader
             return Narrow(reading, meant, Quote(claim.Name), claim.Value, isPiko, IdsOf);
         var found = WrappedClaim.FindAll(claim);
         if (LooksLikeOurs(claim.Name) && found.TrueForAll(wrapped => wrapped.Meant is null))
-            return Warn(reading, Unknown(Quote(claim.Name)));
+            return Doubt(reading, claim.Value, Unknown(Quote(claim.Name)));
         return found.Where(wrapped => !exactClaims.Contains(wrapped.Meant ?? TokenClaims.Endpoints)).Aggregate(reading, NarrowByWrapped);
     }
 
     private static ClaimReading NarrowByWrapped(ClaimReading reading, WrappedClaim claim) => claim.Meant is null
-        ? Warn(reading, Unknown(Quote(claim.Path)))
+        ? Doubt(reading, claim.Value, Unknown(Quote(claim.Path)))
         : Narrow(reading, claim.Meant, Quote(claim.Path), claim.Value, isPiko: false, WrappedClaim.ReadIds);
 
     // True for names that seem meant for Pico, such as pico_endpoint_ids, or https://example.com/pico from an issuer that puts its own claims under a URL.
@@ -119,7 +126,7 @@ internal static class ClaimReader
         if (container.Value.ValueKind == JsonValueKind.Null)
             return reading;
         if (ObjectOf(container.Value) is not { } claims)
-            return Warn(reading, $"{Quote(container.Name)} is not an object, so it restricts nothing: use {Example(TokenClaims.Endpoints)}");
+            return Doubt(reading, container.Value, $"{Quote(container.Name)} is not an object: use {Example(TokenClaims.Endpoints)}");
         foreach (var (claim, isLast) in Members(claims))
         {
             var meant = TokenClaims.Find(Fold(claim.Name));
@@ -127,7 +134,7 @@ internal static class ClaimReader
                 continue;
             var isRepeated = container.Name == TokenClaims.Pico && claim.Name == meant;
             var written = $"{(isRepeated ? "an earlier " : "")}{Quote(claim.Name)} in {Quote(container.Name)}";
-            reading = meant is null ? Warn(reading, Unknown(written)) : Narrow(reading, meant, written, claim.Value, isPiko, IdsOf);
+            reading = meant is null ? Doubt(reading, claim.Value, Unknown(written)) : Narrow(reading, meant, written, claim.Value, isPiko, IdsOf);
         }
 
         return reading;
@@ -193,13 +200,13 @@ internal static class ClaimReader
         var meant = TokenClaims.Find(folded);
         var isLacking = meant switch
         {
-            TokenClaims.Endpoints => reading.Endpoints == EndpointPatterns.All,
+            TokenClaims.Endpoints => !reading.ListsEndpoints,
             TokenClaims.MaxStreams => reading.MaxStreams is null,
             TokenClaims.RateLimit => reading.RateLimit is null,
             TokenClaims.CutOff => !reading.CutsOff,
             _ => false,
         };
-        return isLacking ? $"{Quote(claim.Name)} restricts nothing outside the 'pico' claim: use {Example(meant!)}" : null;
+        return isLacking ? $"{Quote(claim.Name)} is not valid outside the 'pico' claim: use {Example(meant!)}" : null;
     }
 
     // JSON may have a key twice, and a look-up by name finds the last one.
@@ -263,8 +270,15 @@ internal static class ClaimReader
     private static ClaimReading Warn(ClaimReading reading, string warning) =>
         reading.Warnings.Count < MaxWarnings ? reading with { Warnings = [.. reading.Warnings, warning] } : reading;
 
+    // Serializers write null for members that are not set.
+    private static ClaimReading Doubt(ClaimReading reading, JsonElement value, string warning) =>
+        Warn(reading with { IsInDoubt = reading.IsInDoubt || value.ValueKind != JsonValueKind.Null }, warning);
+
+    private static ClaimReading WarnOfStray(ClaimReading reading, JsonProperty claim, string warning) =>
+        TokenClaims.Find(Fold(claim.Name)) == TokenClaims.Endpoints ? Doubt(reading, claim.Value, warning) : Warn(reading, warning);
+
     private static string Unknown(string written) =>
-        $"{written} is unknown, so it restricts nothing: the valid keys in 'pico' are {string.Join(", ", TokenClaims.All)}";
+        $"{written} is unknown: the valid keys in 'pico' are {string.Join(", ", TokenClaims.All)}";
 
     private static string Example(string claim) =>
         $"{{\"pico\": {{\"{claim}\": " + claim switch { TokenClaims.Endpoints => "[\"ID\"]", TokenClaims.CutOff => "true", _ => "NUMBER" } + "}}";

@@ -9,6 +9,12 @@ internal sealed record ClaimReading
     /// <summary>The endpoints that <c>pico.endpoints</c> permits, intersected with any variant of that claim, such as <c>Pico.Endpoints</c>.</summary>
     public required EndpointPatterns Endpoints { get; init; }
 
+    /// <summary>False if nothing limits <see cref="Endpoints"/>.</summary>
+    public bool ListsEndpoints => Endpoints != EndpointPatterns.All;
+
+    /// <summary>True if a claim that Pico does not know may have been meant to list the endpoints.</summary>
+    public bool IsInDoubt { get; init; }
+
     /// <summary>The least <c>maxStreams</c>; null if there is none.</summary>
     public int? MaxStreams { get; init; }
 

@@ -53,7 +53,7 @@ public static class TokenInspector
     private static async Task<TokenReport> DescribeAsync(
         DecodedToken decoded, SignatureCheck signature, TokenAuthOptions rules, TimeProvider time, CancellationToken cancellationToken)
     {
-        var claims = decoded.Read(rules.RequireEndpoints);
+        var claims = decoded.Read(rules.RequireEndpoints == true);
         var (notBefore, expires) = (claims.NotBefore ?? decoded.Time("nbf"), claims.Expires ?? decoded.Time("exp"));
         var whileValid = new FixedTime(notBefore ?? expires?.AddSeconds(-1) ?? time.GetUtcNow());
         var (problems, permits) = await JudgeClaimsAsync(decoded, rules, time, whileValid, cancellationToken);

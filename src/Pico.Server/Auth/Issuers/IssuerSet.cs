@@ -46,9 +46,18 @@ internal sealed class IssuerSet : IAsyncDisposable
             var keys = new TokenKeys(rules, name, time, logger, otherKeys);
             keys.Changed += NoteNewKeys;
             var audience = new AudienceCheck(rules.Audience, issuer is { IsImplied: true } ? name : $"{name}.audience", logger);
-            issuers.Add(new(name, issuer, rules, keys, new TokenVerifier(rules, keys, time, issuer, audience) { MinClockSkew = options.ClockSkew }));
+            var verifier = new TokenVerifier(rules, keys, time, issuer, audience)
+            {
+                MinClockSkew = options.ClockSkew,
+                RefusesOtherAudiences = issuer is null,
+                ReadsEndpoints = prefix != AuthSettings.AdminPrefix,
+            };
+            issuers.Add(new(name, issuer, rules, keys, verifier));
         }
     }
+
+    /// <summary>Raised after <see cref="KeysVersion"/> has changed.</summary>
+    public event Action? KeysChanged;
 
     /// <summary>The issuers in the options.</summary>
     public IReadOnlyList<ConfiguredIssuer> Issuers => _issuers;
@@ -156,7 +165,11 @@ internal sealed class IssuerSet : IAsyncDisposable
             await issuer.Keys.DisposeAsync();
     }
 
-    private void NoteNewKeys() => Interlocked.Increment(ref _keysVersion);
+    private void NoteNewKeys()
+    {
+        Interlocked.Increment(ref _keysVersion);
+        KeysChanged?.Invoke();
+    }
 
     private async ValueTask<TokenResult> TryVerifyAsync(JsonWebToken token)
     {

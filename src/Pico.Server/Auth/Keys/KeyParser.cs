@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -16,6 +17,9 @@ internal static class KeyParser
     private const int MinRsaBits = 2048;
     private const int MaxPublicKeys = 100;
     private const string NoPem = "found no PEM block such as -----BEGIN PUBLIC KEY-----";
+
+    // After a reload, the key of each open tunnel is compared with all others.
+    private static readonly ConditionalWeakTable<SecurityKey, string> Thumbprints = [];
 
     /// <summary>Every public key and certificate in a PEM text, of which there is at least one, and all can be used.</summary>
     public static IReadOnlyList<SecurityKey> Pem(string text)
@@ -89,7 +93,7 @@ internal static class KeyParser
     }
 
     /// <summary>A key's thumbprint (RFC 7638). It is the same in PEM, in a certificate and in a JWKS.</summary>
-    public static string Thumbprint(SecurityKey key) => Base64UrlEncoder.Encode(key.ComputeJwkThumbprint());
+    public static string Thumbprint(SecurityKey key) => Thumbprints.GetValue(key, static key => Base64UrlEncoder.Encode(key.ComputeJwkThumbprint()));
 
     private static bool IsSecret(JsonWebKey key) => key.Kty == "oct" || string.Concat(key.K, key.D, key.P, key.Q, key.DP, key.DQ, key.QI).Length > 0;
 

@@ -102,6 +102,7 @@ internal sealed class FileKeySource(string name, string path, Func<byte[], IColl
 {
     private readonly WatchedFile _file = new(path, time) { IsEmptyWhenRemoved = true, HoldsKeys = true };
     private byte[]? _content;
+    private bool _hasRemovals;
 
     /// <summary>The file.</summary>
     public string Path => path;
@@ -113,13 +114,13 @@ internal sealed class FileKeySource(string name, string path, Func<byte[], IColl
     private IReadOnlyList<SecurityKey>? Read(ICollection<string> skipped)
     {
         var content = _file.Read();
-        if (content == _content)
+        if (content == _content && !_hasRemovals)
             return null;
         var keys = parse(content, skipped);
-        if (keys.Count == 0 && _content is not null && _file.IsUnfinished)
-            return null;
-        _content = content;
-        return keys;
+        // A file that is being written may lack keys that it will have in a moment. Its new keys apply at once, and its removals at the next reading.
+        SecurityKey[] lacking = _file.IsUnfinished ? [.. Keys.ExceptBy(keys.Select(KeyParser.Thumbprint), KeyParser.Thumbprint)] : [];
+        (_content, _hasRemovals) = (content, lacking.Length > 0);
+        return _hasRemovals && keys.Count == 0 ? null : [.. keys, .. lacking];
     }
 }
 

@@ -149,6 +149,23 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
             return [.. _sources.Where(source => source.Serves(issuer)).Select(source => _refreshes.GetValueOrDefault(source, Task.CompletedTask))];
     }
 
+    /// <summary>True if <paramref name="key"/> is one of <see cref="Withheld"/>.</summary>
+    public bool IsWithheld(SecurityKey key) => _withheld.Count > 0 && _withheld.Contains(KeyParser.Thumbprint(key));
+
+    /// <summary>Follows a key that <see cref="Find"/> has given, also if it was removed since.</summary>
+    public TrustedKey Track(SecurityKey key)
+    {
+        var fallbacks = _sources.OfType<DiscoveredKeySource>().SelectMany(static source => source.LocalIssuers).Select(static local => local.Keys);
+        var holders =
+            from ring in fallbacks.Prepend(this)
+            from source in ring._sources
+            let keys = source.Keys
+            where keys.Contains(key)
+            select new TrustedKey(ring, source, keys, key);
+        // A source was reloaded during the verification. The strictest assumption about it is a URL.
+        return holders.FirstOrDefault() ?? new(this, Array.Find(_sources, static source => source is UrlKeySource) ?? _sources[0], [key], key);
+    }
+
     /// <summary>Raises <see cref="Changed"/>, after a change of <see cref="Withheld"/>.</summary>
     public void RaiseChanged() => Changed?.Invoke();
 
@@ -187,8 +204,6 @@ internal sealed class TokenKeys : IDisposable, IAsyncDisposable
         yield return new ApiServerKeySource($"--{prefix} (this cluster's keys)", platform, discovered, time);
         yield return discovered;
     }
-
-    private bool IsWithheld(SecurityKey key) => _withheld.Count > 0 && _withheld.Contains(KeyParser.Thumbprint(key));
 
     private void Watch()
     {

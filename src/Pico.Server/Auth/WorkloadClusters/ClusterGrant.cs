@@ -15,6 +15,9 @@ internal sealed class ClusterGrant(WorkloadCluster cluster, string thumbprint, s
     /// <summary>The resource that has accepted the token.</summary>
     public WorkloadCluster Cluster => cluster;
 
+    /// <inheritdoc cref="ClusterKeySet.HasRemoved"/>
+    public bool IsKeyRemoved => cluster.Terms.Keys?.HasRemoved(thumbprint) == true;
+
     /// <summary>What the token permits now. Allocates only after a change.</summary>
     public ClusterRights Rights
     {
@@ -48,7 +51,7 @@ internal sealed class ClusterGrant(WorkloadCluster cluster, string thumbprint, s
         return null;
     }
 
-    /// <summary>A refusal if the resource no longer has the token's key; otherwise null. Open tunnels outlast that for a while, but lose their items.</summary>
+    /// <summary>A refusal for a new tunnel if the resource does not have the token's key now, also while its keys are unread; otherwise null.</summary>
     public TokenResult? FindMissingKey()
     {
         var terms = cluster.Terms;

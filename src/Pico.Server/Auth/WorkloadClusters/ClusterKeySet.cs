@@ -14,6 +14,7 @@ namespace Pico.Server.Auth.WorkloadClusters;
 internal sealed class ClusterKeySet
 {
     private volatile ClusterKey[] _current = [];
+    private volatile bool _isEmptied;
 
     /// <summary>Reads nothing until <see cref="Source"/> is started.</summary>
     public ClusterKeySet(WorkloadClusterSpec spec, TimeProvider time)
@@ -25,7 +26,12 @@ internal sealed class ClusterKeySet
             : new TextKeySource("spec.jwks", skipped => Parse(jwks, skipped));
         // The book logs the problems, with the name of each resource that they concern.
         Source = new TokenKeys("upstream.auth", [source], time, NullLogger.Instance);
-        Source.Changed += () => _current = [.. Source.All.Select(static key => new ClusterKey(key))];
+        Source.Changed += () =>
+        {
+            _isEmptied = false;
+            _current = [.. source.Keys.Select(static key => new ClusterKey(key))];
+            _isEmptied = _current.Length == 0 && source.Skipped.Count == 0;
+        };
     }
 
     /// <summary>Reads and refreshes the keys.</summary>
@@ -39,6 +45,9 @@ internal sealed class ClusterKeySet
 
     /// <summary>True if the set has this key now, under any <c>kid</c>.</summary>
     public bool Has(string thumbprint) => Array.Exists(_current, key => key.Thumbprint == thumbprint);
+
+    /// <summary>True if the set was read, and lacks the key. A set that is unread, unreadable or has only unusable keys has removed nothing.</summary>
+    public bool HasRemoved(string thumbprint) => _isEmptied || (_current is [_, ..] keys && !Array.Exists(keys, key => key.Thumbprint == thumbprint));
 
     // Text that was copied from a file can begin with its byte order mark.
     private static IReadOnlyList<SecurityKey> Parse(string jwks, ICollection<string> skipped) =>

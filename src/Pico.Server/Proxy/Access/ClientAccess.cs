@@ -108,6 +108,8 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLi
         var token = pass.Token;
         if (pass.RefusedFrom is { } end && time.GetUtcNow() >= end)
             return Refused(TokenFailure.Expired, $"this connection's token expired at {token.Expires:u}; reconnect with a new token");
+        if (token.HasLostKey)
+            return Refused(TokenFailure.UnknownKey, "the key that signed this connection's token was removed; reconnect with a new token");
         return gates.Proxy.FindWithdrawal(token) is { } withdrawal ? gates.Proxy.Count(withdrawal) : TokenResult.Valid(token);
     }
 
@@ -228,8 +230,8 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLi
     }
 
     /// <inheritdoc cref="TokenGate.EndWhenWithdrawn"/>
-    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token, Action<TokenResult>? end = null) =>
-        gates.Proxy.EndWhenWithdrawn(context, token, end);
+    public void EndWhenWithdrawn(HttpContext context, VerifiedToken token, Action<TokenResult> end, Action reviewed) =>
+        gates.Proxy.EndWhenWithdrawn(context, token, end, reviewed);
 
     private static bool IsBehindUnlistedProxy(in AdmissionFacts facts) => facts.Origin.Named is not null && facts.Rule.Admits(facts.Origin.Address);
 

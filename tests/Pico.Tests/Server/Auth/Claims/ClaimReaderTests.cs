@@ -25,22 +25,32 @@ public sealed class ClaimReaderTests
     [InlineData("{'pico': {'Endpoints': ['shop', 7]}}", "no endpoint", "is invalid")]
     [InlineData("{'piko': {'endpoints': []}}", Every, "'piko'")]
     [InlineData("{'Pico': {'Endpoints': null}}", Every, "'Endpoints'")]
-    [InlineData("{'pico': {'endponts': ['shop']}}", Every, "'endponts' in 'pico' is unknown, so it restricts nothing")]
-    [InlineData("{'pico.endponts': ['shop']}", Every, "'pico.endponts' is unknown")]
-    [InlineData("{'pico_endpoint_ids': ['shop']}", Every, "'pico_endpoint_ids' is unknown")]
-    [InlineData("{'piko/endpoints': ['shop']}", Every, "'piko/endpoints' is unknown")]
-    [InlineData("{'https://example.com/pico': {'ids': ['shop']}}", Every, "'https://example.com/pico' is unknown")]
-    [InlineData("{'Pico': ['shop']}", Every, "'Pico' is not an object")]
-    [InlineData("{'endpoints': ['shop']}", Every, "'endpoints' restricts nothing outside the 'pico' claim")]
     [InlineData("{'expires_at': 1}", Every, "'expires_at' does not make the token expire")]
     [InlineData("{'pico': {'cutOff': true}}", Every, "'cutOff' has no effect, because the token has no 'exp'")]
-    [InlineData("{'pico': {'a\\nb': 1}}", Every, "'a?b'")]
     public void Claims_InAnotherSpelling_NarrowAndAreWarnedOf(string claims, string permits, string warning)
     {
         var reading = Read(claims);
 
         Assert.Equal((null, permits), (reading.Refusal, reading.Endpoints.ToString()));
         Assert.Contains(warning, Assert.Single(reading.Warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("{'pico': {'endponts': ['shop']}}", "'endponts' in 'pico' is unknown")]
+    [InlineData("{'pico.endponts': ['shop']}", "'pico.endponts' is unknown")]
+    [InlineData("{'pico_endpoint_ids': ['shop']}", "'pico_endpoint_ids' is unknown")]
+    [InlineData("{'piko/endpoints': ['shop']}", "'piko/endpoints' is unknown")]
+    [InlineData("{'https://example.com/pico': {'ids': ['shop']}}", "'https://example.com/pico' is unknown")]
+    [InlineData("{'Pico': ['shop']}", "'Pico' is not an object")]
+    [InlineData("{'endpoints': ['shop']}", "'endpoints' is not valid outside the 'pico' claim")]
+    [InlineData("{'pico': {'a\\nb': 1}}", "'a?b'")]
+    public void Claims_ThatMayMeanTheEndpoints_PermitNone(string claims, string warning)
+    {
+        var reading = Read(claims);
+
+        Assert.Equal((null, "no endpoint"), (reading.Refusal, reading.Endpoints.ToString()));
+        Assert.Contains(warning, reading.Warnings[0], StringComparison.Ordinal);
+        Assert.EndsWith("so it permits no endpoints", reading.Warnings[^1], StringComparison.Ordinal);
     }
 
     [Theory]

@@ -77,12 +77,12 @@ public sealed class WrappedClaimTests
     [InlineData("{'urn:example:roles': {'pico_endpoints': {'1234': 'example.com'}}}")]
     [InlineData("{'features': {'picoendpoints': true}}")]
     [InlineData("{'custom:pico.endpoints': false}")]
-    public void Claim_ThatOnlyResemblesTheEndpoints_CausesAWarning(string claims)
+    public void Claim_ThatOnlyResemblesTheEndpoints_PermitsNone(string claims)
     {
         var reading = Read(claims);
 
-        Assert.Same(EndpointPatterns.All, reading.Endpoints);
-        Assert.Contains("restricts nothing", Assert.Single(reading.Warnings), StringComparison.Ordinal);
+        Assert.Same(EndpointPatterns.None, reading.Endpoints);
+        Assert.Contains("is unknown", reading.Warnings[0], StringComparison.Ordinal);
     }
 
     [Theory]

@@ -105,12 +105,13 @@ public sealed class RenewalAccessTests
     }
 
     [Fact(Timeout = Patience)]
-    public async Task Key_ThatIsRemoved_RenewsNothing_AndClosesNoTunnel()
+    public async Task Key_ThatIsRemoved_RenewsNothing_AndClosesNoTunnelThatHasLeftIt()
     {
         await using var scene = await StartAsync();
         await using var agent = await scene.ServeAsync(scene.Mint());
         var token = scene.Mint(key: "second");
         Assert.Null(await RenewAsync(agent, token));
+        Assert.Null(await RenewAsync(agent, scene.Mint()));
         var issuers = scene.Node.Get<AuthGates>().Upstream.Issuers;
         var version = issuers.KeysVersion;
 

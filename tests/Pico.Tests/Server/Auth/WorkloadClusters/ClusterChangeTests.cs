@@ -1,4 +1,5 @@
 using System.Net.WebSockets;
+using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Tunnels;
 using Pico.Tests.Fixtures.Auth;
@@ -20,7 +21,7 @@ public sealed class ClusterChangeTests
 
     public static MatrixTheoryData<string, bool> Withdrawals => new(["deleted", "suspended", "issuer", "audience", "recreated"], [false, true]);
 
-    public static MatrixTheoryData<string, bool> KeyLosses => new(["other key", "unreadable"], [false, true]);
+    public static MatrixTheoryData<string, bool> KeyLosses => new(["other key", "emptied"], [false, true]);
 
     public static MatrixTheoryData<bool, bool> Both => new([false, true], [false, true]);
 
@@ -126,43 +127,42 @@ public sealed class ClusterChangeTests
 
     [Theory(Timeout = Patience)]
     [MemberData(nameof(KeyLosses))]
-    public async Task Key_ThatLeaves_AdmitsNobodyNew_AndItsTunnelsLastAtMostAnHour(string change, bool isRelayed)
+    public async Task Key_ThatLeaves_AdmitsNobodyNew_AndItsTunnelsDrain(string change, bool isRelayed)
     {
         await using var scene = await StoreScene.StartAsync(isRelayed);
         await using var agent = await scene.ServeAsync();
         await using var client = await scene.OpenAsync();
-        await using var expiring = await scene.ServeAsync(scene.Token(minutes: 10));
 
         Make(scene, change);
 
+        Assert.Equal(TunnelError.TokenExpired, (await agent.Handler.GoneAway.Task.WaitAsync(Stop)).Reason);
         await AssertRefusedAsync(scene);
         Assert.NotNull(await RenewAsync(agent, scene.Token()));
-        scene.Date.Advance(TimeSpan.FromMinutes(59));
-        scene.KeyClock.Advance(TimeSpan.FromMinutes(59));
-        Assert.Equal(TunnelError.TokenExpired, (await expiring.Handler.GoneAway.Task.WaitAsync(Stop)).Reason);
-        Make(scene, "other key"); // a later edit does not restart the hour
         await client.EchoAsync();
-        scene.KeyClock.Advance(TimeSpan.FromMinutes(1));
-        await AssertDismissedAsync(agent);
-        await AssertCutAsync(client);
     }
 
     [Theory(Timeout = Patience)]
     [MemberData(nameof(Both))]
-    public async Task Tunnel_WhoseKeyReturnsOrThatAdoptsAValidToken_Stays(bool adopts, bool isRelayed)
+    public async Task Tunnel_WhoseKeysAreUnreadableOrRotatedInOrder_Stays(bool rotates, bool isRelayed)
     {
         await using var scene = await StoreScene.StartAsync(isRelayed);
         await using var agent = await scene.ServeAsync();
         await using var client = await scene.OpenAsync();
         var next = new ClusterSigner();
-        scene.Change("jwks", next.Jwks);
 
-        if (adopts)
+        if (rotates)
+        {
+            JsonNode KeyOf(ClusterSigner signer) => JsonNode.Parse(signer.Jwks)!["keys"]![0]!.DeepClone();
+            scene.Change("jwks", new JsonObject { ["keys"] = new JsonArray(KeyOf(scene.Signer), KeyOf(next)) }.ToJsonString());
             Assert.Null(await RenewAsync(agent, scene.Token(next)));
+            scene.Change("jwks", next.Jwks);
+        }
         else
-            scene.Change();
+        {
+            Make(scene, "unreadable");
+            await AssertRefusedAsync(scene);
+        }
 
-        Assert.Empty(scene.KeyClock.Timers);
         await client.EchoAsync();
         Make(scene, "deleted");
         await AssertDismissedAsync(agent);
@@ -252,6 +252,7 @@ public sealed class ClusterChangeTests
             "suspended" => () => scene.Change("suspended", true),
             "narrowed" => () => scene.Permit("cache"),
             "unreadable" => () => scene.Change("jwks", "{"),
+            "emptied" => () => scene.Change("jwks", """{"keys":[]}"""),
             "other key" => () => scene.Change("jwks", new ClusterSigner().Jwks),
             "recreated" => Recreate,
             _ => () => scene.Change(change, "other"),

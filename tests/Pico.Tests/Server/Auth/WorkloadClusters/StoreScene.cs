@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Text.Json.Nodes;
 using Pico.Server.Hosting;
-using Pico.Server.Tunnels;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
@@ -27,9 +26,6 @@ internal sealed class StoreScene : IAsyncDisposable
 
     public HeldDate Date { get; } = new();
 
-    /// <summary>Runs only the timers for removed keys.</summary>
-    public TestClock KeyClock { get; } = new();
-
     public RecordingLogger Log { get; } = new();
 
     /// <summary>The server with the tunnels.</summary>
@@ -39,7 +35,7 @@ internal sealed class StoreScene : IAsyncDisposable
     {
         var scene = new StoreScene { _clientsServer = isRelayed ? 1 : 0 };
         scene.Change();
-        scene._servers = await TestCluster.StartAsync(isRelayed ? 2 : 1, options => scene.Configure(options, claims), scene.Log, new SceneClock(scene));
+        scene._servers = await TestCluster.StartAsync(isRelayed ? 2 : 1, options => scene.Configure(options, claims), scene.Log, scene.Date);
         return scene;
     }
 
@@ -100,17 +96,5 @@ internal sealed class StoreScene : IAsyncDisposable
         options.Upstream.Claims = claims;
         options.Upstream.Auth.Secret = TokenMint.Secret;
         options.Upstream.Auth.WorkloadClusterSource = options.NodeId == "node-0" ? Clusters : null;
-    }
-
-    private sealed class SceneClock(StoreScene scene) : DelegatingClock
-    {
-        private static readonly TimerOwner Access = typeof(TunnelAccess);
-
-        public override DateTimeOffset GetUtcNow() => scene.Date.GetUtcNow();
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            dueTime == TunnelAccess.RemovedKeyGrace && Access.Includes(TimerOwner.Find(callback))
-                ? scene.KeyClock.CreateTimer(callback, state, dueTime, period)
-                : base.CreateTimer(callback, state, dueTime, period);
     }
 }
