@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Options.Files;
@@ -15,14 +16,14 @@ public sealed class SigningKey : IDisposable
     private const int RsaBits = 3072;
 
     private readonly AsymmetricAlgorithm? _pair;
-    private readonly string? _secret;
+    private readonly SymmetricSecurityKey? _secret;
 
-    private SigningKey(AsymmetricAlgorithm? pair, string? secret)
+    private SigningKey(AsymmetricAlgorithm? pair, SymmetricSecurityKey? secret)
     {
         _pair = pair;
         _secret = secret;
         PublicPem = pair?.ExportSubjectPublicKeyInfoPem();
-        Verifying = secret is null ? KeyParser.Pem(PublicPem!)[0] : SharedSecret.OfOption(secret, [])[0];
+        Verifying = secret ?? KeyParser.Pem(PublicPem!)[0];
         DefaultAlgorithm = TokenAlgorithm.All.First(a => TokenAlgorithm.Fits(Verifying, a));
     }
 
@@ -35,8 +36,8 @@ public sealed class SigningKey : IDisposable
     /// <summary>The public half for <c>…auth.public-key-files</c>; null for a shared secret.</summary>
     public string? PublicPem { get; }
 
-    /// <summary>What is to be kept: PKCS #8 as PEM, or the secret's text, ended by a line feed.</summary>
-    public string PrivateText => _secret is null ? _pair!.ExportPkcs8PrivateKeyPem() + "\n" : _secret + "\n";
+    /// <summary>What is to be kept: PKCS #8 as PEM, or a generated secret's text, ended by a line feed.</summary>
+    public string PrivateText => _secret is null ? _pair!.ExportPkcs8PrivateKeyPem() + "\n" : Encoding.UTF8.GetString(_secret.Key) + "\n";
 
     /// <summary>The key for the signature's verification.</summary>
     internal SecurityKey Verifying { get; }
@@ -70,10 +71,9 @@ public sealed class SigningKey : IDisposable
     {
         if (CredentialKind.Of(file) is null)
         {
-            var text = SharedSecret.Text(file);
-            return text.TrimStart().StartsWith('{')
+            return InputFile.Decode(file).Trim() is ['{', .., '}']
                 ? throw new FormatException("this is a JSON document; expected a private key (PEM) or a shared secret")
-                : new(null, text);
+                : new(null, SharedSecret.Require(file, []));
         }
 
         // Never treat a key as a shared secret: with a public key, anyone could sign tokens.
@@ -116,7 +116,8 @@ public sealed class SigningKey : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _pair?.Dispose();
 
-    private static SigningKey RandomSecret(int bytes) => new(null, Base64UrlEncoder.Encode(RandomNumberGenerator.GetBytes(bytes)));
+    private static SigningKey RandomSecret(int bytes) =>
+        new(null, new SymmetricSecurityKey(Encoding.ASCII.GetBytes(Base64UrlEncoder.Encode(RandomNumberGenerator.GetBytes(bytes)))));
 
     private static SigningKey? Import(AsymmetricAlgorithm pair, string pem)
     {

@@ -84,11 +84,7 @@ public static class TokenMinter
         SigningKey key, TokenRequest request, string token, TimeProvider time, CancellationToken cancellationToken)
     {
         var options = new TokenAuthOptions { Issuer = request.Issuer, Audience = request.Audience };
-        if (key.IsSecret)
-            options.Secret = key.PrivateText;
-        else
-            options.PublicKey = key.PublicPem!;
-        await using var keys = new TokenKeys(options, "mint", time, NullLogger.Instance);
+        await using var keys = new TokenKeys("mint", [new TextKeySource("--key", _ => [key.Verifying])], time, NullLogger.Instance);
         await keys.StartAsync(cancellationToken);
         var result = await new TokenVerifier(options, keys, time).VerifyAsync(token);
         return result.IsValid ? result.Token : throw new FormatException($"a server would refuse the token: {result.Reason}");

@@ -100,13 +100,12 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
     }
 
     [Theory]
-    [InlineData("\u009e\u00a9" + Secret + " ", "not valid UTF-8", "\u009e\u00a9" + Secret + " ")]
-    [InlineData(Secret + "\n" + Secret + "\n", "multiple lines are treated as one secret", null)]
-    [InlineData("\"" + Secret + "\"\n", "the surrounding quotes are treated as part", null)]
-    [InlineData("\n" + Secret + "\n", "has leading whitespace", Secret)]
-    [InlineData("secret=" + Secret + "\n", "NAME= is treated as part", null)]
-    [InlineData(Secret + "AA==\r\n", null, null)]
-    public async Task Secret_VerifiesAsText_AndAsOthersReadIt_AndWhatIsOddIsSaid(string bytes, string? warning, string? otherReading)
+    [InlineData(Secret + "\n" + Secret + "\n", "multiple lines are treated as one secret")]
+    [InlineData("\"" + Secret + "\"\n", "the surrounding quotes are treated as part")]
+    [InlineData("\n" + Secret + "\n", "leading whitespace is treated as part")]
+    [InlineData("secret=" + Secret + "\n", "NAME= is treated as part")]
+    [InlineData(Secret + "AA==\r\n", null)]
+    public async Task Secret_VerifiesAsText_AndWhatIsOddIsSaid(string bytes, string? warning)
     {
         var (time, log, file) = (PacedClock.Shared, new RecordingLogger(), Folder.File("secret"));
         File.WriteAllBytes(file, Encoding.Latin1.GetBytes(bytes));
@@ -114,7 +113,7 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
         await gate.StartAsync(CancellationToken.None);
 
         Assert.True(await VerifiesAsync(Encoding.UTF8.GetBytes(File.ReadAllText(file).TrimEnd())));
-        Assert.Equal(otherReading is not null, await VerifiesAsync(Encoding.Latin1.GetBytes(otherReading ?? Secret)));
+        Assert.False(await VerifiesAsync(Encoding.Latin1.GetBytes(Secret)));
         Assert.Equal(warning is null ? 0 : 1, log.Messages.Count(m => m.Level == LogLevel.Warning && m.Message.Contains(warning ?? "", StringComparison.Ordinal)));
         Assert.DoesNotContain(log.Messages, m => m.Message.Contains(Secret, StringComparison.Ordinal));
 
