@@ -31,6 +31,7 @@ internal sealed class EndpointBuilder
     private AllowList? _allow;
     private bool _hasAllow;
     private DateTimeOffset? _until;
+    private ProxyProtocolVersion _sendProxy;
 
     public string? Id { get; private set; }
 
@@ -112,6 +113,10 @@ internal sealed class EndpointBuilder
             case "unhealthy-threshold":
                 error = SetCount(key, value, n => _health = _health with { UnhealthyThreshold = n });
                 break;
+            case "send-proxy":
+                _sendProxy = value == "v1" ? ProxyProtocolVersion.V1 : ProxyProtocolVersion.V2;
+                error = value is "v1" or "v2" ? null : $"\"{value}\" is not a valid value for 'send-proxy': use 'v1' or 'v2'";
+                break;
             case "allow":
                 // Given twice, both count, as for access.
                 _allow = AllowList.Parse(_allow is null ? value : $"{_allow}+{value}", out error);
@@ -144,6 +149,8 @@ internal sealed class EndpointBuilder
             error = $"the 'allow' setting applies only to {ServiceAddress.Proxy}; use the 'access' setting to restrict who can connect";
         else if (address.IsProxy && (_firstTlsKey ?? _firstHealthKey ?? (_checksHealth ? "health" : null)) is { } key)
             error = $"'{key}' does not apply to a proxy, which has no service of its own";
+        else if (_sendProxy != ProxyProtocolVersion.None && address.Scheme != "tcp")
+            error = "'send-proxy' applies only to tcp:// services; an HTTP service gets the client's address in X-Forwarded-For";
         else if (_firstTlsKey is not null && !address.UsesTls)
             error = $"'{_firstTlsKey}' applies only to https services: start the address with https://, or with h2:// for HTTP/2";
         else if (_tls.CertificateFile.Length > 0 != _tls.KeyFile.Length > 0)
@@ -163,6 +170,7 @@ internal sealed class EndpointBuilder
                 Health = _checksHealth ? _health : null,
                 Policy = _policy,
                 Until = _until,
+                SendProxy = _sendProxy,
             };
             error = spec.PolicyProblem;
             return error is null ? spec : null;

@@ -20,6 +20,9 @@ internal sealed record EndpointSpec
     /// <summary>If set, the agent speaks TLS to the service.</summary>
     public TlsSettings? Tls { get; init; }
 
+    /// <summary>The PROXY protocol header with which each connection to a TCP service begins.</summary>
+    public ProxyProtocolVersion SendProxy { get; init; }
+
     /// <summary>If set, the service is checked, and the endpoint withdrawn while it is unhealthy.</summary>
     public HealthCheckSettings? Health { get; init; }
 

@@ -32,6 +32,8 @@ internal static class EndpointSpecWriter
         }
 
         // These need no escapes.
+        if (spec.SendProxy != ProxyProtocolVersion.None)
+            Append(spec.SendProxy == ProxyProtocolVersion.V1 ? "send-proxy=v1" : "send-proxy=v2");
         if (spec.Allow is { } allow)
             Append($"allow={allow}");
         if (spec.UntilText is { } until)

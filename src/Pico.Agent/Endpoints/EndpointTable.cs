@@ -52,6 +52,8 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
             {
                 if (AddressNotice.For(spec) is { } notice && !before.Contains(spec))
                     LogMayLackTcp(logger ?? NullLogger.Instance, notice);
+                if (LoopbackNotice.ForLog(spec) is { } local && !before.Contains(spec))
+                    LogLoopback(logger ?? NullLogger.Instance, local);
             }
 
             Rebuild();
@@ -142,6 +144,9 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
 
     [LoggerMessage(3290, LogLevel.Warning, "{Notice}")]
     private static partial void LogMayLackTcp(ILogger logger, string notice);
+
+    [LoggerMessage(3291, LogLevel.Information, "{Notice}")]
+    private static partial void LogLoopback(ILogger logger, string notice);
 
     [LoggerMessage(3253, LogLevel.Warning,
         "Access to {Endpoint} expired at {Until}, the time in its 'until' setting. If this machine's clock is wrong, correct it and restart the agent")]

@@ -1,23 +1,34 @@
 using System.Net;
 using Pico.Options.Addresses;
 using Pico.Options.Net;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Endpoints;
 
-/// <summary>The warning of <c>invite</c>, <c>install</c> and <c>check</c> that many services trust loopback clients without a password.</summary>
+/// <summary>The warning of <c>invite</c>, <c>install</c>, <c>check</c> and <c>agent</c> that many services trust loopback clients without a password.</summary>
 internal static class LoopbackNotice
 {
     /// <summary>One line for an endpoint whose address or <c>allow</c> leads to the agent's own loopback; null for any other.</summary>
     /// <param name="spec">The endpoint.</param>
     /// <param name="resolved">The addresses that the name of its service has on the agent's machine, if they are known.</param>
-    public static string? For(EndpointSpec spec, params IEnumerable<IPAddress> resolved)
+    public static string? For(EndpointSpec spec, params IEnumerable<IPAddress> resolved) => Explain(spec, "the vendor", resolved);
+
+    /// <summary>The same for the agent's log, which names only TCP services. An HTTP service gets the client's address in a header.</summary>
+    public static string? ForLog(EndpointSpec spec) =>
+        spec is { Protocol: EndpointProtocol.Tcp, Service: not null } && Explain(spec, "every client", []) is { } notice
+            ? $"{notice} If it supports the PROXY protocol, as mail servers do, set send-proxy=v2."
+            : null;
+
+    private static string? Explain(EndpointSpec spec, string client, IEnumerable<IPAddress> resolved)
     {
+        if (spec.SendProxy != ProxyProtocolVersion.None)
+            return null;
         var places = spec.Target.Match<string[]>(
             service => IsLoopback(service.Host) || resolved.Any(IsLoopback) ? [service.Authority] : [],
             proxy => [.. proxy.Allow.RulesFor(IsLoopback)],
             _ => []);
-        const string Notice = "will treat the vendor as a local user. Make sure that it asks local users for a password.";
-        return places.Length == 0 ? null : $"{spec.Id}: the service at {string.Join(", ", places)} {Notice}";
+        var notice = $"will treat {client} as a local user. Make sure that it asks local users for a password.";
+        return places.Length == 0 ? null : $"{spec.Id}: the service at {string.Join(", ", places)} {notice}";
     }
 
     private static bool IsLoopback(string host)

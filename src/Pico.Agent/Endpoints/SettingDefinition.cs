@@ -31,6 +31,8 @@ internal sealed record SettingDefinition(string Name, ChangeRule Rule, Func<Endp
         new("healthy-threshold", ChangeRule.Harmless("the service must still pass a health check"), spec => spec.Health?.HealthyThreshold),
         new("unhealthy-threshold", OfPatience<int>(), spec => (spec.Health ?? new()).UnhealthyThreshold),
         .. PolicyChanges.Rules.Select(setting => new SettingDefinition(setting.Name, setting.Rule, spec => spec.Policy)),
+        // With the header, the vendor's server chooses the address that the service sees. Without it, the service sees the agent's.
+        new("send-proxy", ChangeRule.Widens, spec => spec.SendProxy),
         new("allow", ChangeRule.Limit<EndpointSpec>(HasNoOtherDestination), spec => spec),
         new("until", ChangeRule.Limit<DateTimeOffset?>((before, after) => before is null || after < before), spec => spec.Until),
     ];

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -41,12 +42,15 @@ internal sealed class ServiceConnector(ServiceTarget service, EndpointSpec spec,
 
     /// <summary>
     /// Throws what <see cref="TcpConnector"/> throws. <paramref name="timeout"/> is for each address; the caller bounds the whole time.
+    /// <paramref name="client"/> is for <c>send-proxy</c>.
     /// </summary>
     public async Task<ServiceConnection> ConnectAsync(
         TimeSpan timeout, CancellationToken cancellationToken, SocketPriority priority = SocketPriority.Own, SocketBudget? budget = null,
-        HandshakeTrace? trace = null)
+        HandshakeTrace? trace = null, IPEndPoint? client = null)
     {
         var socket = await ConnectAsync(timeout, TcpConnector.Admitting(priority, budget), cancellationToken);
+        if (spec.SendProxy != ProxyProtocolVersion.None)
+            await SendProxyHeaderAsync(socket, client, cancellationToken);
         if (spec.Tls is null)
             return new SocketConnection(socket, budget);
         var isHttp2 = spec.Protocol == EndpointProtocol.H2C;
@@ -58,9 +62,30 @@ internal sealed class ServiceConnector(ServiceTarget service, EndpointSpec spec,
     /// <summary>Throws if the service's port takes no connection. The service does not notice the try (<see cref="SilentProbe"/>).</summary>
     public async Task ProbeAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
+        // Where the service sees the probe, a missing header would be logged as an attack.
+        if (spec.SendProxy != ProxyProtocolVersion.None && !SilentProbe.IsSilent)
+        {
+            using var visible = await ConnectAsync(timeout, prepare: null, cancellationToken);
+            await visible.SendAsync(ProxyProtocolHeader.OfAgent(spec.SendProxy), cancellationToken);
+            return;
+        }
+
         if (await TryProbeUsualLoopbackAsync(cancellationToken))
             return;
         using var socket = await ConnectAsync(timeout, SilentProbe.Prepare, cancellationToken);
+    }
+
+    private async Task SendProxyHeaderAsync(Socket socket, IPEndPoint? client, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await socket.SendAsync(ProxyProtocolHeader.OfClient(spec.SendProxy, client, (IPEndPoint)socket.RemoteEndPoint!), cancellationToken);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 
     /// <summary>An idle sidecar probes localhost regularly. Resolving that name and racing its addresses would wake the thread pool each time.</summary>

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.AuditLog;
@@ -117,7 +118,7 @@ internal sealed partial class StreamForwarder(
         TunnelStream stream, StreamOpen open, Endpoint endpoint, StreamLease lease, StreamKind kind)
     {
         var (service, failure) = endpoint.Spec.Allow is null
-            ? await ConnectAsync(stream, endpoint, null, kind.IsLong ? SocketPriority.Low : SocketPriority.Normal)
+            ? await ConnectAsync(stream, endpoint, null, kind.IsLong ? SocketPriority.Low : SocketPriority.Normal, open.ClientAddress)
             : await ConnectToTargetAsync(stream, endpoint, open.Destination!, lease);
         if (service is not null)
             return (service, default);
@@ -161,7 +162,7 @@ internal sealed partial class StreamForwarder(
     /// It does not connect for a caller that has left: the result is <see cref="ConnectionResult.Reset"/> then.
     /// </summary>
     private async Task<(ServiceConnection? Service, Outcome Failure)> ConnectAsync(
-        IByteStream stream, Endpoint endpoint, Destination? destination, SocketPriority priority)
+        IByteStream stream, Endpoint endpoint, Destination? destination, SocketPriority priority, IPEndPoint? client = null)
     {
         if (stream.Error != StreamError.None)
             return (null, new(ConnectionResult.Reset, "the caller had left, so the agent did not connect"));
@@ -181,7 +182,7 @@ internal sealed partial class StreamForwarder(
 
             await endpoint.Connector.EnsureResolvedAsync(timer, connectTimeout, timeout.Token);
             using var slot = await _connects.TakeAsync(endpoint, destination: null, timeout.Token);
-            var service = await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority, _sockets);
+            var service = await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority, _sockets, client: client);
             endpoint.Outage.RecordClientSuccess();
             return (service, default);
         }

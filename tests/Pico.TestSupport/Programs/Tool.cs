@@ -22,6 +22,7 @@ public sealed record Tool(string Program, string Package)
     public static Tool OpenSsl { get; } = new("openssl", "openssl");
     public static Tool Node { get; } = new("node", "nodejs") { Remedy = "tests/tools quick" };
     public static Tool PgBench { get; } = new("pgbench", "postgresql-contrib");
+    public static Tool Postfix { get; } = new("/usr/lib/postfix/sbin/master", "postfix");
     public static Tool Prometheus { get; } = new("prometheus", "prometheus");
     public static Tool Promtool { get; } = new("promtool", "prometheus");
     public static Tool Psql { get; } = new("psql", "postgresql-client");

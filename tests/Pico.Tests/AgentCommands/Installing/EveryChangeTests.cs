@@ -65,6 +65,7 @@ public sealed class EveryChangeTests
         new("host", "wiki.corp", "payroll.corp", Widens, Widens),
         new("origin", null, "https://wiki.corp", Widens, Widens),
         new("forwarded", null, "address", Widens, Widens),
+        new("send-proxy", null, "v2", Widens, Widens),
         new("session", null, "cookie", Changes, Changes),
         new("response-timeout", "1m", "0s", Widens, Narrows),
         new("idle-timeout", "1m", "1h", Widens, Narrows),
@@ -116,7 +117,8 @@ public sealed class EveryChangeTests
     private static string FileWithSetting(Row row, string? value)
     {
         var query = string.Join('&', new[] { row.Beside, value is null ? "" : $"{row.Name}={value}" }.Where(part => part.Length > 0));
-        return $"endpoints: 'a/{(row.Name == "allow" ? "proxy://" : "https://10.0.0.5")}{(query.Length > 0 ? "?" : "")}{query}'";
+        var service = row.Name switch { "allow" => "proxy://", "send-proxy" => "tcp://10.0.0.5:25", _ => "https://10.0.0.5" };
+        return $"endpoints: 'a/{service}{(query.Length > 0 ? "?" : "")}{query}'";
     }
 
     private static async Task AssertEffectsAsync(Row row, ChangeRule rule, Func<string?, string> write)
