@@ -1,4 +1,3 @@
-using Pico.Agent;
 using Pico.Agent.ClientPorts;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Server;

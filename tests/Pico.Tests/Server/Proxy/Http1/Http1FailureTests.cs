@@ -1,7 +1,6 @@
 using Pico.Server.Proxy;
 using Pico.Tests.Fixtures.Proxy;
 using Pico.Tunnel;
-using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Proxy.Http1;
 
