@@ -28,6 +28,8 @@ public sealed class SmallMachineTests
         await AskAsync(kept);
     }
 
+    // The runtime of the managed programs does not start without these streams.
+    [NeedsRelease]
     [Theory(Timeout = 180_000)]
     [InlineData("<&- >&-")]
     [InlineData("<&- >&- 2>&-")]

@@ -49,6 +49,8 @@ public sealed class AlertTimingTests
         - input_series:
             - {series: 'pico_certificate_remaining_seconds{port="proxy"}', values: 1209600-30x120}
             - {series: 'pico_certificate_remaining_seconds{port="ingress"}', values: 1209600-30x120}
+            - {series: 'pico_certificate_warning_period_seconds{port="proxy"}', values: 1209600x120}
+            - {series: 'pico_certificate_warning_period_seconds{port="ingress"}', values: 1209600x120}
             - {series: pico_controller_certificate_remaining_seconds, values: 259200-30x120}
             - {series: 'pico_expiring_credential_remaining_seconds{holder="acme", credential="secret"}', values: 259200-30x120}
             - {series: pico_agent_token_remaining_seconds, values: 3600-30x120}

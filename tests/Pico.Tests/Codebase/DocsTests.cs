@@ -127,7 +127,6 @@ public sealed partial class DocsTests
         }
 
         // A renamed heading keeps the anchor that releases print.
-        anchors.UnionWith(FormerAnchor().Matches(File.ReadAllText(page)).Select(match => match.Groups["id"].Value));
         return anchors;
     }
 
@@ -147,9 +146,6 @@ public sealed partial class DocsTests
 
     [GeneratedRegex(@"^#{1,6} +(?<text>.+?)\s*$", RegexOptions.Multiline)]
     private static partial Regex Heading();
-
-    [GeneratedRegex("<a id=\"(?<id>[^\"]+)\"></a>")]
-    private static partial Regex FormerAnchor();
 
     [GeneratedRegex(@"^ *```.*?^ *```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlock();
