@@ -126,7 +126,6 @@ public sealed partial class DocsTests
                 unique = $"{anchor}-{number}";
         }
 
-        // A renamed heading keeps the anchor that releases print.
         return anchors;
     }
 
