@@ -16,7 +16,6 @@ internal sealed class AnonymousRule
 
     private readonly IPNetwork[] _allowed;
     private readonly LocalNetworks _local;
-    private readonly bool _admitsAll;
 
     /// <summary>Creates the rule of <paramref name="port"/>, such as <c>upstream</c>. <paramref name="allowed"/> must be valid networks.</summary>
     public AnonymousRule(string port, IReadOnlyList<string> allowed, LocalNetworks local)
@@ -24,11 +23,14 @@ internal sealed class AnonymousRule
         Option = OptionOf(port);
         _allowed = [.. allowed.Select(static text => Parse(text) ?? throw new FormatException($"'{text}' is not a valid network."))];
         _local = local;
-        _admitsAll = Array.TrueForAll(Everybody, _allowed.Contains);
+        AdmitsAll = Array.TrueForAll(Everybody, _allowed.Contains);
     }
 
     /// <summary>The name of the option that adds networks.</summary>
     public string Option { get; }
+
+    /// <summary>True if that option lists every address.</summary>
+    public bool AdmitsAll { get; }
 
     /// <summary>Defines that option for <paramref name="port"/>. <paramref name="what"/> completes "Networks that may".</summary>
     public static OptionSet<T> Define<T>(string port, string what, Func<T, IReadOnlyList<string>> get, Action<T, IReadOnlyList<string>> set)
@@ -43,7 +45,7 @@ internal sealed class AnonymousRule
     }
 
     /// <summary>True if a client from <paramref name="origin"/> needs no credential. Allocates nothing for private addresses.</summary>
-    public bool Admits(in ClientOrigin origin) => _admitsAll || origin.Passes(this, static (rule, address) => rule.Admits(address));
+    public bool Admits(in ClientOrigin origin) => AdmitsAll || origin.Passes(this, static (rule, address) => rule.Admits(address));
 
     private static string OptionOf(string port) => $"{port}.allow-unauthenticated-from";
 

@@ -71,7 +71,9 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLi
     {
         if (IsEnabled || isOpenPort || hasCertificate)
             return null;
-        return gates.OpenEndpoints?.Permit(endpointId) == true ? null : gates.AnonymousClients;
+        // Without a rule, nobody reads the request's forwarded headers, which allocates.
+        var isOpen = gates.AnonymousClients.AdmitsAll || gates.OpenEndpoints?.Permit(endpointId) == true;
+        return isOpen ? null : gates.AnonymousClients;
     }
 
     /// <summary>Tells the operator of a refusal that an option of the server can end.</summary>

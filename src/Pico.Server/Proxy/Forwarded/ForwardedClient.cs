@@ -34,6 +34,8 @@ internal static class ForwardedClient
     /// </summary>
     public static ClientOrigin AddNamed(ClientOrigin origin, ReadOnlySpan<byte> list, bool isForwarded, TrustedNetworks? proxies)
     {
+        if (proxies is not null && IsOnTheInternet(origin.Address, proxies))
+            return origin;
         foreach (var range in list.Split((byte)','))
         {
             var item = HttpChars.Trim(list[range]);
@@ -78,6 +80,10 @@ internal static class ForwardedClient
             addresses.Add(TryParse(For(forwarded[element]), out var address) ? address.ToString() : "unknown");
         return Encoding.ASCII.GetBytes(string.Join(", ", addresses));
     }
+
+    // Such a client is no unlisted balancer of the operator's. It may be an office's proxy, which names its inner addresses.
+    private static bool IsOnTheInternet(IPAddress? client, TrustedNetworks proxies) =>
+        client is not null && !LocalNetworks.IsPrivate(client) && !proxies.Contains(client);
 
     private static IPAddress? Find(ReadOnlySpan<byte> xForwardedFor, ReadOnlySpan<byte> forwarded, TrustedNetworks proxies, bool isStrict)
     {

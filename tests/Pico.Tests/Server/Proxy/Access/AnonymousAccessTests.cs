@@ -117,6 +117,10 @@ public sealed class AnonymousAccessTests
         Assert.Empty(refusals.All);
     }
 
+    [Fact]
+    public void Office_ThatATrustedBalancerNames_IsNotJudgedByItsInnerAddresses() =>
+        Assert.Equal(new(IPAddress.Parse("203.0.113.7")), OriginOf(Trusted, "192.168.1.20, 203.0.113.7"));
+
     private static ClientOrigin OriginOf(string peer, string named)
     {
         var (address, list) = (IPAddress.Parse(peer), Encoding.ASCII.GetBytes(named));
