@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Pico.Agent.Endpoints;
@@ -19,6 +20,33 @@ internal static class HttpDoor
         // The handler takes the name that it sends, and that the certificate must bear, from this header, and not from its options.
         if (address.Scheme == Uri.UriSchemeHttps && tls.ServerName.Length > 0)
             client.DefaultRequestHeaders.Host = HostName.ToAscii(tls.ServerName);
+        return client;
+    }
+
+    /// <summary>
+    /// Like <see cref="Open"/>, but a server name applies only to TLS, as it does for agents. As <c>Host</c>, it could name an endpoint.
+    /// Behind an HTTP proxy the handler does the handshake itself, so there it stays the <c>Host</c>.
+    /// </summary>
+    public static HttpClient OpenWithOwnHost(Uri address, TlsSettings tls, SocketsHttpHandler handler)
+    {
+        var client = Open(address, tls, handler);
+        if (client.DefaultRequestHeaders.Host is null || !handler.Proxy!.IsBypassed(address))
+            return client;
+        client.DefaultRequestHeaders.Host = null;
+        handler.ConnectCallback = async (context, cancellationToken) =>
+        {
+            var secured = new SslStream(await ConnectAsync(context, cancellationToken));
+            try
+            {
+                await secured.AuthenticateAsClientAsync(TlsClient.Options(address.IdnHost, tls), cancellationToken);
+                return secured;
+            }
+            catch
+            {
+                await secured.DisposeAsync();
+                throw;
+            }
+        };
         return client;
     }
 

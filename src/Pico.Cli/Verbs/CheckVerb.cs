@@ -112,7 +112,7 @@ internal static class CheckVerb
     {
         var path = $"/check/{Guid.NewGuid():N}";
         var address = new Uri(settings.Proxy.TrimEnd('/') + path);
-        using var client = HttpDoor.Open(address, settings.ProxyTls, new SocketsHttpHandler());
+        using var client = HttpDoor.OpenWithOwnHost(address, settings.ProxyTls, new SocketsHttpHandler());
         client.Timeout = RequestTimeout;
         using var request = new HttpRequestMessage(HttpMethod.Get, address);
         request.Headers.Add("x-pico-endpoint", settings.Endpoint);

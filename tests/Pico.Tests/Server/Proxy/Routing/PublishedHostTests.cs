@@ -1,5 +1,6 @@
 using Pico.Server.Proxy.Routing;
 using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Proxy;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
@@ -16,6 +17,26 @@ public sealed class PublishedHostTests
     public static MatrixTheoryData<string, string> WaysAndDomains => new([Fresh, HandedOver, WaysIn.Http2], ["", "test"]);
 
     public static TheoryData<string> Ways => [Fresh, HandedOver, WaysIn.Http2];
+
+    // The chart's test does this.
+    [Fact(Timeout = 120_000)]
+    public async Task Check_WithAServerNameUnderTheBaseDomain_Passes()
+    {
+        using var authority = new TestAuthority("ca");
+        using var tls = new TlsFolder();
+        tls.Write(authority.Issue("pico.example.com"));
+        await using var server = await TestServer.StartAsync(options =>
+        {
+            options.Proxy.BaseDomain = "example.com";
+            tls.Set(options.Proxy.Tls);
+        });
+
+        var check = await CommandLine.RunAsync(
+            "check", "--server", $"{server.Server.UpstreamAddress}", "--proxy", $"https://{server.Server.ProxyAddress}", "--requests", "1", "--timeout", "100s",
+            "--proxy-server-name", "pico.example.com", "--server-tls.ca-file", CertificateFiles.WriteChain(tls.Path, "roots.pem", authority.Certificate));
+
+        Assert.True(check.ExitCode == 0, check.Error);
+    }
 
     [Theory(Timeout = 120_000)]
     [MemberData(nameof(WaysAndDomains))]
