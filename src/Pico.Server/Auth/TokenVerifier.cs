@@ -252,7 +252,8 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     {
         if (!RefusesOtherAudiences || options.Audience.Length > 0)
             return false;
-        return token.Audiences.Any(static audience => audience.Length > 0) && !token.Audiences.Contains(IssuerOptions.DefaultAudience);
+        var isForPico = token.Audiences.Any(static audience => audience.TrimEnd('/') == IssuerOptions.DefaultAudience);
+        return !isForPico && token.Audiences.Any(static audience => audience.Length > 0);
     }
 
     /// <summary>

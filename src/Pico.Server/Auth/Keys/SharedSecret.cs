@@ -55,6 +55,8 @@ internal static class SharedSecret
             notes.Add($"it is {kind.Name}, but is treated as a shared secret here; {kind.Advice}");
         else if (isBinary && InputFile.IsUtf16(file))
             notes.Add("the secret looks like UTF-16, but its raw bytes are the key; save it as UTF-8");
+        else if (isBinary && file is [.., (byte)'\n'])
+            notes.Add("the secret is binary, so its final line break is part of the key; if your signer drops it, remove it from the file");
         else if (!isBinary && Oddity(own, text) is { } oddity)
             notes.Add(oddity);
         return [new SymmetricSecurityKey(key)];

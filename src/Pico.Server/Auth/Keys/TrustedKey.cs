@@ -23,6 +23,9 @@ internal sealed class TrustedKey(TokenKeys ring, KeySource source, IReadOnlyList
                 return true;
             if (_seen is var seen && ReferenceEquals(seen.Source.Keys, seen.Keys))
                 return false;
+            // A provider that serves only unusable keys is broken, and has withdrawn nothing.
+            if (seen.Source is RemoteKeySource { Keys.Count: 0, Skipped.Count: > 0 })
+                return false;
             var thumbprint = KeyParser.Thumbprint(key);
             var found = ring.Sources.Select(static each => new Sighting(each, each.Keys))
                 .FirstOrDefault(each => each.Keys.Any(other => KeyParser.Thumbprint(other) == thumbprint));

@@ -151,7 +151,28 @@ public sealed class HostedIssuerTests : IDisposable
         return auth;
     }
 
-    private static async Task<WebApplication> ServeAsync(string body, string charset = "utf-8", X509Certificate2? certificate = null)
+    [Theory(Timeout = 120_000)]
+    [InlineData("""{"keys":[{"kty":"RSA","e":"AQAB"}]}""", false)]
+    [InlineData("""{"keys":[]}""", true)]
+    public async Task Provider_ThatServesOnlyUnusableKeys_HasRemovedNone(string answer, bool isRemoved)
+    {
+        var (body, clock) = (_issuer.Jwks, new TestClock(PacedClock.Shared.GetUtcNow()));
+        await using var keys = await ServeAsync(() => body);
+        await using var gate = new TokenGate(new() { JwksUrl = keys.Urls.First() }, "proxy.auth", clock, _log);
+        await gate.StartAsync(Stop);
+        var token = (await gate.VerifyAsync($"Bearer {Token}", Stop)).Token!;
+
+        body = answer;
+        clock.Advance(TimeSpan.FromMinutes(5));
+
+        await _log.WaitForAsync("has no key that can be used", Site.Patience);
+        Assert.Equal(isRemoved, token.HasLostKey);
+    }
+
+    private static Task<WebApplication> ServeAsync(string body, string charset = "utf-8", X509Certificate2? certificate = null) =>
+        ServeAsync(() => body, charset, certificate);
+
+    private static async Task<WebApplication> ServeAsync(Func<string> body, string charset = "utf-8", X509Certificate2? certificate = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listener =>
@@ -163,7 +184,7 @@ public sealed class HostedIssuerTests : IDisposable
         web.Run(context =>
         {
             context.Response.ContentType = $"application/json; charset={charset}";
-            return context.Response.WriteAsync(body);
+            return context.Response.WriteAsync(body());
         });
         await web.StartAsync(Stop);
         return web;
