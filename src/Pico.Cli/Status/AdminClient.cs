@@ -193,7 +193,8 @@ internal sealed class AdminClient : IDisposable
         var advice = WrongPort.Explain(path, problem.Code, problem.Detail ?? "") ?? problem switch
         {
             { Status: 401, Code: "token_expired" } => "the token has expired; pass a new one with --token-file",
-            { Status: 401 } => $"a valid token is required; use --token-file{(said.Length > 0 ? $" ({said})" : "")}",
+            { Status: 401 } => "a valid token is required; use --token-file, with a token that 'pico token mint' signs with this port's key"
+                + $"{(said.Length > 0 ? $" ({said})" : "")}",
             { Code: "client_certificate_required" } => "a client certificate is required; use --server-tls.certificate-file and --server-tls.key-file",
             { Code: "unknown_node" } => $"{said} 'pico status nodes' lists the servers.",
             { Code: "unknown_endpoint" } => $"{said} 'pico status endpoints' lists all endpoints, and 'pico status check' diagnoses problems.",

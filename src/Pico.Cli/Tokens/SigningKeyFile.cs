@@ -57,7 +57,7 @@ internal static class SigningKeyFile
     public static void ThrowIfExists(string path, bool replace)
     {
         if (!replace && Path.Exists(path))
-            throw new IOException($"{path} already exists; use --force to replace it");
+            throw new IOException($"{path} already exists; use --force to replace it, or --name for a further key");
     }
 
     private static bool IsPublic(string path) =>

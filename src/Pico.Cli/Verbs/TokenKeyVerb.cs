@@ -62,6 +62,8 @@ internal static class TokenKeyVerb
         var option = key.IsSecret ? $"auth.secret-files {files[0].Path}" : $"auth.public-key-files {files[1].Path}";
         context.Error.WriteLine($"Keep {files[0].Path} secret: anyone who has it can create tokens.");
         context.Error.WriteLine($"Start the servers with --upstream.{option} if the tokens are for agents, or --proxy.{option} if they are for clients.");
+        context.Error.WriteLine($"For the status, use --admin.{option}. Each port needs a key of its own.");
+        context.Error.WriteLine($"Then create a token with: pico token mint --key {files[0].Path} --endpoints ID --out FILE");
         return ExitCode.Clean;
     }
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
@@ -12,10 +13,12 @@ namespace Pico.Server.Admin;
 /// <summary>Decides who may read an admin port that requires no token.</summary>
 internal static class AnonymousOperators
 {
+    private static readonly Lazy<Task<string?>> FullName = new(LookUpFullNameAsync);
+
     /// <summary>Answers 403 and returns true, unless the request may pass. Probes do not come here.</summary>
     public static async Task<bool> TryRefuseAsync(HttpContext context, AuthGates gates)
     {
-        if (MayBeRebound(context))
+        if (MayBeRebound(context) && !TunnelUpgrade.HostOf(context).Equals(await FullName.Value, StringComparison.OrdinalIgnoreCase))
         {
             const string Message = "Refused a request from localhost for another hostname, as a web page sends it after DNS rebinding. "
                 + "Use localhost or an IP address in the URL, make a local proxy send that Host, or require tokens with --admin.auth.* on the server.";
@@ -24,7 +27,7 @@ internal static class AnonymousOperators
             return true;
         }
 
-        const string Remedy = "run 'pico token key' and set --admin.auth.public-key-files";
+        const string Remedy = "run 'pico token key --name admin' and set --admin.auth.public-key-files admin.pub";
         return await gates.TryRefuseAsync(context, OriginOf(context), gates.AnonymousOperators, Remedy);
     }
 
@@ -39,9 +42,23 @@ internal static class AnonymousOperators
 
     private static bool IsLocalName(string host)
     {
-        if (host is "" or "localhost" || host.EndsWith(".localhost", StringComparison.Ordinal) || IPAddress.TryParse(host, out _))
+        if (host is "" or "localhost" or "localhost.localdomain" or "host.docker.internal")
+            return true;
+        if (host.EndsWith(".localhost", StringComparison.Ordinal) || IPAddress.TryParse(host, out _))
             return true;
         return host.Equals(Dns.GetHostName(), StringComparison.OrdinalIgnoreCase) || host.Equals(Environment.MachineName, StringComparison.OrdinalIgnoreCase);
+    }
+
+    private static async Task<string?> LookUpFullNameAsync()
+    {
+        try
+        {
+            return (await Dns.GetHostEntryAsync(Dns.GetHostName())).HostName;
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
     }
 
     // The port trusts no proxy, so whomever one names must pass too.

@@ -23,7 +23,7 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
         string? authorization = context.Request.Headers.Authorization;
         if (!gates.Upstream.Judges(authorization))
         {
-            const string Remedy = "run 'pico token key' and set --upstream.auth.public-key-files";
+            const string Remedy = "run 'pico token key --name agents' and set --upstream.auth.public-key-files agents.pub";
             var origin = context.Features.GetRequiredFeature<ClientOrigin>();
             return await gates.TryRefuseAsync(context, origin, gates.AnonymousAgents, Remedy) ? null : VerifiedToken.Anonymous;
         }

@@ -43,7 +43,9 @@ internal static class PortRules
         { Tokens: true, Protocol: PortProtocol.Tcp } => "an HTTP port when 'tokens' is set, because a TCP client cannot send a token",
         { Tokens: true } when !proxy.Auth.IsEnabled => "a port without 'tokens', unless proxy.auth is set to provide the verification keys",
         { Tokens: false, Open: false } when proxy.Auth.IsEnabled =>
-            "a port with either 'tokens' (HTTP only) or 'open' (clients need no token), since proxy.auth is set",
+            "a port with either 'tokens' (HTTP only) or 'open' (clients need no token), since proxy.auth is set. "
+            + "With db=:15432?open, anyone can connect unless the agent restricts its endpoint, as in db/tcp://localhost:5432?access=203.0.113.7. "
+            + "Clients with a token can use 'pico forward' instead, which needs no dedicated port",
         _ => null,
     };
 

@@ -30,6 +30,7 @@ public sealed class WebPageTests
     [InlineData("/ready", "other.example:8003", false, HttpStatusCode.OK)]
     [InlineData("/status", "LOCALHOST:8003", false, HttpStatusCode.OK)]
     [InlineData("/status", "pico.localhost", false, HttpStatusCode.OK)]
+    [InlineData("/metrics", "localhost.localdomain:8003", false, HttpStatusCode.OK)]
     [InlineData("/status", "[::1]:8003", false, HttpStatusCode.OK)]
     [InlineData("/status", "10.1.2.3", false, HttpStatusCode.OK)]
     [InlineData("/status", null, false, HttpStatusCode.OK)]
