@@ -25,11 +25,11 @@ internal sealed record WebCase(string Name, string Title, Func<WebClients, Cance
         },
         new("web-pause-download", "1 MB response after 2 s idle", (clients, token) => clients.DownloadAsync(Megabyte, token))
         {
-            Pause = ShortPause, MaxRatio = 1.25,
+            Pause = ShortPause, MaxRatio = 1.25, MaxRatioOfTwo = 1.7,
         },
         new("web-pause-small", "small request after 2 s idle", (clients, token) => clients.DownloadAsync(Small, token))
         {
-            Pause = ShortPause, Repeats = 3, MaxRatio = 1.15,
+            Pause = ShortPause, Repeats = 3, MaxRatio = 1.15, MaxRatioOfTwo = 2.15,
         },
         new("web-grpc", "small gRPC call", (clients, token) => clients.CallAsync(1, Small, Small, token)),
         new("web-grpc-100k", "100 kB gRPC response", (clients, token) => clients.CallAsync(1, Small, Megabyte / 10, token)),
@@ -37,7 +37,7 @@ internal sealed record WebCase(string Name, string Title, Func<WebClients, Cance
         new("web-grpc-uploads", "ten 1 MB gRPC uploads", (clients, token) => clients.CallAsync(10, Megabyte, Small, token)) { WarmUps = 2, Repeats = 3 },
         new("web-minute", "small request after a minute", (clients, token) => clients.DownloadAsync(Small, token))
         {
-            Pause = TimeSpan.FromSeconds(70), Repeats = 1, MaxRatio = 1.15,
+            Pause = TimeSpan.FromSeconds(70), Repeats = 1, MaxRatio = 1.15, MaxRatioOfTwo = 2.15,
         },
     ];
 
@@ -52,4 +52,7 @@ internal sealed record WebCase(string Name, string Title, Func<WebClients, Cance
 
     /// <summary>The goal for Pico's time divided by the direct time; null if there is none.</summary>
     public double? MaxRatio { get; init; }
+
+    /// <summary>The goal with two replicas, if it differs: a request then waits for its stream, so that it can fail over.</summary>
+    public double? MaxRatioOfTwo { get; init; }
 }

@@ -20,11 +20,15 @@ internal sealed class WebReport(WebCase[] cases, string[] ways, ILookup<(WebCase
         cases.Select(row => (string[])[row.Name, .. ways.Select(way => Spread(row, way)), $"{WorseRatio(row):0.00}"]));
 
     /// <summary>The names of the cases that have missed their goal.</summary>
-    public IEnumerable<string> FindMissed() => cases.Where(row => WorseRatio(row) > row.MaxRatio).Select(row => row.Name);
+    public IEnumerable<string> FindMissed() => cases
+        .Where(row => RatioOf(row, OneReplica) > row.MaxRatio || RatioOf(row, TwoReplicas) > (row.MaxRatioOfTwo ?? row.MaxRatio))
+        .Select(row => row.Name);
 
     private double MedianOf(WebCase row, string way) => Median.Of(times[(row, way)]);
 
-    private double WorseRatio(WebCase row) => Math.Max(MedianOf(row, OneReplica), MedianOf(row, TwoReplicas)) / MedianOf(row, Direct);
+    private double WorseRatio(WebCase row) => Math.Max(RatioOf(row, OneReplica), RatioOf(row, TwoReplicas));
+
+    private double RatioOf(WebCase row, string way) => MedianOf(row, way) / MedianOf(row, Direct);
 
     private string Spread(WebCase row, string way) => $"{MedianOf(row, way):N0} ({times[(row, way)].Min():N0}–{times[(row, way)].Max():N0})";
 }
