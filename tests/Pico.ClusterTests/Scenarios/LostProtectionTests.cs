@@ -30,7 +30,7 @@ public sealed class LostProtectionTests(PicoRelease pico)
         var clients = $"--values={folder.Write("clients.yaml", Page.Yaml("docs/ingress.md", "clients.yaml"))}";
         await using var scene = await CreateNamespaceAsync();
         await using var release = new SmallRelease(scene) { Program = program, Chart = await Helm.ExportReleasedAsync(folder) };
-        await FindLossAsync(release, clients, "--set=networkPolicy.enabled=true");
+        await FindLossAsync(release, clients);
         release.Chart = Helm.Chart;
 
         Assert.Equal(Tokens, await FindLossAsync(release, DryRun));
