@@ -210,7 +210,11 @@ public sealed class SiteMetricsTests
         {
             var registration = new Registration
             {
-                Id = (uint)index + 1, EndpointId = endpoint, Protocol = EndpointProtocol.Tcp, Reach = EndpointReach.OneService, IsUnreachable = true,
+                Id = (uint)index + 1,
+                EndpointId = endpoint,
+                Protocol = EndpointProtocol.Tcp,
+                Reach = EndpointReach.OneService,
+                IsUnreachable = true,
             };
             Assert.Null(await agent.Tunnel.RegisterAsync(registration, Stop));
         }
