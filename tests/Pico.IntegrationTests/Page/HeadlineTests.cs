@@ -10,11 +10,12 @@ public sealed class HeadlineTests(Browser browser)
         async () => {
           const { summaryOf } = await import("/page/problems.js");
           const of = (counts, ...problems) => summaryOf(
-            { customers: 30, problemCount: problems.length, problems: problems.map(([kind, state]) => ({ kind, state })), ...counts }, { endpoints: 1 });
+            { customers: 30, problemGroupCount: problems.length, problemGroups: problems.map(([kind, state]) => ({ kind, state })), ...counts },
+            { endpoints: 1 });
           return [
             of({ customersDegraded: 1 }, ["customer", "degraded"], ["endpoint", "offline"], ["node", "starting"]),
             of({ customersOffline: 20 }, ["node", "failed"], ["customers", "offline"]),
-            of({ customersOffline: 12, problemCount: 13 }, ...Array(10).fill(["customer", "offline"])),
+            of({ customersOffline: 12, problemGroupCount: 13 }, ...Array(10).fill(["customer", "offline"])),
             of({ customers: 0, endpointsOffline: 1 }, ["endpoint", "offline"]),
             of({}, ["node", "starting"]),
           ];
