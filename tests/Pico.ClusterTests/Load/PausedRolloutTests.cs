@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 using static Pico.ClusterTests.Load.ServerStarts;
 
@@ -123,8 +124,8 @@ public sealed class PausedRolloutTests(PicoRelease pico)
         var old = await ReadyServersAsync();
         await pico.Kubectl.RunAsync("rollout", "restart", "deployment/pico-server", "--namespace", Home);
         var pods = await pico.Kubectl.UntilAsync("a new server runs", Home, PicoRelease.ServerPods, Patience, all =>
-            all.Count(pod => (bool?)pod["status"]?["containerStatuses"]?[0]?["started"] == true) > Servers);
-        var name = Assert.Single(pods.Select(NameOf).Except(old));
+            all.Where(IsStaying).Count(pod => (bool?)pod["status"]?["containerStatuses"]?[0]?["started"] == true) > Servers);
+        var name = Assert.Single(pods.Where(IsStaying).Select(NameOf).Except(old));
         await Eventually.TrueAsync($"{name} logs why it is not ready", Patience, async _ =>
             (await ReadLogAsync(pico, name)).Contains(Paused, StringComparison.Ordinal));
         await load.WaitAsync(LongerThanTheJoinTimeout);
@@ -145,6 +146,9 @@ public sealed class PausedRolloutTests(PicoRelease pico)
         Assert.Empty(old.Intersect(await ReadyServersAsync()));
         await load.EndWithoutFailureAsync();
     }
+
+    // The servers of an earlier test's release may still be draining.
+    private static bool IsStaying(JsonNode pod) => pod["metadata"]!["deletionTimestamp"] is null;
 
     private async Task<string[]> ReadyServersAsync() =>
         [.. (await pico.Kubectl.ListAsync(Home, PicoRelease.ServerPods)).Where(PicoRelease.IsReady).Select(NameOf).Order(StringComparer.Ordinal)];
