@@ -31,7 +31,8 @@ internal static class SharedOptions
         return bare is null
             ? null
             : $"'{Secrets.Hide(bare)}' has no scheme, so the credential would be sent unencrypted; "
-                + $"use {scheme}s://HOST:PORT, or {scheme}://HOST:PORT to accept that";
+                + $"use {scheme}s://HOST:PORT, or {scheme}://HOST:PORT to accept that. "
+                + "A server's port gets TLS from options such as --upstream.tls.certificate-file";
     }
 
     /// <summary>Requires a scheme in the option <paramref name="name"/> if <paramref name="hasCredential"/>. See <see cref="FindImplicitCleartext"/>.</summary>

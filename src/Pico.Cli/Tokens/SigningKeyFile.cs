@@ -54,10 +54,10 @@ internal static class SigningKeyFile
     }
 
     /// <summary>Throws <see cref="IOException"/> if the file exists and <paramref name="replace"/> is false.</summary>
-    public static void ThrowIfExists(string path, bool replace)
+    public static void ThrowIfExists(string path, bool replace, string otherRemedy = "")
     {
         if (!replace && Path.Exists(path))
-            throw new IOException($"{path} already exists; use --force to replace it, or --name for a further key");
+            throw new IOException($"{path} already exists; use --force to replace it{otherRemedy}");
     }
 
     private static bool IsPublic(string path) =>

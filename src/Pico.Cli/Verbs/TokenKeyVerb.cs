@@ -43,7 +43,7 @@ internal static class TokenKeyVerb
         try
         {
             foreach (var file in files)
-                SigningKeyFile.ThrowIfExists(file.Path, settings.Force);
+                SigningKeyFile.ThrowIfExists(file.Path, settings.Force, ", or --name for a further key");
             // Before the new key inherits the file's rights: whoever reads it can make any token.
             if (SigningKeyFile.CloseIfPublic(files[0].Path))
                 context.Warn($"{files[0].Path} was world-readable; now only its owner can read it");
@@ -62,7 +62,7 @@ internal static class TokenKeyVerb
         var option = key.IsSecret ? $"auth.secret-files {files[0].Path}" : $"auth.public-key-files {files[1].Path}";
         context.Error.WriteLine($"Keep {files[0].Path} secret: anyone who has it can create tokens.");
         context.Error.WriteLine($"Start the servers with --upstream.{option} if the tokens are for agents, or --proxy.{option} if they are for clients.");
-        context.Error.WriteLine($"For the status, use --admin.{option}. Each port needs a key of its own.");
+        context.Error.WriteLine($"If they are for the status, use --admin.{option} instead. Each port needs a key of its own.");
         context.Error.WriteLine($"Then create a token with: pico token mint --key {files[0].Path} --endpoints ID --out FILE");
         return ExitCode.Clean;
     }
