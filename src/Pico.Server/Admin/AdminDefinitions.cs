@@ -16,7 +16,8 @@ internal static class AdminDefinitions
             "admin.controller-account",
             OptionTypes.Matching("account", "NAMESPACE/NAME such as pico/pico-controller, or '' for none", text => text.Split('/') is [""] or [{ Length: > 0 }, { Length: > 0 }]),
             o => o.ControllerAccount, (o, v) => o.ControllerAccount = v,
-            "ServiceAccount whose token (audience pico-admin) can read /status/ports without an operator's token or certificate.")
+            "ServiceAccount whose token (audience pico-admin) can read /status/ports without an operator's token or certificate. "
+                + "If operators need neither, only localhost and the ServiceAccounts of its namespace can read the status. Probes and /metrics stay open.")
         .Include(
             AnonymousRule.Define<AdminOptions>(
                 "admin", "read the status and metrics", o => o.AllowUnauthenticatedFrom, (o, v) => o.AllowUnauthenticatedFrom = v),

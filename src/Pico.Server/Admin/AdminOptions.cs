@@ -21,7 +21,7 @@ public sealed class AdminOptions
     /// <summary><c>admin.controller-account</c>: <c>namespace/name</c>, or empty.</summary>
     public string ControllerAccount { get; set; } = "";
 
-    /// <summary>True if the controller needs its token, since the port is not open to everybody.</summary>
+    /// <summary>True if the controller's token takes the place of an operator's token or certificate.</summary>
     public bool AsksControllerForToken => ControllerAccount.Length > 0 && (Auth.IsEnabled || Tls.EffectiveClientAuth == TlsClientAuth.Require);
 
     /// <summary>Lets operators change log levels at run time; null disables that. The caller keeps ownership.</summary>

@@ -130,10 +130,10 @@ internal static class AdminServices
     /// <summary>Asks for a client certificate and a token, if the port does; probes need neither, and the status page's own files no token.</summary>
     private static async Task Authenticate(HttpContext context, RequestDelegate next)
     {
-        if (await ControllerAccess.TryAnswerAsync(context, next))
+        var isProbe = context.Request.Path.Value is "/health" or "/ready";
+        if (!isProbe && await ControllerAccess.TryAnswerAsync(context, next))
             return;
 
-        var isProbe = context.Request.Path.Value is "/health" or "/ready";
         var tls = context.RequestServices.GetRequiredService<AdminOptions>().Tls;
         if (!isProbe && tls.EffectiveClientAuth == TlsClientAuth.Require && context.Connection.ClientCertificate is null)
         {

@@ -49,7 +49,7 @@ public sealed class ServerOptions
     /// <summary>What each port asks its clients for.</summary>
     internal AuthSettings Auth => new(Proxy.Auth, Upstream.Auth, Upstream.Issuers, Upstream.Platform, Admin.Auth, Proxy.OpenEndpoints)
     {
-        AdmitsController = Admin.AsksControllerForToken,
+        AdmitsController = Admin.AsksControllerForToken || (Admin.ControllerAccount.Length > 0 && Upstream.Platform is not null),
         ClientAudience = Proxy.ClientAudience,
         AnonymousFrom = (Proxy.AllowUnauthenticatedFrom, Upstream.AllowUnauthenticatedFrom, Admin.AllowUnauthenticatedFrom),
     };

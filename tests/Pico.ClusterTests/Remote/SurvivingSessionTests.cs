@@ -38,13 +38,13 @@ public sealed class SurvivingSessionTests(PicoRelease pico)
 
             await RollAsync("with sessions");
             await GoesOnAsync(job, "a roll");
-            await kubectl.RunAsync("delete", "pod", NameOf(await ServerOfJobAsync(scene)), "--namespace", Home);
+            await kubectl.RunAsync("delete", "pod", NameOf(await ServerOfJobAsync()), "--namespace", Home);
             await GoesOnAsync(job, "a drain");
-            await tool.CrashAsync(await ServerOfJobAsync(scene));
+            await tool.CrashAsync(await ServerOfJobAsync());
             await GoesOnAsync(job, "a crash");
             await Task.WhenAll((await kubectl.ListAsync(Home, PicoRelease.ServerPods)).Select(tool.CrashAsync));
             await GoesOnAsync(job, "a crash of all servers");
-            await LoseMachineAsync(tool, $"{(await ServerOfJobAsync(scene))["spec"]!["nodeName"]}", job);
+            await LoseMachineAsync(tool, $"{(await ServerOfJobAsync())["spec"]!["nodeName"]}", job);
 
             (await scene.TryAsync("job", ": >/dev/shm/finish")).Succeeded();
             Assert.True(await job.WaitForExitAsync(Patience) == 0, job.Log);
@@ -96,11 +96,12 @@ public sealed class SurvivingSessionTests(PicoRelease pico)
         }
     }
 
-    private async Task<JsonNode> ServerOfJobAsync(AccountScene scene)
+    private async Task<JsonNode> ServerOfJobAsync()
     {
         var servers = await pico.Kubectl.ListAsync(Home, PicoRelease.ServerPods);
-        var list = await scene.TryAsync("job", $"curl -fsS 'http://{servers[0]["status"]!["podIP"]}:8003/status/connections?scope=cluster'");
-        var node = $"{JsonNode.Parse(list.Succeeded().Text)!["items"]![0]!["node"]}";
+        await using var admin = await PodPort.ForwardAsync(pico.Kubectl, Home, $"pod/{NameOf(servers[0])}", 8003);
+        var list = await admin.Http.GetStringAsync("/status/connections?scope=cluster");
+        var node = $"{JsonNode.Parse(list)!["items"]![0]!["node"]}";
         return servers.Single(pod => NameOf(pod) == node);
     }
 }

@@ -111,6 +111,7 @@ public sealed class SignUpTests(SignUpScene scene) : IClassFixture<SignUpScene>
         scene.StartAgent("rolled.yaml");
         await scene.UntilAsync("rolled", "Ready");
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, PooledConnectionLifetime = TimeSpan.Zero }) { Timeout = Patience };
+        http.DefaultRequestHeaders.Authorization = new("Bearer", await scene.Kubectl.CreateTokenAsync(Home, "pico-admin"));
         var states = new List<string>();
 
         await scene.Kubectl.RunAsync("rollout", "restart", "deployment/pico-server", "--namespace", Home);
