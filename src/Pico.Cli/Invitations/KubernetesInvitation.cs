@@ -12,8 +12,8 @@ internal static class KubernetesInvitation
     /// <summary>The label by which the commands for rotating a secret find the Deployment. Its value is the customer's name.</summary>
     public const string CustomerLabel = "pico.dev/invitation";
 
-    /// <summary>Returns the file's content.</summary>
-    public static string Write(Invitation invitation) => invitation.Introduce(Steps(invitation)) + Agents(invitation) + Secret(invitation);
+    /// <summary>Returns the file's content. The Secret comes first, because a kubelet that misses it waits before it tries again.</summary>
+    public static string Write(Invitation invitation) => invitation.Introduce(Steps(invitation)) + Secret(invitation) + Agents(invitation);
 
     /// <summary>The shell command that applies the file, and fails unless its agents connect.</summary>
     public static string InstallCommand(Invitation invitation) =>
@@ -43,7 +43,7 @@ internal static class KubernetesInvitation
             $"Install:  {InstallCommand(invitation)}",
             hasOwnSecret
                 ? "          The agents become ready once the vendor has added the hash."
-                : "          Then delete the Secret at the end of this file. The rest holds no secret, and can go into git.",
+                : "          Then delete the Secret from this file. The rest holds no secret, and can go into git.",
             $"Check:    kubectl exec deployment/{name} -- pico-agent check",
             $"Status:   kubectl exec deployment/{name} -- pico-agent status",
             $"Logs:     kubectl logs -l app.kubernetes.io/name={name} --prefix",
@@ -151,7 +151,7 @@ internal static class KubernetesInvitation
     }
 
     private static string Secret(Invitation invitation) => invitation.Secret is null ? "" : $"""
-        ---
+
         # Delete this part once it is applied. It must not go into git, and applying it after a rotation would bring the old secret back.
         apiVersion: v1
         kind: Secret
@@ -159,6 +159,7 @@ internal static class KubernetesInvitation
           name: {invitation.Name}-token
         stringData:
           token: {invitation.Secret}
+        ---
 
         """;
 }

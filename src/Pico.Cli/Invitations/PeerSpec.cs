@@ -10,6 +10,9 @@ internal static partial class PeerSpec
     /// <summary>Describes the valid forms, for messages.</summary>
     public const string Rule = "a namespace such as shop, pods in it such as shop/app=etl+tier=batch, or a network such as 10.0.0.0/8";
 
+    /// <summary>Stands for no list of peers: the Service admits those of the chart's <c>networkPolicy.remoteFrom</c>, or every pod.</summary>
+    public const string Everyone = "*";
+
     /// <summary>The record schema's limits on peers per entry and labels per peer.</summary>
     public const int MaxPeers = 64, MaxLabels = 32;
 

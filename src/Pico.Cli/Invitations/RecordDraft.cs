@@ -74,9 +74,6 @@ internal sealed class RecordDraft
             ListOf("clients").Add((JsonNode)item);
     }
 
-    /// <summary>True if the record lists a ServiceAccount.</summary>
-    public bool HasClients => _spec["clients"] is JsonArray { Count: > 0 };
-
     /// <summary>True if an entry has a port, and so a Service in Kubernetes.</summary>
     public bool HasServices => _spec["endpoints"] is JsonArray entries && entries.Any(entry => entry!["port"] is not null);
 
@@ -93,10 +90,12 @@ internal sealed class RecordDraft
     /// <summary>Adds the entry for <paramref name="endpoint"/>, whose ID is the entry's name. An existing entry keeps its port.</summary>
     /// <param name="endpoint">The service.</param>
     /// <param name="isPublic">True makes the entry public.</param>
-    /// <param name="hasService">True gives a new entry a port.</param>
-    /// <param name="from">Who may connect to its Service (<see cref="PeerSpec"/>); if empty, the entry keeps its current peers.</param>
-    public void AddEndpoint(EndpointSpec endpoint, bool isPublic, bool hasService, IReadOnlyList<string> from)
+    /// <param name="from">
+    /// Who may connect to its Service (<see cref="PeerSpec"/>). If empty, it gets no port. <see cref="PeerSpec.Everyone"/> removes none of its current peers.
+    /// </param>
+    public void AddEndpoint(EndpointSpec endpoint, bool isPublic, IReadOnlyList<string> from)
     {
+        var hasService = from.Count > 0;
         var isTcp = endpoint.Protocol == EndpointProtocol.Tcp;
         var entries = ListOf("endpoints");
         if (entries.FirstOrDefault(other => $"{other!["name"]}" == endpoint.Id) is not { } entry)
@@ -104,8 +103,6 @@ internal sealed class RecordDraft
             entry = new JsonObject { ["name"] = endpoint.Id };
             if (endpoint.Protocol != EndpointProtocol.Http || !hasService)
                 entry["protocol"] = isTcp ? "TCP" : endpoint.Protocol == EndpointProtocol.Http ? "HTTP" : "H2C";
-            if (hasService)
-                entry["port"] = PortOf(endpoint);
             entries.Add(entry);
         }
         else if (Read().Endpoints.FirstOrDefault(other => other.Name == endpoint.Id) is { Protocol: { } protocol } known && known.IsTcp != isTcp)
@@ -113,9 +110,11 @@ internal sealed class RecordDraft
             throw new FormatException($"the PicoCustomer defines {endpoint.Id} as {protocol}, which does not match {endpoint.Url}");
         }
 
+        if (hasService)
+            entry["port"] ??= PortOf(endpoint);
         if (isPublic)
             entry["public"] = true;
-        if (from.Count > 0)
+        if (from is not ([] or [PeerSpec.Everyone]))
             entry["from"] = new JsonArray([.. from.Select(PeerSpec.Parse)]);
     }
 

@@ -33,6 +33,10 @@ internal static class RecordSummary
         yield return "Workers that serve all customers use pico.dev/forward: 15432=* instead (docs/workers.md).";
     }
 
+    /// <summary>True if an entry is reached only with a token, since it has no Service, is not public, and the record lists no clients.</summary>
+    public static bool HasEntryOnlyForTokens(CustomerRecord record) =>
+        record.Clients.Count == 0 && record.Endpoints.Any(entry => entry is { Port: null, IsPublic: false });
+
     /// <summary>One line for each secret that still admits the customer at <paramref name="now"/>, apart from that of <paramref name="newHash"/>.</summary>
     public static IEnumerable<string> OfEarlierSecrets(CustomerRecord record, string newHash, DateTimeOffset now) =>
         from credential in record.Credentials

@@ -69,14 +69,15 @@ internal sealed class InviteSettings
         .Add(
             "client", OptionTypes.List(OptionTypes.Matching("account", CustomerClients.Rule, CustomerClients.IsItem)), s => s.Clients, (s, v) => s.Clients = v,
             "Add these ServiceAccounts to the PicoCustomer's clients: NAMESPACE/SERVICEACCOUNT or NAMESPACE/*. Their pods reach the customer with the "
-            + "annotation pico.dev/forward. With this option, new endpoints get no Service.", defaultText: "none")
+            + "annotation pico.dev/forward.", defaultText: "none")
         .Add(
             "no-services", OptionTypes.Switch, s => s.HasNoServices, (s, v) => s.HasNoServices = v,
-            "Create new endpoints without a port or Service. Clients reach them through the proxy port, with a token that names the endpoint.")
+            "Create new endpoints without a Service, which is also the default. Clients reach them through the proxy port, with a token that names the endpoint.")
         .Add(
-            "from", OptionTypes.List(OptionTypes.Matching("peer", PeerSpec.Rule, text => PeerSpec.Parse(text) is not null)), s => s.From, (s, v) => s.From = v,
-            "Who may connect to the Services of the named endpoints: NAMESPACE, NAMESPACE/LABEL=VALUE or a network. Needs networkPolicy.enabled in the chart.",
-            defaultText: "the chart's networkPolicy.remoteFrom, or every pod")
+            "from", OptionTypes.List(OptionTypes.Matching("peer", $"{PeerSpec.Rule}, or '*' for every pod", IsPeer)), s => s.From, (s, v) => s.From = v,
+            "Give the named endpoints a Service, to which these may connect: NAMESPACE, NAMESPACE/LABEL=VALUE or a network. "
+                + "That needs networkPolicy.enabled in the chart. '*' admits those of the chart's networkPolicy.remoteFrom, or every pod.",
+            defaultText: "no Service")
         .Add(
             "output", OptionTypes.Matching("format", "yaml or json", _ => true), s => s.Output, (s, v) => s.Output = v,
             "Output format: 'yaml' prints the PicoCustomer; 'json' prints the PicoCustomer, secret and invitation, and writes a file only with --out. "
@@ -87,8 +88,8 @@ internal sealed class InviteSettings
         .Add("namespace", Name, s => s.Namespace, (s, v) => s.Namespace = v, "The namespace of Pico's release, for a new PicoCustomer.")
         .Add("force", OptionTypes.Switch, s => s.Force, (s, v) => s.Force = v, "Replace an existing file atomically.")
         .WrittenRule("server", (s, written) => s.WritesInvitation ? FindImplicitCleartext(written) : null)
-        .WrittenRule("client", (s, _) => s.Clients.Count == 0 ? "is empty, so each endpoint would get a Service; specify NAMESPACE/SERVICEACCOUNT" : null)
-        .WrittenRule("from", (s, _) => s.From.Count == 0 ? "is empty, so it restricts nothing; specify a namespace or a network" : null)
+        .WrittenRule("client", (s, _) => s.Clients.Count == 0 ? "is empty, so it admits no pod; specify NAMESPACE/SERVICEACCOUNT" : null)
+        .WrittenRule("from", (s, _) => s.From.Count == 0 ? "is empty; specify a namespace, a network, or '*' for every pod" : null)
         .Rules(s => s.Problems());
 
     public string Customer { get; set; } = "";
@@ -138,7 +139,7 @@ internal sealed class InviteSettings
     /// <summary><c>no-services</c>.</summary>
     public bool HasNoServices { get; set; }
 
-    /// <summary><c>--from</c>: who may connect to the Services, in the form of <see cref="PeerSpec"/>.</summary>
+    /// <summary><c>--from</c>: who may connect to the Services, in the form of <see cref="PeerSpec"/>. If empty, no Service is made.</summary>
     public IReadOnlyList<string> From { get; set; } = [];
 
     /// <summary><c>--output</c>. It is not validated here, because it may come from an environment variable meant for another command.</summary>
@@ -174,6 +175,8 @@ internal sealed class InviteSettings
     private static string? FindImplicitCleartext(string written) =>
         SharedOptions.FindImplicitCleartext(string.Join(',', written.Split(',', StringSplitOptions.TrimEntries).Select(WithTls)));
 
+    private static bool IsPeer(string text) => text == PeerSpec.Everyone || PeerSpec.Parse(text) is not null;
+
     private static bool IsImage(string text) => text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or ':' or '@');
 
     private IEnumerable<(string Name, string Problem)> Problems()
@@ -205,6 +208,8 @@ internal sealed class InviteSettings
             yield return ("from", "applies only to the Services of the endpoints that you list; list at least one endpoint, and omit --no-services");
         if (From.Count > 0 && Clients.Count > 0)
             yield return ("from", "applies only to Services, but --client creates endpoints without Services; omit one of the two options");
+        if (From.Count > 1 && From.Contains(PeerSpec.Everyone))
+            yield return ("from", "'*' admits every pod, so the other entries would restrict nothing; specify either '*' or the others");
         if (From.Count > PeerSpec.MaxPeers)
             yield return ("from", $"has {From.Count} entries; the maximum is {PeerSpec.MaxPeers}");
         if (Out == "-")

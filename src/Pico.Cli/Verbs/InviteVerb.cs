@@ -29,10 +29,10 @@ internal static class InviteVerb
             Examples =
             [
                 ("For the pods of one ServiceAccount", $"{Acme} --server wss://agents.example.com --client jobs/acme-sync | kubectl apply -f -"),
-                ("With a Service for each endpoint", $"{Acme} web/localhost:4000 --server wss://agents.example.com --out acme.yaml | kubectl apply -f -"),
+                ("With a Service that every pod may use", $"{Acme} --server wss://agents.example.com --from '*' | kubectl apply -f -"),
                 ("Without Kubernetes", $"{Acme} --server wss://agents.example.com >> customers.yaml"),
-                ("Only the pods of one namespace may connect", $"{Acme} --server wss://agents.example.com --from shop"),
-                ("For an application: JSON output, no Service or file", $"{Acme} --server wss://agents.example.com --no-services --output json"),
+                ("With a Service for the pods of one namespace", $"{Acme} --server wss://agents.example.com --from shop"),
+                ("For an application: JSON output, and no file", $"{Acme} --server wss://agents.example.com --output json"),
                 ("Add a service, keeping the same secret", "pico invite acme web/localhost:4000 --record acme-record.yaml --keep-secret"),
                 ("Allow another ServiceAccount", "pico invite acme --record acme-record.yaml --keep-secret --client reports/nightly"),
                 ("Write a new secret to acme.token", "kubectl -n pico get pcu acme -o yaml | pico invite acme --record - --new-secret | kubectl apply -f -"),
@@ -91,10 +91,8 @@ internal static class InviteVerb
         var hadServices = draft.HasServices;
         foreach (var client in settings.Clients)
             draft.AddClient(client);
-        // A record that lists clients gets no new Service, which would admit every pod, unless --from restricts that Service.
-        var getsService = !settings.HasNoServices && (!draft.HasClients || settings.From.Count > 0);
         foreach (var endpoint in settings.Endpoints)
-            draft.AddEndpoint(endpoint, settings.Public.Contains(endpoint.Id), getsService, settings.From);
+            draft.AddEndpoint(endpoint, settings.Public.Contains(endpoint.Id), settings.From);
         // Kubernetes refuses a Service whose name begins with a digit.
         // If such a record already had a port, it must come from a customers file and not from Kubernetes, so it needs no check.
         if (!hadServices && draft.HasServices && !char.IsAsciiLetter(settings.Customer[0]))
@@ -105,7 +103,7 @@ internal static class InviteVerb
     private static void RefuseServiceName(string service, VerbContext context)
     {
         var problem = $"Kubernetes would reject the PicoCustomer, because the Service name {service} must begin with a letter. "
-            + "Rename the customer, or use --no-services (Services are not needed if you use a customers file)";
+            + "Rename the customer, or omit --from (Services are not needed if you use a customers file)";
         if (context.Out != Console.Out || !StandardStreams.IsOutputAFile())
             throw new FormatException(problem);
         context.Warn(problem);
@@ -119,6 +117,8 @@ internal static class InviteVerb
         context.Error.WriteLine("Once the PicoCustomer is applied:");
         foreach (var line in RecordSummary.OfEntries(draft, record).Concat(RecordSummary.OfClients(record, settings.AgentEndpoints)).Concat(secrets))
             context.Error.WriteLine($"  {ConsoleText.Printable(line)}");
+        if (settings is { HasNoServices: false, From: [], Endpoints: not [] } && RecordSummary.HasEntryOnlyForTokens(record))
+            context.Error.WriteLine("To let pods connect without a token, use --client NAMESPACE/SERVICEACCOUNT, or --from NAMESPACE for a Service.");
         if (secrets.Count > 0 && settings.MakesFile && !settings.ReplacesSecret)
             context.Warn("to expire the earlier secrets, use --new-secret; to change only the endpoints or clients, use --keep-secret");
         if (secrets.Count == 0 && settings.KeepsSecret)
@@ -141,7 +141,7 @@ internal static class InviteVerb
             else if (endpoint.Allow is not null)
                 context.Warn(
                     $"the Service of {endpoint.Id} exposes every destination in the endpoint's allow list; "
-                        + "to require a token, create the endpoint with --no-services (docs/door.md)");
+                        + "to require a token, create the endpoint without --from (docs/door.md)");
         }
 
         foreach (var notice in settings.AgentEndpoints.Select(endpoint => LoopbackNotice.For(endpoint)).OfType<string>())

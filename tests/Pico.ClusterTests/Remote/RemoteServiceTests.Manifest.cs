@@ -15,7 +15,8 @@ public sealed partial class RemoteServiceTests
         var hooli = new CustomerCluster(scene, home, "hooli");
         // Pods reach the tests' database only through another customer's Service.
         await scene.ShellAsync(
-            $"pico invite hooli db/tcp://acme-db.{Home}:5432 --server {scene.Upstream} --for kubernetes --image {Images.Agent} | kubectl apply --filename -");
+            $"pico invite hooli db/tcp://acme-db.{Home}:5432 --server {scene.Upstream} --from '*' --for kubernetes --image {Images.Agent}"
+                + " | kubectl apply --filename -");
         await hooli.ShellAsync($"kubectl label namespace {home.Name} pod-security.kubernetes.io/enforce=restricted");
         var (install, status) = (await hooli.CommandAsync("Install"), await hooli.CommandAsync("Status"));
         await hooli.ShellAsync(install);
@@ -34,7 +35,7 @@ public sealed partial class RemoteServiceTests
             await RotateAsync();
 
             Assert.Matches("timed out.*\nfailed", await rollout);
-            await hooli.ShellAsync("sed -i '/^# Delete this part/,$d' hooli.yaml; ! grep pico_secret_ hooli.yaml");
+            await hooli.ShellAsync("sed -i '/^# Delete this part/,/^---/d' hooli.yaml; ! grep pico_secret_ hooli.yaml");
             await hooli.ShellAsync(install);
         });
 

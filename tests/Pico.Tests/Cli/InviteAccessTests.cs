@@ -19,14 +19,14 @@ public sealed class InviteAccessTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Theory]
-    [InlineData("db/tcp://10.0.0.5:5432 --namespace edge", "acme-db is exposed by a Kubernetes Service at acme-db.edge:5432. Every pod can use it WITHOUT A TOKEN")]
+    [InlineData("db/tcp://10.0.0.5:5432 --namespace edge --from *", "acme-db is exposed by a Kubernetes Service at acme-db.edge:5432. Every pod can use it WITHOUT A TOKEN")]
     [InlineData("web/4000 --from shop,etl/app=sync+tier=1,10.0.0.0/8", "Clients in shop or etl/app=sync+tier=1 or 10.0.0.0/8 can use it WITHOUT A TOKEN.")]
     [InlineData("web/4000 --no-services", "acme-web has no Service. On the proxy port, a client needs a token that lists the endpoint's exact ID.")]
     [InlineData("web/4000 --no-services --public web", "acme-web has no Service. It is public")]
     [InlineData("db/tcp://10.0.0.5:5432 --client jobs/sync,etl/*", "pods with the ServiceAccount jobs/sync, every pod in namespace etl.")]
     [InlineData("db/tcp://10.0.0.5:5432 --client jobs/sync", "the annotation pico.dev/forward: 5432=acme-db")]
     [InlineData("db/tcp://localhost:5432", "acme-db: the service at localhost:5432 will treat the vendor as a local user")]
-    [InlineData(Proxy, "the Service of acme-net exposes every destination in the endpoint's allow list")]
+    [InlineData($"{Proxy} --from *", "the Service of acme-net exposes every destination in the endpoint's allow list")]
     public async Task NewRecord_IsDescribed(string arguments, string expected)
     {
         var (_, error) = await InviteAsync([.. arguments.Split(' '), Server, "--out", Out]);
@@ -35,10 +35,39 @@ public sealed class InviteAccessTests : IDisposable
         Assert.DoesNotContain("earlier secret", error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("--force", """[{"name":"db","protocol":"TCP"},{"name":"web","protocol":"HTTP"}]""", true)]
+    [InlineData("--no-services", """[{"name":"db","protocol":"TCP"},{"name":"web","protocol":"HTTP"}]""", false)]
+    [InlineData("--client=jobs/sync", """[{"name":"db","protocol":"TCP"},{"name":"web","protocol":"HTTP"}]""", false)]
+    [InlineData("--from=*", """[{"name":"db","protocol":"TCP","port":5432},{"name":"web","port":80}]""", false)]
+    public async Task Service_IsMadeOnlyWithFrom_AndThePlainCommandSaysSo(string option, string entries, bool advises)
+    {
+        var (json, error) = await InviteAsync("db/tcp://10.0.0.5:5432", "web/wiki:80", Server, "--output=json", option);
+
+        Assert.Equal(entries, JsonNode.Parse(json)!["record"]!["spec"]!["endpoints"]!.ToJsonString());
+        Assert.Equal(option != "--from=*", error.Contains("acme-db has no Service.", StringComparison.Ordinal));
+        Assert.Equal(advises, error.Contains("--from NAMESPACE for a Service", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("port: 8080", "--force", 8080, false)]
+    [InlineData("protocol: HTTP", "--force", null, false)]
+    [InlineData("protocol: HTTP", "--from=shop", 80, true)]
+    [InlineData("port: 8080, from: [{podSelector: {}}]", "--from=*", 8080, true)]
+    public async Task EarlierEntry_KeepsItsServiceAndPeers_AndGetsAServiceOnlyWithFrom(string fields, string option, int? port, bool hasFrom)
+    {
+        var record = WriteRecord($"endpoints: [{{name: web, {fields}}}]");
+
+        var (yaml, _) = await InviteAsync("web/wiki:80", "--record", record, "--keep-secret", option);
+
+        var entry = Assert.Single(Read(yaml).Endpoints);
+        Assert.Equal((port, hasFrom), (entry.Port, entry.HasFrom));
+    }
+
     [Fact]
     public async Task Client_IsAddedOnce_WithoutANewSecret_AndLaterEntriesGetNoService()
     {
-        var (first, _) = await InviteAsync(["db/tcp://10.0.0.5:5432", Server, "--out", Out]);
+        var (first, _) = await InviteAsync(["db/tcp://10.0.0.5:5432", "--from=*", Server, "--out", Out]);
         var (second, warning) = await InviteAsync(["--record", _folder.Write("1.yaml", first), "--keep-secret", "--client", "jobs/sync", "--client=etl/*"]);
         var (third, _) = await InviteAsync(["web/4000", "--record", _folder.Write("2.yaml", second), "--keep-secret"]);
         var (fourth, _) = await InviteAsync(["api/4001", "--record", _folder.Write("3.yaml", third), "--keep-secret", "--client", "jobs/sync"]);
@@ -53,6 +82,7 @@ public sealed class InviteAccessTests : IDisposable
     [Theory]
     [InlineData("--client acme-sync", "NAMESPACE/SERVICEACCOUNT")]
     [InlineData("--client jobs/sync --from shop", "omit one of the two")]
+    [InlineData("--from shop,*", "would restrict nothing")]
     public async Task Client_WithAMistake_IsRefused(string arguments, string expected)
     {
         var (exitCode, output, error) = await CommandLine.RunAsync(["invite", "acme", "web/4000", Server, "--out", Out, .. arguments.Split(' ')]);
@@ -99,7 +129,7 @@ public sealed class InviteAccessTests : IDisposable
     [InlineData("kubernetes")]
     public async Task KeepSecret_GivesTheLinesByWhichTheFirstFileServesBothEndpoints(string form)
     {
-        var (first, _) = await InviteAsync("db/tcp://db.corp:5432?until=2099-01-01T00:00Z", Server, "--for", form, "--out", Out);
+        var (first, _) = await InviteAsync("db/tcp://db.corp:5432?until=2099-01-01T00:00Z", "--from=*", Server, "--for", form, "--out", Out);
         var file = await File.ReadAllTextAsync(Out, TestContext.Current.CancellationToken);
         string[] change = [Proxy, "--record", _folder.Write("record.yaml", first), "--keep-secret", "--no-services", "--for", form];
 

@@ -80,7 +80,7 @@ public sealed class InviteForApplicationsTests : IDisposable
         var record = _folder.Write(
             "record.yaml", "{apiVersion: pico.dev/v1alpha1, kind: PicoCustomer, metadata: {name: '12345'}, spec: {endpoints: [{name: db, port: 1}]}}");
 
-        var (exitCode, text, error) = await CommandLine.RunAsync("invite", "12345", "web/80", Server, "--record", record, "--out", Out);
+        var (exitCode, text, error) = await CommandLine.RunAsync("invite", "12345", "web/80", "--from=*", Server, "--record", record, "--out", Out);
 
         Assert.True(exitCode == 0, error);
         Assert.Equal([1, 80], CustomerDocuments.Read(YamlDocuments.Read(text)).Single().Endpoints.Select(entry => entry.Port));
@@ -99,9 +99,9 @@ public sealed class InviteForApplicationsTests : IDisposable
     }
 
     [Theory]
-    [InlineData("12345 web/80", "Service name 12345-web must begin with a letter")]
+    [InlineData("12345 web/80 --from *", "Service name 12345-web must begin with a letter")]
     [InlineData("acme web/80 web/81", "web")]
-    [InlineData("a23456789012345678901234567890123456789012345678901234567890 web/80", "63 characters")]
+    [InlineData("a23456789012345678901234567890123456789012345678901234567890 web/80 --from *", "63 characters")]
     [InlineData("acme web/80 --output wide", "yaml or json")]
     [InlineData("acme web/80 --from shop --no-services", "omit --no-services")]
     [InlineData("acme web/80 --from app=etl", "a namespace such as shop")]

@@ -33,7 +33,7 @@ public sealed class InviteTests : IDisposable
     [InlineData("kubernetes", true)]
     public async Task File_OfEachForm_ConfiguresTheAgent_AndTheRecordAdmitsIt(string form, bool ownSecret)
     {
-        var (record, error) = await InviteAsync([.. Services, "--for", form, "--public", "web", $"--own-secret={ownSecret}"]);
+        var (record, error) = await InviteAsync([.. Services, "--for", form, "--public", "web", "--from", "*", $"--own-secret={ownSecret}"]);
 
         var text = await File.ReadAllTextAsync(Out, TestContext.Current.CancellationToken);
         var agent = InvitedAgent.Load(form, text, _folder).Agent;
@@ -100,12 +100,13 @@ public sealed class InviteTests : IDisposable
     }
 
     [Fact]
-    public async Task Manifest_WithoutItsLastPart_HoldsNoSecret_AndAllElse()
+    public async Task Manifest_BeginsWithItsSecret_AndTheRestHoldsNone()
     {
         await InviteAsync([.. Services, "--for", "kubernetes"]);
 
         var text = await File.ReadAllTextAsync(Out, TestContext.Current.CancellationToken);
-        var rest = text[..text.LastIndexOf("---\n", StringComparison.Ordinal)];
+        var rest = text[text.IndexOf("---\n", StringComparison.Ordinal)..];
+        Assert.Equal("Secret", $"{YamlDocuments.Read(text)[0].Value.GetProperty("kind")}");
         Assert.DoesNotContain(CustomerSecret.Prefix, rest, StringComparison.Ordinal);
         Assert.Equal(["ConfigMap", "Deployment", "PodDisruptionBudget"], YamlDocuments.Read(rest).Select(document => $"{document.Value.GetProperty("kind")}"));
         Assert.True(InvitedAgent.Load("kubernetes", rest, _folder).Agent is { StrictReadiness: true, Token: "", TokenFile.Length: > 0 });
