@@ -20,6 +20,9 @@ ipFamilyPolicy: ""
 # -- In a workload cluster: the name of its PicoWorkloadCluster. It replaces `$(CLUSTER_NAME)` at the start of an endpoint ID, so all clusters can
 # get the same manifests (docs/workload-clusters.md). Requires server.enabled=false. Quote a numeric name, or use --set-string.
 clusterName: ""
+# -- An upgrade fails if it removes a port's tokens, client certificates or TLS, a network policy or a revocation. If you intend that, pass the revision that
+# the error names. It holds for that revision only. Tools that only render, such as Argo CD, skip this check.
+allowLessProtection: 0
 
 # -- If false, the platform assigns runAsUser, runAsGroup and fsGroup, as OpenShift requires.
 fixedIds: true
@@ -116,6 +119,8 @@ server:
     proxyProtocol: false
   services:
     proxy:
+      # -- NodePort and LoadBalancer publish the port, as an Ingress or a route does. That requires auth.clients, client certificates, or
+      # proxy.allow-unauthenticated-from in server.config.
       type: ClusterIP
       port: 8000
       nodePort: null
@@ -125,6 +130,7 @@ server:
       annotations: {}
       loadBalancerClass: null
       loadBalancerSourceRanges: []
+      # -- Default: Local for a LoadBalancer, so that allowlists see the client's address. With Cluster, the default for a NodePort, they see a node's.
       externalTrafficPolicy: null
     upstream:
       type: ClusterIP
@@ -135,6 +141,7 @@ server:
       annotations: {}
       loadBalancerClass: null
       loadBalancerSourceRanges: []
+      # -- Default: Local for a LoadBalancer if agents need no credential, otherwise Cluster.
       externalTrafficPolicy: null
     admin:
       port: 8003
@@ -213,8 +220,8 @@ auth:
   # PicoCustomer lists (audience: pico-clients.NAMESPACE.RELEASE).
   serviceAccounts:
     enabled: true
-    # -- Who may register an endpoint that no PicoEndpoint claims. `open`: any pod. `prefix`: pods in namespace `shop` may register `shop` and IDs
-    # beginning with `shop-`.
+    # -- Who may register an endpoint that no PicoEndpoint claims. `open`: the first namespace that does. `prefix`: pods in namespace `shop` may register
+    # only `shop` and IDs beginning with `shop-`.
     policy: open
   # -- Additional issuers of agent tokens, at most 999. Each change restarts the servers, so use a PicoWorkloadCluster for another cluster
   # (docs/workload-clusters.md). The verifying key identifies a token's issuer:
@@ -265,6 +272,7 @@ auth:
     revoked: []
   operators:
     # -- The Secret with token verification keys for the admin port. Also set secretEntries, publicKeyEntries or jwksEntry.
+    # Without it, only kubectl port-forward and the ServiceAccounts of the release's namespace can read the status. Probes and /metrics stay open.
     keysSecret: ""
     # -- Data keys of keysSecret that hold shared secrets (HMAC).
     secretEntries: []
@@ -529,7 +537,7 @@ tests:
   clientTokenSecret: ""
   # -- A Secret with an operator token under the key pico-token. Needed if auth.operators requires tokens.
   operatorTokenSecret: ""
-  # -- The CA bundle that the test trusts for TLS. Defaults to injector.agent.serverCa (same format).
+  # -- The CA bundle that the test trusts for TLS. Defaults to injector.agent.serverCa (same format), and then to server-tls.ca in injector.agent.config.
   ca: ""
   # -- The name that the test expects in the proxy and upstream certificates.
   # Default: server.tls.proxyServerName and upstreamServerName, otherwise the full name of each Service.

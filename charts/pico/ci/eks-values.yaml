@@ -6,7 +6,7 @@
 # Otherwise a rolling update can stop the old servers too early:
 #   kubectl label namespace pico elbv2.k8s.aws/pod-readiness-gate-inject=enabled
 # The health checks go to the admin port: with networkPolicy.enabled, put the load balancer's subnets into adminFrom, as in [{ipBlock: {cidr: 10.0.0.0/20}}].
-# That also admits every pod in those subnets, so use subnets without pods, or set auth.operators. With server.tls.adminSecret, the checks need https.
+# That also shows the metrics to every pod in those subnets. With server.tls.adminSecret, the checks need https.
 # With networkPolicy.enabled, the VPC CNI allows 24 ports per source, and each customer's Service takes one. From about 20 Services on, any port of the servers
 # can close. Invite customers with --client, which needs no Service or policy.
 # With server.sessionGracePeriod, stay well below 15m, as with 5m: the update of a managed node group fails if a pod takes 15 minutes to leave.
@@ -32,6 +32,10 @@ server:
           target_health_state.unhealthy.connection_termination.enabled=false,\
           target_health_state.unhealthy.draining_interval_seconds=900,\
           deregistration_delay.timeout_seconds=900"
+# A published proxy port requires tokens. First create the Secrets pico-clients (docs/security.md#create-the-client-signing-key) and
+# pico-test (docs/public-url.md#2-create-a-test-token).
+auth: {clients: {keysSecret: pico-clients, publicKeyEntries: [clients.pub]}}
+tests: {clientTokenSecret: pico-test}
 # For an Ingress that you enable. An ALB would ask for / on the port that it forwards to.
 # Set its className to alb. By default, an ALB is internal and serves only HTTP, and it ignores tls.secretName. For public HTTPS, add these annotations:
 #   alb.ingress.kubernetes.io/scheme: internet-facing

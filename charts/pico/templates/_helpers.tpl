@@ -166,11 +166,6 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{- join "," $labels -}}
 {{- end -}}
 
-{{/* Whether agents must show a credential. */}}
-{{- define "pico.hasAgentAuth" -}}
-{{- if or .Values.auth.agents.keysSecret .Values.auth.serviceAccounts.enabled .Values.auth.issuers -}}true{{- end -}}
-{{- end -}}
-
 {{/* The Secret with the upstream port's certificate; empty if that port has no TLS. */}}
 {{- define "pico.upstreamSecret" -}}
 {{- $tls := .Values.server.tls -}}

@@ -47,15 +47,27 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Whether the proxy port has keys for clients' tokens, which opens the door to them. */}}
-{{- define "pico.hasClientAuth" -}}
-{{- $port := dict "port" "proxy" "variables" (include "pico.server.variables" . | fromJson) -}}
-{{- if or .Values.auth.clients.keysSecret (include "pico.requiresTokens" $port) }}true{{ end -}}
+{{/* Whether the values give a port keys for tokens: dict root, port. For the proxy port, that also enables the SOCKS5 and HTTP proxy. */}}
+{{- define "pico.hasTokens" -}}
+{{- $who := get (dict "proxy" "clients" "upstream" "agents" "admin" "operators") .port -}}
+{{- $hasIssuers := and (eq .port "upstream") (or .root.Values.auth.serviceAccounts.enabled .root.Values.auth.issuers) -}}
+{{- $isConfigured := include "pico.requiresTokens" (dict "port" .port "variables" (include "pico.server.variables" .root | fromJson)) -}}
+{{- if or (get .root.Values.auth $who).keysSecret $hasIssuers $isConfigured }}true{{ end -}}
 {{- end -}}
 
-{{/* Whether the proxy port requires client certificates. */}}
-{{- define "pico.hasClientCertificates" -}}
-{{- include "pico.requiresClientCertificates" (dict "port" "proxy" "variables" (include "pico.server.variables" . | fromJson)) -}}
+{{/* Whether the values make a port ask for a token or a client certificate: dict root, port. */}}
+{{- define "pico.hasCredentials" -}}
+{{- $port := dict "port" .port "variables" (include "pico.server.variables" .root | fromJson) -}}
+{{- if or (include "pico.hasTokens" .) (include "pico.requiresClientCertificates" $port) }}true{{ end -}}
+{{- end -}}
+
+{{/*
+Whether a requireEndpoints of false is a default of 0.15.0, where it meant "unset". helm upgrade --reuse-values keeps all defaults of the installed chart.
+Those have a boolean for both ports, and lack today's default of allowLessProtection.
+*/}}
+{{- define "pico.hasFormerDefaults" -}}
+{{- $hasBoth := and (kindIs "bool" .Values.auth.agents.requireEndpoints) (kindIs "bool" .Values.auth.clients.requireEndpoints) -}}
+{{- if and $hasBoth (ne (toString .Values.allowLessProtection) "0") }}true{{ end -}}
 {{- end -}}
 
 {{/* The value of the controller's --agent.config; empty if there is none. The kubelet would expand $(NAME), and reads $$ as $. */}}

@@ -1,4 +1,4 @@
-{{/* Helm resets each value that an upgrade omits. These templates name the protections that a forgotten values file takes away. */}}
+{{/* Helm resets each value that an upgrade omits. These templates find the protections that a forgotten values file takes away. */}}
 
 {{/*
 The annotations that record on a Deployment what it does not show, as JSON: dict root, values (the server's or the controller's).
@@ -22,8 +22,8 @@ Admission webhooks add tolerations and priority classes of their own, which an u
 {{- toJson $record -}}
 {{- end -}}
 
-{{/* The protections of a placement, one a line: dict owner, priorityClassName, tolerations (JSON, which a manual edit can have broken). */}}
-{{- define "pico.placementProtections" -}}
+{{/* The priority and the tolerations of some pods, one a line: dict owner, priorityClassName, tolerations (JSON, which a manual edit can have broken). */}}
+{{- define "pico.placementOfPods" -}}
 {{- if .priorityClassName }}
 {{ .owner }} priority class
 {{- end }}
@@ -34,8 +34,18 @@ Admission webhooks add tolerations and priority classes of their own, which an u
 {{- end }}
 {{- end -}}
 
-{{/* The protections that a Deployment shows, one a line: dict deployment, owner (such as "the servers'"), and config (the text of its server.yaml). */}}
-{{- define "pico.protections" -}}
+{{/* The same for a Deployment's pods and the agents that it creates: dict deployment, owner (such as "the servers'"). */}}
+{{- define "pico.placementProtections" -}}
+{{- $record := default dict .deployment.metadata.annotations }}
+{{- $own := dict "priorityClassName" (get $record "pico.dev/priority-class-name") "tolerations" (get $record "pico.dev/tolerations") }}
+{{- include "pico.placementOfPods" (set $own "owner" .owner) }}
+{{- $options := include "pico.optionsOf" .deployment | fromJson }}
+{{- $agents := dict "priorityClassName" (get $options "--agent.priority-class-name") "tolerations" (get $options "--agent.tolerations") }}
+{{- include "pico.placementOfPods" (set $agents "owner" "the serviceRef agents'") }}
+{{- end -}}
+
+{{/* What limits access to a Deployment's pods, one a line: dict deployment, config (the text of its server.yaml), revoked (the text of each list). */}}
+{{- define "pico.accessProtections" -}}
 {{- $pod := .deployment.spec.template.spec -}}
 {{- $variables := include "pico.variables" (fromYaml .config) | fromJson -}}
 {{- range $pod.containers }}{{ range .env }}{{ $_ := set $variables .name (or .value .valueFrom) }}{{ end }}{{ end -}}
@@ -50,42 +60,64 @@ the {{ $name }} port's client certificate authentication
 {{- if get $variables (printf "PICO_%s_TLS_CERTIFICATE_FILE" (upper $name)) }}
 the {{ $name }} port's TLS
 {{- end }}
+{{- if get $variables (printf "PICO_%s_AUTH_REVOKED_FILE" (upper $name)) }}
+the {{ $name }} port's revoked-file
 {{- end }}
-{{- $record := default dict .deployment.metadata.annotations }}
-{{- range get $record "pico.dev/network-policies" | splitList "," | compact }}
+{{- end }}
+{{- range get (default dict .deployment.metadata.annotations) "pico.dev/network-policies" | splitList "," | compact }}
 the network policies of networkPolicy.{{ . }}
 {{- end }}
-{{- $own := dict "priorityClassName" (get $record "pico.dev/priority-class-name") "tolerations" (get $record "pico.dev/tolerations") }}
-{{- include "pico.placementProtections" (set $own "owner" .owner) }}
-{{- $options := include "pico.optionsOf" .deployment | fromJson }}
-{{- $agents := dict "priorityClassName" (get $options "--agent.priority-class-name") "tolerations" (get $options "--agent.tolerations") }}
-{{- include "pico.placementProtections" (set $agents "owner" "the serviceRef agents'") }}
+{{- range $who, $text := .revoked }}
+{{- range splitList "\n" $text }}
+{{- /* A comment revokes nothing. Within quotes, # is part of a subject. */}}
+{{- with regexReplaceAll `^\s*#.*|\s+#[^"']*$` . "" | trim }}
+{{ . }} from auth.{{ $who }}.revoked
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end -}}
 
-{{/* Compares each Deployment that runs with the one that this revision renders. */}}
-{{- define "pico.warnings.lostProtections" -}}
+{{/* The protections of a running Deployment that this revision lacks, as a list in a sentence: dict root, kind (access or placement). */}}
+{{- define "pico.lostProtections" -}}
+{{- $root := .root }}
+{{- $protections := printf "pico.%sProtections" .kind }}
 {{- $lost := list }}
-{{- range $component := list "server" "controller" }}
-{{- $isServer := eq $component "server" }}
-{{- $name := printf "%s-%s" (include "pico.fullname" $) $component }}
-{{- $live := lookup "apps/v1" "Deployment" $.Release.Namespace $name }}
-{{- $rendered := and $live (include (printf "%s/%s/deployment.yaml" $.Template.BasePath $component) $ | fromYaml) }}
+{{- range $component, $owner := dict "server" "the servers'" "controller" "the controller's" }}
+{{- $name := printf "%s-%s" (include "pico.fullname" $root) $component }}
+{{- $live := lookup "apps/v1" "Deployment" $root.Release.Namespace $name }}
+{{- $rendered := and $live (include (printf "%s/%s/deployment.yaml" $root.Template.BasePath $component) $root | fromYaml) }}
 {{- if $rendered }}
-{{- $owner := ternary "the servers'" "the controller's" $isServer }}
 {{- $old := dict "deployment" $live "owner" $owner "config" "" }}
 {{- $new := dict "deployment" $rendered "owner" $owner "config" "" }}
-{{- if $isServer }}
-{{- $_ := set $old "config" (dig "data" "server.yaml" "" (lookup "v1" "ConfigMap" $.Release.Namespace $name)) }}
-{{- $_ := set $new "config" (include "pico.server.config" $) }}
+{{- if and (eq $component "server") (eq $.kind "access") }}
+{{- $_ := set $old "config" (dig "data" "server.yaml" "" (lookup "v1" "ConfigMap" $root.Release.Namespace $name)) }}
+{{- $_ := set $old "revoked" (dig "data" dict (lookup "v1" "ConfigMap" $root.Release.Namespace (include "pico.revokedConfigMap" $root))) }}
+{{- $_ := set $new "config" (include "pico.server.config" $root) }}
+{{- $_ := set $new "revoked" (include "pico.server.revoked" $root | fromYaml) }}
 {{- end }}
-{{- $kept := include "pico.protections" $new | splitList "\n" }}
-{{- range include "pico.protections" $old | splitList "\n" | compact }}
+{{- $kept := dict }}
+{{- range include $protections $new | splitList "\n" }}{{ $_ := set $kept . true }}{{ end }}
+{{- range include $protections $old | splitList "\n" | compact }}
 {{- $wider := regexReplaceAll "toleration of .*" . "toleration of all taints" }}
-{{- if not (or (has . $kept) (has $wider $kept)) }}{{ $lost = append $lost . }}{{ end }}
+{{- if not (or (hasKey $kept .) (hasKey $kept $wider)) }}{{ $lost = append $lost . }}{{ end }}
 {{- end }}
 {{- end }}
 {{- end }}
-{{- with uniq $lost }}
-This upgrade removes {{ join ", " . }}. If you did not intend that, repeat it with all of your values files (docs/kubernetes.md#change-values).
+{{- uniq $lost | join ", " }}
+{{- end -}}
+
+{{/* Fails an upgrade that opens access. The consent names a revision, so it has no effect if it stays in a values file. */}}
+{{- define "pico.checkProtections" -}}
+{{- if ne (int .Values.allowLessProtection) (int .Release.Revision) }}
+{{- with include "pico.lostProtections" (dict "root" . "kind" "access") }}
+{{- $remedy := "If you did not intend that, repeat it with all of your values files (docs/kubernetes.md#change-values)" }}
+{{- fail (printf "this upgrade removes %s. %s. Otherwise, add --set allowLessProtection=%d" . $remedy $.Release.Revision) }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "pico.warnings.lostPlacement" -}}
+{{- with include "pico.lostProtections" (dict "root" . "kind" "placement") }}
+This upgrade removes {{ . }}. If you did not intend that, repeat it with all of your values files (docs/kubernetes.md#change-values).
 {{- end }}
 {{- end -}}

@@ -31,6 +31,20 @@ public sealed partial class ArgumentTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("fd00:10:244::7")]
+    [InlineData("2001:db8::7")]
+    public async Task Server_InAClusterWithOnlyIPv6_AdvertisesItsPodsAddress(string address)
+    {
+        var rendering = await Helm.RenderAsync(ValueSets.Default, ValueSets.Kubernetes[^1]);
+        var pod = rendering.Pods().Single(p => p.Owner.Name == "pico-server");
+
+        var answer = await AskAsync(rendering, pod, pod.Containers.Single(), address);
+
+        Assert.True(answer.ExitCode == 0, answer.Error);
+        Assert.Matches($"advertise-addr: .*{address}", answer.Out);
+    }
+
     [Fact]
     public async Task Server_WithAnOptionThatThereIsNot_IsFoundOut()
     {
@@ -50,14 +64,14 @@ public sealed partial class ArgumentTests : IDisposable
         Assert.True(answer.ExitCode == 0, $"{pod} is not taken: {answer.Error}");
     }
 
-    private async Task<(int ExitCode, string Out, string Error)> AskAsync(Rendering rendering, PodTemplate pod, JsonNode container)
+    private async Task<(int ExitCode, string Out, string Error)> AskAsync(Rendering rendering, PodTemplate pod, JsonNode container, string address = "10.0.0.1")
     {
         PutConfigMaps(rendering, pod, container);
         var arguments = container["args"]!.AsArray().Select(a => Local((string)a!)).ToArray();
         var environment = new Dictionary<string, string>();
         foreach (var variable in container["env"] as JsonArray ?? [])
         {
-            var value = (string?)variable!["value"] ?? FieldOf((string)variable["valueFrom"]!["fieldRef"]!["fieldPath"]!);
+            var value = (string?)variable!["value"] ?? FieldOf((string)variable["valueFrom"]!["fieldRef"]!["fieldPath"]!, address);
             environment[(string)variable["name"]!] = Reference().Replace(value, m => environment[m.Groups[1].Value]);
         }
 
@@ -70,13 +84,13 @@ public sealed partial class ArgumentTests : IDisposable
         return (exitCode, output.ToString(), error.ToString());
     }
 
-    private static string FieldOf(string path) => path switch
+    private static string FieldOf(string path, string address) => path switch
     {
         "metadata.name" => "pico-0",
         "metadata.namespace" => Helm.Namespace,
         "metadata.uid" => "00000000-0000-0000-0000-000000000001",
         "spec.nodeName" => "machine-1",
-        "status.podIP" => "10.0.0.1",
+        "status.podIP" => address,
         _ => throw new InvalidOperationException($"The test does not know the field {path}."),
     };
 

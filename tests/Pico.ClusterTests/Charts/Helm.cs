@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text.RegularExpressions;
 
 namespace Pico.ClusterTests.Charts;
 
@@ -56,6 +57,10 @@ internal static class Helm
 
     /// <summary>The notes in what an installation or an upgrade has printed.</summary>
     public static string NotesIn(CommandResult result) => result.Succeeded().Text.Split("\nNOTES:\n")[^1].TrimEnd();
+
+    /// <summary>The option that a refused upgrade names for removing a protection; null for any other result.</summary>
+    public static string? FindConsent(CommandResult result) =>
+        Regex.Match(result.Error, @"--set (allowLessProtection=\d+)") is { Success: true } match ? $"--set={match.Groups[1].Value}" : null;
 
     /// <summary>A text as one line, however it was wrapped.</summary>
     public static string Unwrapped(string text) => string.Join(' ', text.Split('\n', StringSplitOptions.TrimEntries));

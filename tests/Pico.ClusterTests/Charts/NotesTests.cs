@@ -3,8 +3,6 @@ namespace Pico.ClusterTests.Charts;
 /// <summary>What Helm prints after an installation.</summary>
 public sealed class NotesTests
 {
-    private const string Published = "WARNING: The proxy port is published without authentication.";
-
     private const string Production = """
         server:
           sessionGracePeriod: 10m
@@ -24,61 +22,23 @@ public sealed class NotesTests
 
         var lines = notes.Split('\n');
         Assert.True(lines.Length <= 24 && lines.All(line => line.Length <= 100), notes);
-        Assert.StartsWith(set == ValueSets.Workload ? "Pico " : "WARNING: ", notes, StringComparison.Ordinal);
-        Assert.DoesNotContain(lines.SkipWhile(line => line.Length > 0), line => line.Contains("WARNING", StringComparison.Ordinal));
-    }
-
-    [Theory]
-    [InlineData("{}", true, true)]
-    [InlineData("networkPolicy: {enabled: true}", true, false)]
-    [InlineData("auth: {operators: {keysSecret: keys, jwksEntry: jwks.json}}", true, false)]
-    [InlineData("networkPolicy: {enabled: true, remoteFrom: [{podSelector: {}}]}", false, false, true)]
-    [InlineData("networkPolicy: {enabled: true, remoteFrom: [{podSelector: {}}], proxyFrom: [{podSelector: {}}]}", false, false)]
-    [InlineData("server: {servicePorts: ''}", false, true)]
-    public async Task Notes_SayWhatEveryPodCanReach(string values, bool customers, bool admin, bool proxy = false)
-    {
-        var notes = await Helm.NotesAsync(values);
-
-        Assert.Equal(customers, notes.Contains("* reach your customers' Services", StringComparison.Ordinal));
-        Assert.Equal(proxy, notes.Contains("* use the proxy port", StringComparison.Ordinal));
-        Assert.Equal(admin, notes.Contains("* read the admin port", StringComparison.Ordinal));
-    }
-
-    [Theory]
-    [InlineData("server: {services: {proxy: {type: LoadBalancer}}}", true)]
-    [InlineData("server: {services: {proxy: {type: NodePort}}}", true)]
-    [InlineData("ingress: {proxy: {enabled: true, hosts: [web.example.com]}}", true)]
-    [InlineData("gateway: {proxy: {enabled: true, parentRefs: [{name: public}]}}", true)]
-    [InlineData("{server: {services: {upstream: {type: LoadBalancer}}}, ingress: {upstream: {enabled: true, hosts: [agents.example.com]}}}", false)]
-    public async Task Notes_WarnOfTheProxyPort_IfItIsPublished(string values, bool warns) =>
-        Assert.Equal(warns, (await Helm.NotesAsync(values)).Contains(Published, StringComparison.Ordinal));
-
-    [Theory]
-    [InlineData("auth: {clients: {keysSecret: keys, jwksEntry: jwks.json}}", false)]
-    [InlineData("server: {config: {proxy.auth.jwks-url: 'https://example.com/keys'}}", false)]
-    [InlineData("server: {extraEnv: [{name: PICO_PROXY_AUTH_SECRET, valueFrom: {secretKeyRef: {name: keys, key: secret}}}]}", false)]
-    [InlineData("server: {config: {proxy: {tls: {client-ca-file: /ca.pem}}}}", false)]
-    [InlineData("server: {config: {proxy: {tls: {client-ca-file: /ca.pem, client-auth: request}}}}", true)]
-    [InlineData("server: {config: {proxy: {tls: {client-ca-file: /ca.pem, client-auth: off}}}}", true)]
-    [InlineData("server: {config: {proxy: {auth: {jwks-url: '', secret-files: []}}}}", true)]
-    [InlineData("auth: {agents: {keysSecret: keys, jwksEntry: jwks.json}}", true)]
-    public async Task Notes_WarnOfAPublishedProxyPort_UnlessItAuthenticatesClients(string values, bool warns)
-    {
-        var notes = await Helm.NotesAsync(values, "--set", "server.services.proxy.type=LoadBalancer");
-
-        Assert.Equal(warns, notes.Contains(Published, StringComparison.Ordinal));
+        Assert.DoesNotContain(lines.SkipWhile(line => !line.StartsWith("Pico ", StringComparison.Ordinal)), line => line.Contains("WARNING", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task Notes_OfAReleaseThatIsClosed_HaveNoWarning_ButSayWhoMustBeAdmitted()
-    {
-        var notes = await Helm.NotesAsync("""
-            networkPolicy: {enabled: true, remoteFrom: [{podSelector: {}}], proxyFrom: [{podSelector: {}}]}
-            auth: {serviceAccounts: {policy: prefix}}
-            """);
+    public async Task Notes_OfTheDefaults_HaveNoWarning() => Assert.StartsWith("Pico ", await Helm.NotesAsync("{}"), StringComparison.Ordinal);
 
-        Assert.StartsWith("Pico ", notes, StringComparison.Ordinal);
-        Assert.Contains("pico.dev/forward: 5432=acme-db.\nnetworkPolicy.proxyFrom must allow those pods.", notes, StringComparison.Ordinal);
+    [Fact]
+    public async Task Notes_OfRestrictedServices_WarnOfTheProxyPort_OrSayWhoMustBeAdmitted()
+    {
+        const string Policy = "networkPolicy: {enabled: true, remoteFrom: [{podSelector: {}}]";
+
+        var open = await Helm.NotesAsync(Policy + "}");
+        var closed = await Helm.NotesAsync(Policy + ", proxyFrom: [{podSelector: {}}]}");
+
+        Assert.StartsWith("WARNING: Every pod can use the proxy port", open, StringComparison.Ordinal);
+        Assert.StartsWith("Pico ", closed, StringComparison.Ordinal);
+        Assert.Contains("pico.dev/forward: 5432=acme-db.\nnetworkPolicy.proxyFrom must allow those pods.", closed, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -77,6 +77,7 @@ public sealed class PlatformTests
     {
         var rendering = await RenderAsync("""
             gateway: {timeouts: false, proxy: {enabled: true, parentRefs: [{name: public}]}}
+            auth: {clients: {keysSecret: keys, jwksEntry: jwks.json}}
             controller: {serviceRefs: false}
             server: {autoscaling: {enabled: true, omitReplicas: true}}
             """);
@@ -94,6 +95,28 @@ public sealed class PlatformTests
 
         Assert.Equal("a.example.com", (string?)rendering.Get("PodMonitor", "pico-server").Spec["podMetricsEndpoints"]![0]!["tlsConfig"]!["serverName"]);
         Assert.Contains("--server-tls.server-name=a.example.com", Texts(rendering.Get("Pod", "pico-test-status").Spec["containers"]![0]!["args"]));
+    }
+
+    [Theory]
+    [InlineData("{}", "PEM")]
+    [InlineData("tests: {ca: configmap/mine}", null)]
+    [InlineData("injector: {agent: {server: 'wss://other.example.com'}}", null)]
+    public async Task AgentsCertificates_FromSetFile_AreTrustedByTheTest_UnlessTheyAreForOtherServers(string values, string? trusted)
+    {
+        var rendering = await Helm.RenderWithAsync(values, "--set=server.tls.upstreamSecret=tls,injector.agent.config.server-tls.ca=PEM");
+
+        var test = rendering.Get("Pod", "pico-test-request");
+        Assert.Equal(trusted, (string?)test.Json["metadata"]!["annotations"]!["ca.crt"]);
+        Assert.Equal(trusted is not null, test.Spec["volumes"]!.AsArray()[^1]!["downwardAPI"] is not null);
+    }
+
+    [Fact]
+    public async Task ClusterWithOnlyIPv6_GetsNoAddressOrFamilyThatExcludesIt()
+    {
+        var rendering = await Helm.RenderWithAsync("networkPolicy: {enabled: true, egress: {enabled: true}}");
+
+        var texts = rendering.Objects.Where(o => o.Kind != "CustomResourceDefinition").Select(o => o.Json.ToJsonString());
+        Assert.All(texts, text => Assert.DoesNotMatch(@"\d+\.\d+\.\d+\.\d+(?!/0,::/0)|IPv4|ipFamil", text));
     }
 
     /// <summary>Helm 4 drops the nulls in an umbrella chart's values, so only Helm 3 can remove the IDs that way.</summary>
@@ -140,6 +163,7 @@ public sealed class PlatformTests
     public async Task Gke_ChecksReadinessAtTheAdminPort_AndCutsNoStreamOrKeptConnection(string platform)
     {
         const string Ways = """
+            auth: {clients: {keysSecret: keys, jwksEntry: jwks.json}}
             ingress: {proxy: {enabled: true, hosts: [a.example.com]}}
             gateway: {upstream: {enabled: true, parentRefs: [{name: public}]}}
             """;

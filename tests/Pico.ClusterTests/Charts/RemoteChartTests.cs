@@ -16,7 +16,6 @@ public sealed class RemoteChartTests
         var rendering = Rendering.Parse((await Helm.TryAsync(values)).Succeeded().Text);
 
         Assert.Equal(isOn, Has("Deployment", "pico-server", "20000-29999"));
-        Assert.Equal(isOn, Has("Deployment", "pico-server", "pico/pico-controller"));
         Assert.Equal(isOn, Has("Deployment", "pico-server", "pico.dev/service-ports"));
         Assert.Equal(isOn, Has("Deployment", "pico-controller", "--remote.server-labels"));
         Assert.Equal(isOn, Has("Role", "pico-controller-own", "services"));

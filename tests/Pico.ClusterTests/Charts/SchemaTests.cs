@@ -43,7 +43,7 @@ public sealed class SchemaTests
     [Theory]
     [InlineData("injector: {certificate: {source: given}}", "injector.certificate.caBundle")]
     [InlineData("auth: {agents: {keysSecret: keys}}", "secretEntries")]
-    [InlineData("ingress: {proxy: {enabled: true}}", "ingress.proxy.hosts")]
+    [InlineData("ingress: {upstream: {enabled: true}}", "ingress.upstream.hosts")]
     [InlineData("gateway: {upstream: {enabled: true}}", "gateway.upstream.parentRefs")]
     [InlineData("injector: {agent: {serverCa: configmap/ca}}", "server.tls.upstreamSecret")]
     [InlineData("server: {gracePeriod: 1m15.5s}", "server.gracePeriod (1m15.5s) is longer than server.terminationGracePeriodSeconds (75)")]

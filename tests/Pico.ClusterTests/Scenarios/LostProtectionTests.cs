@@ -5,7 +5,7 @@ using Pico.ClusterTests.Remote;
 
 namespace Pico.ClusterTests.Scenarios;
 
-/// <summary>Helm names each protection that an upgrade takes away, and is silent otherwise.</summary>
+/// <summary>Helm refuses an upgrade that opens access, warns of one that loses a placement, and is silent otherwise.</summary>
 public sealed class LostProtectionTests(PicoRelease pico)
 {
     private const string DryRun = "--dry-run=server";
@@ -16,6 +16,7 @@ public sealed class LostProtectionTests(PicoRelease pico)
           config: {upstream.tls.client-ca-file: /ca.pem}
           extraEnv: [{name: PICO_ADMIN_AUTH_SECRET, valueFrom: {secretKeyRef: {name: a, key: a}}}]
           priorityClassName: high
+        auth: {clients: {revoked: ['jobs/sync # left in May', '"b #1"', '# a comment']}}
         controller: {tolerations: [{key: edge, operator: Exists}]}
         networkPolicy: {enabled: true, remoteFrom: [{podSelector: {}}], egress: {enabled: true}}
         """;
@@ -23,23 +24,47 @@ public sealed class LostProtectionTests(PicoRelease pico)
     [Theory]
     [InlineData("helm")]
     [InlineData("helm3")]
-    public async Task Upgrade_WithoutTheFileOfClientTokens_NamesTheLoss_AlsoFromTheLastRelease(string program)
+    public async Task Upgrade_WithoutTheFilesOfTokensAndRevocations_FailsUnlessItsRevisionIsNamed_AlsoFromTheLastRelease(string program)
     {
-        const string Tokens = "the proxy port's token authentication";
+        const string Loss = "refused: the proxy port's token authentication, globex from auth.agents.revoked";
         using var folder = new TempFolder();
         var clients = $"--values={folder.Write("clients.yaml", Page.Yaml("docs/ingress.md", "clients.yaml"))}";
+        var revoked = $"--values={folder.Write("revoked.yaml", Page.Yaml("docs/security.md", "revoked.yaml"))}";
         await using var scene = await CreateNamespaceAsync();
         await using var release = new SmallRelease(scene) { Program = program, Chart = await Helm.ExportReleasedAsync(folder) };
-        await FindLossAsync(release, clients);
+        await FindLossAsync(release, clients, revoked); // revision 1
         release.Chart = Helm.Chart;
 
-        Assert.Equal(Tokens, await FindLossAsync(release, DryRun));
-        Assert.Equal("", await FindLossAsync(release, clients));
-        Assert.Equal("", await FindLossAsync(release, clients));
-        Assert.Equal("", await FindLossAsync(release, "--set=server.config.proxy.auth.jwks-url=https://example.com/keys"));
-        Assert.Equal("", await FindLossAsync(release, clients));
-        Assert.Equal(Tokens, await FindLossAsync(release));
-        Assert.Equal("", await FindLossAsync(release));
+        Assert.Equal(Loss, await FindLossAsync(release));
+        Assert.Contains("clients.pub", await ReadAsync(scene, "pico-server"), StringComparison.Ordinal);
+        Assert.Contains("globex", await ReadAsync(scene, "pico-revoked"), StringComparison.Ordinal);
+
+        Assert.Equal("", await FindLossAsync(release, "--set=server.config.proxy.auth.jwks-url=https://example.com/keys", revoked)); // 2
+        Assert.Equal("", await FindLossAsync(release, "--reuse-values")); // 3
+        Assert.Equal(Loss, await FindLossAsync(release, "--set=allowLessProtection=3"));
+        var consent = Helm.FindConsent(await release.UpgradeAsync(SmallRelease.NoPods));
+        Assert.Equal("--set=allowLessProtection=4", consent);
+        Assert.Equal("", await FindLossAsync(release, consent!));
+        Assert.DoesNotContain("globex", await ReadAsync(scene, "pico-revoked"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("helm")]
+    [InlineData("helm3")]
+    public async Task Upgrade_ThatReusesTheLastReleasesDefaults_DoesNotWaiveTheEndpointsClaim(string program)
+    {
+        using var folder = new TempFolder();
+        await using var scene = await CreateNamespaceAsync();
+        await using var release = new SmallRelease(scene) { Program = program, Chart = await Helm.ExportReleasedAsync(folder) };
+        await FindLossAsync(release, "--set=server.config.proxy.auth.jwks-url=https://example.com/keys");
+        release.Chart = Helm.Chart;
+
+        foreach (var change in (string[])["server.log.level=info", "allowLessProtection=3"])
+        {
+            var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync([change], "--reuse-values")));
+            Assert.Contains("looks like a reused default", notes, StringComparison.Ordinal);
+            Assert.DoesNotContain("require-endpoints", await ReadAsync(scene, "pico-server"), StringComparison.Ordinal);
+        }
     }
 
     [Theory]
@@ -68,12 +93,13 @@ public sealed class LostProtectionTests(PicoRelease pico)
     {
         (string Change, string Loss)[] cases =
         [
-            ("server.tls.proxySecret=", "the proxy port's TLS"),
-            ("server.config.upstream.tls.client-auth=request", "the upstream port's client certificate authentication"),
-            ("server.extraEnv=null", "the admin port's token authentication"),
-            ("auth.serviceAccounts.enabled=false", "the upstream port's token authentication"),
-            ("networkPolicy.remoteFrom=null", "the network policies of networkPolicy.remoteFrom"),
-            ("networkPolicy.egress.enabled=false,controller.enabled=false", "the network policies of networkPolicy.egress.enabled"),
+            ("server.tls.proxySecret=", "refused: the proxy port's TLS"),
+            ("server.config.upstream.tls.client-auth=request", "refused: the upstream port's client certificate authentication"),
+            ("server.extraEnv=null", "refused: the admin port's token authentication"),
+            ("auth.serviceAccounts.enabled=false", "refused: the upstream port's token authentication"),
+            ("networkPolicy.remoteFrom=null", "refused: the network policies of networkPolicy.remoteFrom"),
+            ("networkPolicy.egress.enabled=false,controller.enabled=false", "refused: the network policies of networkPolicy.egress.enabled"),
+            ("auth.clients.revoked={jobs/sync,c}", "refused: \"b #1\" from auth.clients.revoked"),
             ("server.priorityClassName=,controller.tolerations[0].key=other", "the servers' priority class, the controller's toleration of edge"),
             ("server.tls.adminSecret=b,server.priorityClassName=higher,controller.tolerations[0].key=", ""),
             ("auth.serviceAccounts.enabled=false,auth.agents.keysSecret=a,auth.agents.jwksEntry=a", ""),
@@ -107,12 +133,16 @@ public sealed class LostProtectionTests(PicoRelease pico)
         Assert.Equal("", await FindLossAsync(release, DryRun));
     }
 
-    // Returns what the warning lists; empty without the warning.
+    // Returns what the refusal or the warning lists; empty without either.
     private static async Task<string> FindLossAsync(SmallRelease release, params string[] options)
     {
-        var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(SmallRelease.NoPods, options)));
-        return Regex.Match(notes, @"WARNING: This upgrade removes (.*?)\. If you did not intend that").Groups[1].Value;
+        var result = await release.UpgradeAsync(SmallRelease.NoPods, options);
+        var (prefix, text) = Helm.FindConsent(result) is null ? ("", Helm.Unwrapped(Helm.NotesIn(result))) : ("refused: ", result.Error);
+        return prefix + Regex.Match(text, @"[Tt]his upgrade removes (.*?)\. If you did not intend that").Groups[1].Value;
     }
+
+    private static async Task<string> ReadAsync(TestNamespace scene, string configMap) =>
+        $"{(await scene.Kubectl.FindAsync(scene.Name, $"configmap/{configMap}"))!["data"]}";
 
     private async Task<TestNamespace> CreateNamespaceAsync()
     {

@@ -3,7 +3,10 @@
 {{- $auth := dict }}
 {{- $directory := printf "/etc/pico/auth/%s" .name }}
 {{- range $key, $value := pick .auth "issuer" "audience" }}{{- with $value }}{{- $_ := set $auth $key . }}{{- end }}{{- end }}
-{{- if kindIs "bool" .auth.requireEndpoints }}{{- $_ := set $auth "require-endpoints" .auth.requireEndpoints }}{{- end }}
+{{- /* False lets more tokens in, so it counts only if the user has chosen it, and never overrides server.config. */}}
+{{- $isConfigured := hasKey (include "pico.server.variables" .root | fromJson) (printf "PICO_%s_AUTH_REQUIRE_ENDPOINTS" (upper .port)) }}
+{{- $isWaived := and (eq (toString .auth.requireEndpoints) "false") (not (or $isConfigured (include "pico.hasFormerDefaults" .root))) }}
+{{- if or .auth.requireEndpoints $isWaived }}{{- $_ := set $auth "require-endpoints" .auth.requireEndpoints }}{{- end }}
 {{- if .auth.keysSecret }}
 {{- range $option, $entries := dict "secret-files" .auth.secretEntries "public-key-files" .auth.publicKeyEntries }}
 {{- $files := list }}{{- range $entries }}{{- $files = append $files (printf "%s/%s" $directory .) }}{{- end }}
@@ -18,9 +21,9 @@
 {{- end -}}
 {{- define "pico.server.config" -}}
 {{- $server := .Values.server -}}
-{{- $proxy := dict "bind-addr" (printf ":%v" $server.ports.proxy) "auth" (include "pico.server.auth" (dict "auth" .Values.auth.clients "name" "clients") | fromYaml) -}}
-{{- $upstream := dict "bind-addr" (printf ":%v" $server.ports.upstream) "auth" (include "pico.server.auth" (dict "auth" .Values.auth.agents "name" "agents") | fromYaml) -}}
-{{- $admin := dict "bind-addr" (printf ":%v" $server.ports.admin) "auth" (include "pico.server.auth" (dict "auth" .Values.auth.operators "name" "operators") | fromYaml) -}}
+{{- $proxy := dict "bind-addr" (printf ":%v" $server.ports.proxy) "auth" (include "pico.server.auth" (dict "root" . "port" "proxy" "auth" .Values.auth.clients "name" "clients") | fromYaml) -}}
+{{- $upstream := dict "bind-addr" (printf ":%v" $server.ports.upstream) "auth" (include "pico.server.auth" (dict "root" . "port" "upstream" "auth" .Values.auth.agents "name" "agents") | fromYaml) -}}
+{{- $admin := dict "bind-addr" (printf ":%v" $server.ports.admin) "auth" (include "pico.server.auth" (dict "root" . "port" "admin" "auth" .Values.auth.operators "name" "operators") | fromYaml) -}}
 {{- with $server.tls.proxySecret }}{{- $_ := merge $proxy (dict "tls" (dict "certificate-file" "/etc/pico/tls/proxy/tls.crt" "key-file" "/etc/pico/tls/proxy/tls.key")) }}{{- end -}}
 {{- with include "pico.upstreamSecret" . }}{{- $_ := merge $upstream (dict "tls" (dict "certificate-file" "/etc/pico/tls/upstream/tls.crt" "key-file" "/etc/pico/tls/upstream/tls.key")) }}{{- end -}}
 {{- with $server.tls.adminSecret }}{{- $_ := merge $admin (dict "tls" (dict "certificate-file" "/etc/pico/tls/admin/tls.crt" "key-file" "/etc/pico/tls/admin/tls.key")) }}{{- end -}}
@@ -64,6 +67,11 @@
   "log" (dict "level" $server.log.level "format" $server.log.format) -}}
 {{- toYaml (mergeOverwrite (deepCopy $server.config) $mine) -}}
 {{- end -}}
+{{- define "pico.server.revoked" -}}
+{{- range $who := list "agents" "clients" "operators" }}
+{{ $who }}: {{ join "\n" (default list (get $.Values.auth $who).revoked) | quote }}
+{{- end }}
+{{- end -}}
 {{- if include "pico.hasServers" . }}
 apiVersion: v1
 kind: ConfigMap
@@ -79,7 +87,5 @@ kind: ConfigMap
 metadata:
   {{- include "pico.metadata" (dict "root" . "component" "server" "name" (include "pico.revokedConfigMap" .)) | nindent 2 }}
 data:
-  {{- range $who := list "agents" "clients" "operators" }}
-  {{ $who }}: {{ join "\n" (default list (get $.Values.auth $who).revoked) | quote }}
-  {{- end }}
+  {{- include "pico.server.revoked" . | trim | nindent 2 }}
 {{- end }}

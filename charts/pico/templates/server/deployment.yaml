@@ -72,7 +72,10 @@ spec:
             {{- end }}
             {{- with include "pico.servicePorts" . }}
             - {name: PICO_PROXY_SERVICE_PORTS, value: {{ quote . }}}
-            - {name: PICO_ADMIN_CONTROLLER_ACCOUNT, value: {{ printf "%s/%s" $.Release.Namespace (include "pico.controller.serviceAccount" $) | quote }}}
+            {{- end }}
+            {{- /* Where operators need no credential, this also closes the status to other namespaces. */}}
+            {{- if or (include "pico.servicePorts" .) (not (include "pico.hasCredentials" (dict "root" . "port" "admin"))) }}
+            - {name: PICO_ADMIN_CONTROLLER_ACCOUNT, value: {{ printf "%s/%s" .Release.Namespace (include "pico.controller.serviceAccount" .) | quote }}}
             {{- end }}
             {{- with include "pico.clientAudience" . }}
             - {name: PICO_PROXY_CLIENT_AUDIENCE, value: {{ quote . }}}

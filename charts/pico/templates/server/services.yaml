@@ -22,7 +22,9 @@ spec:
   loadBalancerSourceRanges:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with $service.externalTrafficPolicy }}
+  {{- /* With Cluster, a client gets a node's private address, which an allowlist or a port without credentials would admit. */}}
+  {{- $judgesAddresses := or (eq $port "proxy") (not (include "pico.hasCredentials" (dict "root" $ "port" $port))) }}
+  {{- with $service.externalTrafficPolicy | default (ternary "Local" "" (and $judgesAddresses (eq $service.type "LoadBalancer"))) }}
   externalTrafficPolicy: {{ . }}
   {{- end }}
   selector:

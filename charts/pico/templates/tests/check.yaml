@@ -14,7 +14,17 @@ Service, each time on a connection of its own; (2) the admin Service tells of it
 {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed" }}
 {{- /* AKS would add a no_proxy of its own. */}}
 {{- $_ := set $hook "kubernetes.azure.com/no-http-proxy-vars" "true" }}
-{{- range $test := list "request" "status" }}
+{{- $hasOperatorTokens := include "pico.hasTokens" (dict "root" . "port" "admin") }}
+{{- /* Servers that have neither keys for operators nor the Kubernetes API show their status to no pod. */}}
+{{- $mayReadStatus := or $hasOperatorTokens (include "pico.server.usesApi" .) }}
+{{- /* The certificates themselves, where agents get them with --set-file. The test needs a file, which an annotation of its pod becomes. */}}
+{{- $pem := "" }}
+{{- if and $upstreamSecret (not (or $ca .Values.injector.agent.server)) }}
+{{- $pem = get (include "pico.variables" .Values.injector.agent.config | fromJson) "PICO_SERVER_TLS_CA" }}
+{{- end }}
+{{- with $pem }}{{ $_ := set $hook "ca.crt" . }}{{ end }}
+{{- $hasCa := or $ca $pem }}
+{{- range $test := ternary (list "request") (list "request" "status") (empty $mayReadStatus) }}
 {{- with $ }}
 ---
 apiVersion: v1
@@ -62,20 +72,20 @@ spec:
         - --proxy-server-name={{ default (printf "%s-proxy.%s" $fullname $domain) $proxyName }}
         {{- end }}
         {{- end }}
-        {{- if and $ca (or $upstreamSecret $tls.proxySecret) }}
+        {{- if and $hasCa (or $upstreamSecret $tls.proxySecret) }}
         - --server-tls.ca-file=/etc/pico/ca/ca.crt
         {{- end }}
         {{- else }}
         - status
         - nodes
         - --server={{ ternary "https" "http" (ne $tls.adminSecret "") }}://{{ $fullname }}-admin.{{ $domain }}:{{ $server.services.admin.port }}
-        {{- if $tests.operatorTokenSecret }}
+        {{- if or $tests.operatorTokenSecret (not $hasOperatorTokens) }}
         - --token-file=/var/run/secrets/pico/operator/token
         {{- end }}
         {{- if and $tls.adminSecret $tls.adminServerName }}
         - --server-tls.server-name={{ $tls.adminServerName }}
         {{- end }}
-        {{- if and $ca $tls.adminSecret }}
+        {{- if and $hasCa $tls.adminSecret }}
         - --server-tls.ca-file=/etc/pico/ca/ca.crt
         {{- end }}
         {{- end }}
@@ -86,7 +96,7 @@ spec:
         {{- include "pico.containerSecurityContext" . | nindent 8 }}
       volumeMounts:
         - {name: tokens, mountPath: /var/run/secrets/pico, readOnly: true}
-        {{- if $ca }}
+        {{- if $hasCa }}
         - {name: ca, mountPath: /etc/pico/ca, readOnly: true}
         {{- end }}
   volumes:
@@ -102,12 +112,16 @@ spec:
           {{- with $tests.clientTokenSecret }}
           - secret: {name: {{ . }}, items: [{key: pico-token, path: client/token}]}
           {{- end }}
-          {{- with $tests.operatorTokenSecret }}
-          - secret: {name: {{ . }}, items: [{key: pico-token, path: operator/token}]}
+          {{- if not $hasOperatorTokens }}
+          - serviceAccountToken: {audience: pico-admin, expirationSeconds: 600, path: operator/token}
+          {{- else if $tests.operatorTokenSecret }}
+          - secret: {name: {{ $tests.operatorTokenSecret }}, items: [{key: pico-token, path: operator/token}]}
           {{- end }}
-    {{- if $ca }}
+    {{- if $hasCa }}
     - name: ca
-      {{- if hasPrefix "secret/" $ca }}
+      {{- if $pem }}
+      downwardAPI: {items: [{path: ca.crt, fieldRef: {fieldPath: "metadata.annotations['ca.crt']"}}]}
+      {{- else if hasPrefix "secret/" $ca }}
       secret: {secretName: {{ trimPrefix "secret/" $ca }}, items: [{key: ca.crt, path: ca.crt}]}
       {{- else }}
       configMap: {name: {{ trimPrefix "configmap/" $ca }}, items: [{key: ca.crt, path: ca.crt}]}
