@@ -2,6 +2,7 @@ using Pico.AgentCommands;
 using Pico.AgentCommands.Logs;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
+using Pico.Configuration.Loading;
 using Pico.Kubernetes;
 using Pico.Kubernetes.AgentPods;
 
@@ -35,6 +36,7 @@ internal static class ControllerVerb
         {
             FindDoubts = AgentSettings.FindDoubts,
             FindConflicts = AgentSettings.Definitions.FindConflicts,
+            FindNearest = Spelling.Nearest,
         };
 
     // A sidecar always has a token, and would refuse to start.

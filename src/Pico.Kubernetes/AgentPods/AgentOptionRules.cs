@@ -14,6 +14,9 @@ public sealed record AgentOptionRules(IReadOnlySet<string> Names, Func<string, s
     /// <summary>Returns the rules that options break together, although each is valid by itself.</summary>
     public Func<IReadOnlyDictionary<string, string>, IEnumerable<(string Name, string Problem)>> FindConflicts { get; init; } = static _ => [];
 
+    /// <summary>Returns the known name that a misspelt one most likely stands for; null if none is near.</summary>
+    public Func<string, IEnumerable<string>, string?> FindNearest { get; init; } = static (_, _) => null;
+
     /// <summary>True for an option that depends on how the pod is put together, or on files, which are not in it, or that is a secret.</summary>
     public static bool IsReserved(string name) => OfThePod.Contains(name) || name.EndsWith("-file", StringComparison.Ordinal);
 

@@ -8,8 +8,9 @@ namespace Pico.Kubernetes.AgentPods;
 /// a pod without room for it is refused, so that a rollout waits and the working pods stay.
 /// </summary>
 /// <remarks>
-/// If every container has a CPU limit, the agent gets the largest. In a Guaranteed pod or under a quota on <c>limits.cpu</c>, it gets 250m at most. An
-/// annotated limit comes before both. In a Guaranteed pod, even annotated requests rise to the limits.
+/// If every container has a CPU limit, the agent gets the largest. Under a quota on <c>limits.cpu</c>, it gets 250m at most.
+/// In a Guaranteed pod, requests rise to the limits, and an autoscaler divides by them. So the sidecars share a tenth of the pod's CPU, and each gets
+/// 50m to 250m. An annotated limit comes before all of these.
 /// </remarks>
 internal static class AgentResources
 {
@@ -18,6 +19,7 @@ internal static class AgentResources
     // Where a limit is reserved or counted against a quota, the agent's must be small.
     private const decimal CountedCpuLimit = 0.25m;
     private const decimal LeastCpuLimit = 0.05m;
+    private const decimal GuaranteedCpuShare = 0.1m;
     private const decimal CpuRequest = 0.01m;
     private const decimal MemoryLimit = 128 * Mebibyte;
     private const decimal MemoryRequest = 32 * Mebibyte;
@@ -31,6 +33,8 @@ internal static class AgentResources
     {
         var room = pod is null ? null : CpuRoom(pod, facts, settings.StartsFirst);
         decimal? share = room is { } all ? decimal.Round(all / sidecars, 3, MidpointRounding.ToZero) : null;
+        if (pod is not null && IsGuaranteedByContainers(pod))
+            share = Clamp(GuaranteedCpu(pod, sidecars), null, share);
         var cpu = Fit(Cpu, settings.CpuRequest, settings.CpuLimit, pod, facts, share);
         var memory = Fit(Memory, settings.MemoryRequest, settings.MemoryLimit, pod, facts, room: null);
         return settings with { CpuRequest = cpu.Request, CpuLimit = cpu.Limit, MemoryRequest = memory.Request, MemoryLimit = memory.Limit };
@@ -57,12 +61,13 @@ internal static class AgentResources
         var ranges = facts.Limits.Where(l => l.Type == "Container").ToList();
         var (min, max) = (ranges.Max(r => Amount(r.Min, resource)), ranges.Min(r => Amount(r.Max, resource)));
         var ratio = facts.Limits.Min(r => Amount(r.MaxLimitRequestRatio, resource));
-        var sharesBudget = pod is not null && HasOwnBudget(pod);
-        // With pod-level resources the agent shares the pod's budget. It names amounts only where a LimitRange would fill in its own, which may exceed that.
-        if (sharesBudget && !ranges.Exists(r => (Amount(r.DefaultProperty, resource) ?? Amount(r.DefaultRequest, resource) ?? min ?? max ?? ratio) is not null))
-            return ("", "");
-        var isGuaranteed = pod is not null && !sharesBudget && IsGuaranteed(pod);
-        var isCounted = isGuaranteed || sharesBudget || ratio is not null || HasQuota(resource, isLimit: true, facts)
+        // Each pod-level amount stands by itself. The agent shares one that exists, and requests nothing on top of it.
+        var podLimit = Amount(pod?.Resources?.Limits, resource);
+        var sharesBudget = (podLimit ?? Amount(pod?.Resources?.Requests, resource)) is not null;
+        // A LimitRange would fill in a limit of its own, which may exceed the pod's.
+        var needsLimit = sharesBudget && ranges.Exists(r => (Amount(r.DefaultProperty, resource) ?? Amount(r.DefaultRequest, resource) ?? min) is not null);
+        var isGuaranteed = pod is not null && IsGuaranteedByContainers(pod);
+        var isCounted = isGuaranteed || needsLimit || ratio is not null || HasQuota(resource, isLimit: true, facts)
             || facts.Limits.Any(r => Amount(r.Max, resource) is not null);
 
         var (request, limit) = (Quantity.Parse(givenRequest), Quantity.Parse(givenLimit));
@@ -71,7 +76,7 @@ internal static class AgentResources
         if (limit is null && MissingLimit(resource, isCounted, pod, room) is { } missing)
             limit = Math.Max(missing, request ?? 0);
         if (sharesBudget)
-            (request, limit) = (0, Clamp(limit, null, Amount(pod!.Resources.Limits, resource)));
+            (request, limit) = (0, Clamp(limit, null, podLimit));
         limit = Clamp(limit, min, max);
         if (isGuaranteed)
             request = limit;
@@ -79,6 +84,17 @@ internal static class AgentResources
             request = resource == Cpu ? least : Math.Ceiling(least);
         request = Clamp(request, min, limit);
         return (Text(request, givenRequest), Text(limit, givenLimit));
+    }
+
+    // Pod-level resources alone decide the class of a pod that has them.
+    private static bool IsGuaranteedByContainers(V1PodSpec pod) => !HasOwnBudget(pod) && IsGuaranteed(pod);
+
+    // The agent is added before the forwarder, so the pod may have it already.
+    private static decimal GuaranteedCpu(V1PodSpec pod, int sidecars)
+    {
+        var agent = SidecarLayout.Agent.Find(pod);
+        var application = Total(pod, container => container == agent ? 0 : Limit(container, Cpu), startsFirst: false);
+        return decimal.Round(application * GuaranteedCpuShare / (agent is null ? sidecars : sidecars + 1), 3, MidpointRounding.ToZero);
     }
 
     // A policy engine may demand limits too. The injector cannot see it, but it sees that every container of the pod has one.

@@ -24,7 +24,7 @@ internal static partial class AnnotationAdvice
 
     /// <summary>The annotation to write, such as <c>pico.dev/endpoints: "web/8080"</c>.</summary>
     public static string RightLine(IDictionary<string, string> annotations) =>
-        $"{PicoNames.Endpoints}: \"{(MeantEndpoints(annotations) is { Length: <= MaxQuoted } meant ? meant : "NAME/PORT")}\"";
+        $"{PicoNames.Endpoints}: \"{(MeantEndpoints(annotations) is { Length: <= MaxQuoted } meant && !meant.StartsWith('/') ? meant : "NAME/PORT")}\"";
 
     /// <summary>For a pod that does not ask for an agent: tells what looks like an attempt to ask; null if nothing does.</summary>
     public static string? FailedAttempt(IDictionary<string, string>? annotations, IDictionary<string, string>? labels)

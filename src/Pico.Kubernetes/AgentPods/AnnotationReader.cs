@@ -3,12 +3,13 @@ using System.Globalization;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Settings;
 using Pico.Options;
+using Pico.Options.Endpoints;
 
 namespace Pico.Kubernetes.AgentPods;
 
 /// <summary>
-/// Reads a pod's <c>pico.dev/*</c> annotations. An invalid annotation never blocks the pod: the default applies, and <see cref="PicoNames.Problems"/>
-/// reports it.
+/// Reads a pod's <c>pico.dev/*</c> annotations. A mistake that could expose the pod, or take it offline, is an error that denies the pod.
+/// For any other, the default applies, and <see cref="PicoNames.Problems"/> reports it.
 /// </summary>
 internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules rules, ClusterName clusterName)
 {
@@ -24,6 +25,11 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
         "follow-readiness",
     };
 
+    // These decide what is exposed, where, and with which credential, so no default can stand in for them.
+    private static readonly HashSet<string> WithoutDefault = new(StringComparer.Ordinal) { "endpoints", "server", "server-ca", "token-secret" };
+
+    private readonly HashSet<string> _known = new(NamesOf(rules), StringComparer.Ordinal);
+
     /// <summary>Every annotation that a user may write.</summary>
     public static IEnumerable<string> NamesOf(AgentOptionRules rules) =>
         OfThePod.Concat(rules.Names.Where(n => !AgentOptionRules.IsReserved(n))).Select(n => PicoNames.Prefix + n)
@@ -32,21 +38,31 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
     /// <summary>True for an annotation by which a user means to set something, known or not.</summary>
     public static bool IsSetting(string key) => key.StartsWith(PicoNames.Prefix, StringComparison.Ordinal) && !NotSettings.Contains(key);
 
-    /// <summary>The settings, and what is wrong, one message for each.</summary>
-    public SidecarSettings Read(IDictionary<string, string> annotations, List<string> problems)
+    /// <summary>Returns an error for each annotation that does not exist, with what was probably meant.</summary>
+    public IEnumerable<string> FindUnknown(IDictionary<string, string> annotations) => annotations.Keys
+        .Where(key => IsSetting(key) && !_known.Contains(key))
+        .Order(StringComparer.Ordinal)
+        .Select(key => $"{key}: there is no such setting ({AdviseOnUnknown(key, annotations)})");
+
+    /// <summary>Returns the settings of the known annotations.</summary>
+    /// <param name="annotations">The pod's annotations.</param>
+    /// <param name="problems">Gets a message for each mistake or doubt that the pod can run with.</param>
+    /// <param name="errors">Gets a message for each mistake that denies the pod.</param>
+    public SidecarSettings Read(IDictionary<string, string> annotations, List<string> problems, List<string> errors)
     {
         var options = new Dictionary<string, string>(StringComparer.Ordinal) { ["server"] = template.Server };
         var settings = SidecarSettings.Of(template) with { Options = options };
         foreach (var (key, value) in annotations.OrderBy(a => a.Key, StringComparer.Ordinal))
         {
-            if (!IsSetting(key) || (key == AgentPort.ShortAnnotation && annotations.ContainsKey(AgentPort.Annotation)))
+            var isOverridden = key == AgentPort.ShortAnnotation && annotations.ContainsKey(AgentPort.Annotation);
+            if (!IsSetting(key) || !_known.Contains(key) || isOverridden)
                 continue;
             var name = key[PicoNames.Prefix.Length..];
             var (resolved, unresolvable) = key == PicoNames.Endpoints ? clusterName.ResolveAll(value) : (value, null);
             if (unresolvable is not null)
-                problems.Add($"{key}: {unresolvable}");
+                (LacksOnlyClusterName(value) ? problems : errors).Add($"{key}: {unresolvable}");
             else if (Apply(ref settings, options, name, resolved.Trim()) is { } problem)
-                problems.Add($"{key}: {problem}{Advice(key, resolved, annotations)}");
+                (WithoutDefault.Contains(name) ? errors : problems).Add($"{key}: {problem}{Advice(key, resolved, annotations)}");
             else if (ClusterName.IsIn(resolved))
                 problems.Add($"{key}: the value is used as written, because {ClusterName.Rule}");
             else if (options.TryGetValue(name, out var accepted))
@@ -55,6 +71,21 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
 
         DropConflictingDelays(options, problems);
         return AgentDefaults.Apply(Consistent(settings, problems), template);
+    }
+
+    // An upgrade that has lost its values must not keep a whole cluster's applications from starting.
+    private bool LacksOnlyClusterName(string endpoints) => string.IsNullOrEmpty(clusterName.Value) && new ClusterName("a").ResolveAll(endpoints).Problem is null;
+
+    private string AdviseOnUnknown(string key, IDictionary<string, string> annotations)
+    {
+        if (key == AnnotationAdvice.Endpoint)
+            return $"use {AnnotationAdvice.RightLine(annotations)}";
+        var names = _known.Select(known => known[PicoNames.Prefix.Length..]).Concat(EndpointPolicy.Names);
+        if (rules.FindNearest(key[PicoNames.Prefix.Length..], names) is not { } nearest)
+            return "docs/sidecars.md lists the annotations";
+        return _known.Contains(PicoNames.Prefix + nearest)
+            ? $"did you mean {PicoNames.Prefix}{nearest}?"
+            : $"{nearest} is a setting of an endpoint, as in {PicoNames.Endpoints}: \"NAME/PORT?{nearest}=VALUE\"";
     }
 
     // An annotated delay can contradict the default of the other one, and the agent would then refuse to start.
@@ -75,7 +106,6 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
     {
         _ when PastedText.Explain(value).FirstOrDefault() is { } pasted => $" ({pasted})",
         AgentPort.ShortAnnotation => $" (this annotation sets the agent's own port: for the service's port, use {AnnotationAdvice.RightLine(annotations)})",
-        AnnotationAdvice.Endpoint => $" (use {AnnotationAdvice.RightLine(annotations)})",
         PicoNames.Endpoints when !value.Contains('/', StringComparison.Ordinal) => $" (use {AnnotationAdvice.RightLine(annotations)})",
         _ when ClusterName.IsIn(value) => $" ({ClusterName.Rule})",
         _ => "",
@@ -128,8 +158,8 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
 
     private string? SetOption(ref SidecarSettings settings, Dictionary<string, string> options, string name, string value)
     {
-        if (AgentOptionRules.IsReserved(name) || !rules.Names.Contains(name))
-            return "there is no such setting";
+        if (name == "server" && value.Split(',').All(string.IsNullOrWhiteSpace))
+            return "is empty: specify the URL of a server's upstream port, or remove the annotation to use this release's servers";
         if (rules.Check(name, value) is { } problem)
             return problem;
         options[name] = value;

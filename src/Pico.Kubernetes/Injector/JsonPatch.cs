@@ -17,10 +17,14 @@ internal sealed class JsonPatch(JsonObject document)
     /// <summary>Adds a member to the object at <paramref name="path"/>, unless it has one of that name.</summary>
     public void AddMember(string[] path, string name, JsonNode value)
     {
-        var target = Find(path, static () => new JsonObject()).AsObject();
-        if (target[name] is not null)
-            return;
-        target[name] = value.DeepClone();
+        if (Find(path, static () => new JsonObject())[name] is null)
+            SetMember(path, name, value);
+    }
+
+    /// <summary>Sets a member of the object at <paramref name="path"/>, whether or not it has one of that name.</summary>
+    public void SetMember(string[] path, string name, JsonNode value)
+    {
+        Find(path, static () => new JsonObject())[name] = value.DeepClone();
         Append([.. path, name], value);
     }
 

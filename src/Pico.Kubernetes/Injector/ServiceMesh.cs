@@ -8,10 +8,7 @@ namespace Pico.Kubernetes.Injector;
 /// Recognises the proxies of Istio and Linkerd, which intercept a pod's inbound connections. A proxy may refuse the kubelet's connections,
 /// and a proxy in a regular container is not yet running when the agent starts.
 /// </summary>
-/// <remarks>
-/// In a mesh, probes run <c>pico-agent probe</c>.
-/// An image may lack that command if it comes from an annotation or its tag differs from the servers', so such an agent gets no probes.
-/// </remarks>
+/// <remarks>In a mesh, probes run <c>pico-agent probe</c>.</remarks>
 internal static class ServiceMesh
 {
     private static readonly (string Container, string SkippedPorts)[] Proxies =

@@ -13,7 +13,7 @@ using Pico.Kubernetes.Settings;
 
 namespace Pico.Kubernetes.Injector.Webhook;
 
-/// <summary>The webhook's HTTPS port: <c>POST /inject</c> with an AdmissionReview. It answers every review with "allowed", also one that it does not understand.</summary>
+/// <summary>The webhook's HTTPS port: <c>POST /inject</c> with an AdmissionReview.</summary>
 internal sealed partial class WebhookHost(
     WebhookOptions options, PodInjector injector, ApiVersion version, ServingCertificate certificate, ControllerMetrics metrics, TimeProvider time, ILoggerFactory loggers)
     : IAsyncDisposable
@@ -83,7 +83,7 @@ internal sealed partial class WebhookHost(
 
         var start = time.GetTimestamp();
         JsonNode? review = null;
-        InjectionResult? result = null;
+        var result = InjectionResult.NotAsked;
         try
         {
             review = await JsonNode.ParseAsync(context.Request.Body, cancellationToken: context.RequestAborted);
@@ -94,13 +94,15 @@ internal sealed partial class WebhookHost(
                     LogProblems(@namespace, NameOf(pod), string.Join("; ", result.Problems));
             }
 
-            metrics.Reviewed(result ?? InjectionResult.NotAsked, time.GetElapsedTime(start));
+            metrics.Reviewed(result, time.GetElapsedTime(start));
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
             metrics.Reviewed(InjectionResult.NotAsked with { Outcome = InjectionOutcome.Failed }, time.GetElapsedTime(start));
             LogFailed(e);
-            result = null;
+            // Allowing the pod would start it without its sidecar, whatever the failure policy says.
+            context.Response.StatusCode = StatusCodes.Status500InternalServerError;
+            return;
         }
 
         context.Response.ContentType = "application/json";
@@ -124,6 +126,6 @@ internal sealed partial class WebhookHost(
     [LoggerMessage(6312, LogLevel.Warning, "Pod {Namespace}/{Name}: {Problems}")]
     private partial void LogProblems(string @namespace, string name, string problems);
 
-    [LoggerMessage(6313, LogLevel.Error, "Cannot process an admission review; the pod is admitted unchanged")]
+    [LoggerMessage(6313, LogLevel.Error, "Cannot process an admission review; the API server applies the webhook's failure policy")]
     private partial void LogFailed(Exception exception);
 }

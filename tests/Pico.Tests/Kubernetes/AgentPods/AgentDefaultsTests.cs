@@ -63,10 +63,10 @@ public sealed class AgentDefaultsTests
     {
         _options.Agent.Config = new Dictionary<string, string> { [name] = value };
 
-        var agent = Inject(annotations, out _).InitContainers[0];
+        var pod = Inject(annotations, out _);
 
-        Assert.Equal([expected], Options(agent, option));
-        Assert.Contains(agent.Env, variable => variable is { Name: "_PICO_STREAM_GRACE", Value: "25s" });
+        Assert.Equal([expected], Options(pod.InitContainers[0], option));
+        Assert.Equal($"{pod.TerminationGracePeriodSeconds - 5}s", pod.InitContainers[0].Env.Single(variable => variable.Name == "_PICO_STREAM_GRACE").Value);
     }
 
     [Fact]

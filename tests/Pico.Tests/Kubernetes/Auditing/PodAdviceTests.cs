@@ -42,12 +42,22 @@ public sealed class PodAdviceTests
     [InlineData("pico.dev/inject", "true")]
     [InlineData(Endpoints, " Web/80, api/81 ")]
     [InlineData(Endpoints, "web/80?health=/$(a)")]
-    [InlineData(Endpoints, "web/99999")]
-    [InlineData(Endpoints, "")]
     [InlineData(Forward, " 5432=Acme-DB, 8443=acme-net/wiki.corp:443,15432=*")]
-    [InlineData(Forward, "80=acme-web,5432=acme-db,nonsense")]
     public void Annotation_ThatIsUnchanged_GetsNoSuchWarning(string name, string value) =>
         Assert.Empty(Read(InjectedPods.Create("web", $"{name}: '{value}'", rules: ControllerVerb.AgentOptions)).Drift);
+
+    [Theory]
+    [InlineData("pico.dev/inject: 'true'", Endpoints, "web/99999")]
+    [InlineData("pico.dev/inject: 'true'", Endpoints, "")]
+    [InlineData($"{Forward}: 5432=acme-db", Forward, "80=acme-web,5432=acme-db,nonsense")]
+    public void InvalidAnnotation_OfAPodThatTheLastReleaseHasAdmitted_GetsNoSuchWarning(string applied, string name, string value)
+    {
+        var pod = InjectedPods.Create("web", applied);
+        pod["metadata"]!["annotations"]![name] = value;
+        pod["metadata"]!["annotations"]!["pico.dev/problems"] = $"{name}: not valid";
+
+        Assert.Empty(Read(pod).Drift);
+    }
 
     [Fact]
     public async Task Selector_WithoutAgents_TellsTheCausesApart()

@@ -106,16 +106,16 @@ public sealed class ForwardInjectionTests
     }
 
     [Theory]
-    [InlineData("15432=*,15433=*", "", "15432=*",
+    [InlineData("15432=*,15433=*", "",
         "'15433=*' is not allowed: only one wildcard port (PORT=*) can be specified, because it already serves all targets")]
-    [InlineData("9090=*,15432=*", "", "15432=*", "'9090=*' is not allowed: the pod already uses port 9090")]
-    [InlineData("15432=*,5432=acme-db", "volumes: [{name: pico-forward-ports}], ", "5432=acme-db", "so rename the volume")]
-    public void WrongPortForAll_IsToldInThePod_AndTheOtherWorks(string ports, string spec, string granted, string advice)
+    [InlineData("9090=*,15432=*", "", "'9090=*' is not allowed: the pod already uses port 9090")]
+    [InlineData("15432=*,5432=acme-db", "volumes: [{name: pico-forward-ports}], ", "so rename the volume")]
+    public void WrongPortForAll_DeniesThePod(string ports, string spec, string advice)
     {
-        var (pod, _) = Inject($"pico.dev/forward: '{ports}'", spec + "containers: [{name: app, ports: [{containerPort: 9090}]}]");
+        var (_, result) = Inject($"pico.dev/forward: '{ports}'", spec + "containers: [{name: app, ports: [{containerPort: 9090}]}]");
 
-        Assert.Equal(["forward", granted], pod.Spec.InitContainers[0].Args);
-        Assert.Contains(advice, pod.GetAnnotation("pico.dev/problems"), StringComparison.Ordinal);
+        Assert.Equal(InjectionOutcome.Denied, result.Outcome);
+        Assert.Contains(advice, Assert.Single(result.Problems), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -165,12 +165,22 @@ public sealed class ForwardInjectionTests
     [Fact]
     public void BothSidecars_UnderAQuota_ShareWhatIsLeft_AndThePodStaysGuaranteed()
     {
-        var quota = KubernetesYaml.Deserialize<V1ResourceQuota>("spec: {hard: {limits.cpu: 1200m}}");
+        var quota = KubernetesYaml.Deserialize<V1ResourceQuota>("spec: {hard: {limits.cpu: 4200m}}");
 
-        var (pod, _) = Inject(Both, "containers: [{name: app, resources: {limits: {cpu: '1', memory: 1Gi}}}]", facts: new([quota], [], []));
+        var (pod, _) = Inject(Both, "containers: [{name: app, resources: {limits: {cpu: '4', memory: 1Gi}}}]", facts: new([quota], [], []));
 
         Assert.Equal([0.1m, 0.1m], pod.Spec.InitContainers.Select(c => PodResources.Limit(c, "cpu")));
         Assert.True(PodResources.IsGuaranteed(pod.Spec));
+    }
+
+    [Theory]
+    [InlineData(Forwards, 200)]
+    [InlineData(Both, 100)]
+    public void Sidecars_OfAGuaranteedPod_ShareATenthOfItsCpu(string annotations, int millicores)
+    {
+        var (pod, _) = Inject(annotations, "containers: [{name: app, resources: {limits: {cpu: '2', memory: 1Gi}}}]");
+
+        Assert.All(pod.Spec.InitContainers, sidecar => Assert.Equal(millicores, 1000 * PodResources.Request(sidecar, "cpu")));
     }
 
     [Fact]
@@ -209,15 +219,15 @@ public sealed class ForwardInjectionTests
     [InlineData("8080=acme-web", "the pod already uses port 8080")]
     [InlineData("5432=globex-db", "port 5432 is listed twice")]
     [InlineData("8443=acme-net/wiki.corp", "a host and a port")]
-    public void WrongPort_IsToldInThePod_AndTheOthersWork(string wrong, string advice)
+    public void WrongPort_AmongRightOnes_DeniesThePod(string wrong, string advice)
     {
         const string Spec = "containers: [{name: app, ports: [{containerPort: 9090}, {containerPort: 5432, protocol: UDP}]}]";
 
-        var (pod, _) = Inject($"pico.dev/forward: '5432=acme-db,{wrong}', pico.dev/endpoints: 'web/8080,db/tcp://db.shop:5432'", Spec);
+        var (_, result) = Inject($"pico.dev/forward: '5432=acme-db,{wrong}', pico.dev/endpoints: 'web/8080,db/tcp://db.shop:5432'", Spec);
 
-        Assert.Equal(["forward", "5432=acme-db"], pod.Spec.InitContainers[0].Args);
-        Assert.StartsWith($"pico.dev/forward: '{wrong}' is not allowed: ", pod.GetAnnotation("pico.dev/problems"), StringComparison.Ordinal);
-        Assert.Contains(advice, pod.GetAnnotation("pico.dev/problems"), StringComparison.Ordinal);
+        Assert.Equal(InjectionOutcome.Denied, result.Outcome);
+        Assert.StartsWith($"pico.dev/forward: '{wrong}' is not allowed: ", Assert.Single(result.Problems), StringComparison.Ordinal);
+        Assert.Contains(advice, result.Problems[0], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -228,18 +238,16 @@ public sealed class ForwardInjectionTests
         Assert.Equal(["forward", "443=acme-web"], Inject("pico.dev/forward: 443=acme-web", Sysctl + App).Pod.Spec.InitContainers[0].Args);
     }
 
-    [Theory]
-    [InlineData("''", "pico-clients", "no port specified")]
-    [InlineData("5432=acme-db", "", "set auth.serviceAccounts.enabled")]
-    public void Pod_ThatCanHaveNoPort_StartsWithoutTheSidecar_AndSaysWhy(string ports, string audience, string advice)
+    [Fact]
+    public void Pod_OfAReleaseWithoutServiceAccountClients_StartsWithoutTheSidecar_AndSaysWhy()
     {
-        _template.ClientAudience = audience;
+        _template.ClientAudience = "";
 
-        var (pod, result) = Inject($"pico.dev/forward: {ports}", App);
+        var (pod, result) = Inject(Forwards, App);
 
         Assert.Equal(InjectionOutcome.Skipped, result.Outcome);
         Assert.Null(pod.Spec.InitContainers);
-        Assert.Contains(advice, pod.GetAnnotation("pico.dev/problems"), StringComparison.Ordinal);
+        Assert.Contains("set auth.serviceAccounts.enabled", pod.GetAnnotation("pico.dev/problems"), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -247,7 +255,7 @@ public sealed class ForwardInjectionTests
     [InlineData(Forwards, "os: {name: windows}, ", 34, "Windows")]
     [InlineData(Forwards, "volumes: [{name: pico-forward-token}], ", 34, "rename the volume")]
     [InlineData(Forwards, "", 28, "would prevent the Job from completing")]
-    [InlineData("pico.dev/forwards: 5432=acme-db", "", 34, "add an annotation such as pico.dev/forward")]
+    [InlineData("pico.io/forward: 5432=acme-db", "", 34, "add an annotation such as pico.dev/forward")]
     public void JobsPod_ThatCannotHaveTheSidecar_IsLeftAsItIs(string annotations, string spec, int minor, string cause)
     {
         var (_, result) = Inject(annotations, spec + App, minor, owner: "Job");

@@ -38,11 +38,19 @@ public sealed class InjectionFitTests : IDisposable
     [InlineData(App, "limitranges", "spec: {limits: [{type: Container, max: {cpu: 200m, memory: 64Mi}}]}", "10m/200m 32Mi/64Mi")]
     [InlineData(App, "limitranges", "spec: {limits: [{type: Container, maxLimitRequestRatio: {cpu: '3', memory: '2'}}]}", "84m/250m 64Mi/128Mi")]
     [InlineData("containers: [{name: a, resources: {limits: {cpu: '4', memory: 1Gi}}}]", "", "", "250m/250m 128Mi/128Mi")]
-    [InlineData("resources: {limits: {memory: 100Mi}}, " + App, "", "", "/ /")]
-    [InlineData("containers: [{name: a, resources: {limits: {cpu: '1', memory: 1Gi}}}]", "resourcequotas", "spec: {hard: {requests.cpu: 1200m}}", "200m/200m 128Mi/128Mi")]
+    [InlineData("resources: {limits: {memory: 100Mi}}, " + App, "", "", "10m/ 0/100Mi")]
+    [InlineData("resources: {requests: {cpu: '2'}, limits: {cpu: '2'}}, " + App, "", "", "0/ 32Mi/128Mi")]
+    [InlineData("resources: {requests: {cpu: '2', memory: 2Gi}}, " + App, "", "", "0/ 0/128Mi")]
+    [InlineData("resources: {requests: {cpu: '2'}}, " + Limited, "", "", "0/2 32Mi/128Mi")]
+    [InlineData("containers: [{name: a, resources: {limits: {cpu: '1', memory: 1Gi}}}]", "", "", "100m/100m 128Mi/128Mi")]
+    [InlineData("containers: [{name: a, resources: {limits: {cpu: 300m, memory: 1Gi}}}]", "", "", "50m/50m 128Mi/128Mi")]
+    [InlineData(
+        "containers: [{name: a, resources: {limits: {cpu: '1', memory: 1Gi}}}, {name: b, resources: {limits: {cpu: 505m, memory: 1Gi}}}]", "", "",
+        "150m/150m 128Mi/128Mi")]
+    [InlineData("containers: [{name: a, resources: {limits: {cpu: '1', memory: 1Gi}}}]", "resourcequotas", "spec: {hard: {requests.cpu: 1080m}}", "80m/80m 128Mi/128Mi")]
     [InlineData(Limited, "resourcequotas", "spec: {scopes: [Terminating], hard: {limits.cpu: '2'}}", "10m/250m 32Mi/128Mi")]
     [InlineData(Budgeted, "limitranges", "spec: {limits: [{type: Container, default: {cpu: 500m, memory: 512Mi}}]}", "0/250m 0/100Mi")]
-    [InlineData(Budgeted, "limitranges", "spec: {limits: [{type: Container, min: {cpu: 50m}}]}", "50m/250m /")]
+    [InlineData(Budgeted, "limitranges", "spec: {limits: [{type: Container, min: {cpu: 50m}}]}", "50m/250m 0/100Mi")]
     public async Task Resources_FitThePodAndItsNamespace(string spec, string kind, string rule, string expected)
     {
         if (kind.Length > 0)
@@ -51,6 +59,17 @@ public sealed class InjectionFitTests : IDisposable
         var resources = Agent((await InjectAsync(Asks, spec)).Pod)["resources"]!;
 
         Assert.Equal(expected, $"{resources["requests"]?["cpu"]}/{resources["limits"]?["cpu"]} {resources["requests"]?["memory"]}/{resources["limits"]?["memory"]}");
+    }
+
+    [Theory]
+    [InlineData("memory", "64Mi", "resources: {limits: {cpu: '2', memory: 2Gi}}, " + App)]
+    [InlineData("cpu", "300m", "resources: {limits: {cpu: '2', memory: 2Gi}}, " + App)]
+    [InlineData("cpu", "300m", "containers: [{name: a, resources: {limits: {cpu: '1', memory: 1Gi}}}]")]
+    public async Task AnnotatedLimit_BesidePodLevelResources_OrInAGuaranteedPod_IsFollowed(string resource, string limit, string spec)
+    {
+        var (pod, _) = await InjectAsync($"{Asks}, pico.dev/{resource}-limit: {limit}", spec);
+
+        Assert.Equal(limit, (string?)Agent(pod)["resources"]!["limits"]![resource]);
     }
 
     /// <summary>The API server then refuses the pod, so a rollout waits and the working pods stay.</summary>
@@ -153,8 +172,7 @@ public sealed class InjectionFitTests : IDisposable
         Asks, "affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/os, operator: In, values: [windows]}]}]}}}, ",
         "runs on Windows")]
     [InlineData(Asks, "volumes: [{name: pico-token}], ", "rename the volume")]
-    [InlineData("pico.dev/endpoint: web, pico.dev/port: '8080'", "", "pico.dev/endpoints: \"web/8080\"")]
-    [InlineData("pico.dev/injct: 'true'", "", "pico.dev/inject: \"true\"")]
+    [InlineData("pico.dev/log.level: debug", "", "pico.dev/inject: \"true\"")]
     [InlineData("pico.io/inject: 'true'", "", "the annotation pico.io/inject does not")]
     public async Task Pod_ThatCannotHaveAnAgent_IsUntouched_AndToldWhatToDo(string annotations, string spec, string advice)
     {
@@ -169,7 +187,6 @@ public sealed class InjectionFitTests : IDisposable
     [InlineData("pico.dev/port: '8080', pico.dev/agent-port: '9000'", App, 9000, false)]
     [InlineData("pico.dev/endpoints: 'a/8004,b/tcp://localhost:8005?health=tcp'", App, 8006, false)]
     [InlineData("pico.dev/port: '8080', pico.dev/endpoints: web/8080", App, 8004, true)]
-    [InlineData("pico.dev/port: '8080', pico.dev/endpoint: web", App, 8004, true)]
     [InlineData("pico.dev/port: '8080'", "containers: [{name: a, ports: [{containerPort: 8080}]}]", 8004, true)]
     [InlineData("pico.dev/agent-port: '8080'", "containers: [{name: a, readinessProbe: {tcpSocket: {port: 8080}}}]", 8004, true)]
     [InlineData("pico.dev/port: '7000'", App, 8004, true)]
@@ -197,12 +214,25 @@ public sealed class InjectionFitTests : IDisposable
     }
 
     [Theory]
-    [InlineData("", 30, 25, 3600)]
-    [InlineData("", 3605, 3600, 18450)]
-    [InlineData("", 5, null, 3600)]
+    [InlineData("", App, 42)]
+    [InlineData("", "terminationGracePeriodSeconds: 30, " + App, 42)]
+    [InlineData("", "terminationGracePeriodSeconds: 600, " + Meshed, 615)]
+    [InlineData("", "terminationGracePeriodSeconds: 0, " + App, 0)]
+    [InlineData("", "terminationGracePeriodSeconds: 9223372036854775807, " + App, long.MaxValue)]
+    [InlineData(", pico.dev/grace-period: 1m", "terminationGracePeriodSeconds: 30, " + App, 95)]
+    [InlineData(", pico.dev/hold-stop: 'false'", "terminationGracePeriodSeconds: 30, " + App, 30)]
+    [InlineData("", "terminationGracePeriodSeconds: 30, containers: [{name: a, lifecycle: {preStop: {sleep: {seconds: 3}}}}]", 30)]
+    public async Task GracePeriod_GrowsByWhatPicosHookCanTake(string annotations, string spec, long seconds) =>
+        Assert.Equal(seconds, (long)(await InjectAsync(Asks + annotations, spec)).Pod["spec"]!["terminationGracePeriodSeconds"]!);
+
+    [Theory]
+    [InlineData("", 30, 37, 3600)]
+    [InlineData("", 3590, 3600, 18450)]
+    [InlineData(", pico.dev/hold-stop: 'false'", 5, null, 3600)]
+    [InlineData(", pico.dev/grace-period: 1h", 30, null, 18450)]
     [InlineData(", pico.dev/hold-stop: 'false'", 30, 25, 3600)]
     [InlineData(", pico.dev/grace-period: 20s", 30, null, 3600)]
-    [InlineData(", pico.dev/image: 'pico-agent:0.15.0'", 3605, 3600, 18450)]
+    [InlineData(", pico.dev/image: 'pico-agent:0.15.0'", 3590, 3600, 18450)]
     public async Task Streams_AreKeptForMostOfThePodsGracePeriod_AndTheTokenOutlastsThem(string annotations, int termination, int? kept, int token)
     {
         var (pod, _) = await InjectAsync(Asks + annotations, $"terminationGracePeriodSeconds: {termination}, {App}");

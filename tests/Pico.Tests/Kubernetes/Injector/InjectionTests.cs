@@ -145,21 +145,8 @@ public sealed class InjectionTests
     [InlineData("pico.dev/memory-limit", "lots", "expected a quantity")]
     [InlineData("pico.dev/memory-limit", "1Mi", "exceeds the limit of 1Mi")]
     [InlineData("pico.dev/connections", "many", "a whole number from 1 to 16")]
-    [InlineData("pico.dev/endpoints", "orders", "is not a valid endpoint: use ID/ADDRESS")]
-    [InlineData("pico.dev/endpoints", "web/8080?acess=token", "\"acess\" is not a known setting: expected")]
-    [InlineData("pico.dev/endpoints", "web/8080?access=tokn", "access is \"tokn\": expected 'open', 'nobody', or any combination of 'token', 'basic'")]
-    [InlineData("pico.dev/endpoints", "web/8080?access=token,10.0.0.0/8", "is not a valid endpoint")]
-    [InlineData("pico.dev/endpoints", "db/tcp://localhost:5432?session=cookie", "cookie or header applies only to HTTP services")]
-    [InlineData("pico.dev/server", "tcp://x", "a URL like ws://host:port")]
-    [InlineData("pico.dev/token-secret", "Not A Name", "expected the name of a Secret")]
-    [InlineData("pico.dev/token-file", "/etc/passwd", "there is no such setting")]
-    [InlineData("pico.dev/token", "abc", "there is no such setting")]
-    [InlineData("pico.dev/endpoint", "orders/8080", "there is no such setting")]
     [InlineData("pico.dev/hold-stop", "yes", "expected true or false")]
     [InlineData("pico.dev/follow-readiness", "no", "expected true or false")]
-    [InlineData("pico.dev/endpoints", "Orders:8080", "(use pico.dev/endpoints: \"orders/8080\")")]
-    [InlineData("pico.dev/endpoints", "a=1, b:localhost:2", "(use pico.dev/endpoints: \"a/1,b/localhost:2\")")]
-    [InlineData("pico.dev/endpoints", "8080", "(use pico.dev/endpoints: \"NAME/8080\")")]
     public void BadAnnotation_IsTold_AndItsDefaultStands(string name, string value, string expected)
     {
         var good = Inject("metadata: {annotations: {pico.dev/inject: 'true'}}\nspec: {containers: [{name: a}]}", new(1, 34), out _);
@@ -200,8 +187,6 @@ public sealed class InjectionTests
     [InlineData("pico.dev/server: wss://other.example.com", null, null)]
     [InlineData("pico.dev/server: wss://other.example.com, pico.dev/server-ca: configmap/other", "/etc/pico/server-ca/ca.crt", null)]
     [InlineData("pico.dev/server: ws://other.example.com, pico.dev/server-ca: configmap/other", null, "pico.dev/server-ca: has no effect without a wss:// server")]
-    [InlineData("pico.dev/server-ca: other", "/etc/pico/server-ca/ca.crt",
-        "pico.dev/server-ca: \"other\" is not valid: expected configmap/NAME or secret/NAME")]
     public void Pod_WithAnotherServer_DoesNotTrustTheAuthoritiesOfTheFirst(string annotations, string? file, string? problem)
     {
         var template = new AgentTemplate { Server = "wss://pico-upstream.pico.svc:8001", ServerCa = "configmap/pico-ca" };

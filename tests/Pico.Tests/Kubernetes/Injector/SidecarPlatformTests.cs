@@ -94,7 +94,7 @@ public sealed class SidecarPlatformTests
     }
 
     [Theory]
-    [InlineData(30, 600)]
+    [InlineData(15, 600)]
     [InlineData(long.MaxValue, (8 * 24 * Hour) + 90)]
     public void Token_IsNoLongerThanItsSidecarNeeds(long grace, long seconds)
     {

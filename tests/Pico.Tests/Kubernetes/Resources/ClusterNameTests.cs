@@ -5,6 +5,7 @@ using Pico.Cli.Verbs;
 using Pico.Kubernetes;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Injector;
+using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Tests.Fixtures.Kubernetes;
 
@@ -36,23 +37,30 @@ public sealed class ClusterNameTests : IDisposable
         Assert.Empty(AgentPod.Of(pod, new(name))!.Drift);
     }
 
+    [Fact]
+    public void Annotation_InAClusterThatHasLostItsName_GetsOneMessage_AndExposesNothing()
+    {
+        var pod = Inject("", "$(CLUSTER_NAME)-web/80,$(CLUSTER_NAME)-db/81");
+
+        Assert.Matches("^[^;]*the chart's value clusterName is not set[^;]*$", pod.GetAnnotation("pico.dev/problems"));
+        Assert.Empty(AnnotationDrift.EndpointsOf(pod));
+        Assert.Empty(AgentPod.Of(pod, new(""))!.Drift);
+    }
+
     [Theory]
-    [InlineData("", "$(CLUSTER_NAME)-web/80,$(CLUSTER_NAME)-db/81", "the chart's value clusterName is not set")]
+    [InlineData("", "web-$(CLUSTER_NAME)/80", Misplaced)]
     [InlineData(Longest, "$(CLUSTER_NAME)-ab/80", "the ID has 64 characters, and the limit is 63")]
     [InlineData("edge", "web-$(CLUSTER_NAME)/80", Misplaced)]
     [InlineData("edge", "$(CLUSTER_NAME)/80", Misplaced)]
     [InlineData("edge", "$(CLUSTER_NAME)-$(CLUSTER_NAME)/80", Misplaced)]
     [InlineData("edge", "web/$(CLUSTER_NAME)-db:80", Misplaced)]
     [InlineData("edge", "$(CLUSTER_NAME)-Web:80", "use pico.dev/endpoints: \"$(CLUSTER_NAME)-web/80\"")]
-    public void Annotation_WithAMistake_GetsOneMessage_AndExposesNothing(string name, string annotation, string message)
+    public void Annotation_WithAMistake_DeniesThePod_WithOneMessage(string name, string annotation, string message)
     {
-        var pod = Inject(name, annotation);
+        var result = Review(name, Pod(annotation));
 
-        var problems = pod.GetAnnotation("pico.dev/problems");
-        Assert.Contains(message, problems, StringComparison.Ordinal);
-        Assert.DoesNotContain("; pico.dev/", problems, StringComparison.Ordinal);
-        Assert.Empty(AnnotationDrift.EndpointsOf(pod));
-        Assert.Empty(AgentPod.Of(pod, new(name))!.Drift);
+        Assert.Equal(InjectionOutcome.Denied, result.Outcome);
+        Assert.Contains(message, Assert.Single(result.Problems), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -154,12 +162,14 @@ public sealed class ClusterNameTests : IDisposable
         Assert.Empty(ControllerOptionsRules.Check(new() { ClusterName = "edge", HasLocalServers = false }));
     }
 
-    private static V1Pod Inject(string name, string annotation)
-    {
-        var pod = Manifests.Parse($"metadata: {{annotations: {{pico.dev/endpoints: '{annotation}'}} }}\nspec: {{containers: [{{name: app}}]}}");
-        var injector = new PodInjector(new(), new([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef", new(name));
-        return KubeJson.Deserialize<V1Pod>(Rfc6902.Apply(pod, injector.Inject(pod, "shop", new(1, 34)).Patch!).ToJsonString());
-    }
+    private static JsonObject Pod(string annotation) =>
+        Manifests.Parse($"metadata: {{annotations: {{pico.dev/endpoints: '{annotation}'}} }}\nspec: {{containers: [{{name: app}}]}}");
+
+    private static InjectionResult Review(string name, JsonObject pod) =>
+        new PodInjector(new(), new([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef", new(name)).Inject(pod, "shop", new(1, 34));
+
+    private static V1Pod Inject(string name, string annotation) =>
+        KubeJson.Deserialize<V1Pod>(Rfc6902.Apply(Pod(annotation), Review(name, Pod(annotation)).Patch!).ToJsonString());
 
     private RunningLeader Lead(string name) => new(_api, new() { ClusterName = name, HasLocalServers = false, UrlTemplate = "https://{endpoint}.example.com" });
 

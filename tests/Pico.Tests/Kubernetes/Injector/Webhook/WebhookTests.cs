@@ -54,14 +54,38 @@ public sealed class WebhookTests : IAsyncDisposable
         Assert.Contains("pico-agent", Rfc6902.Apply(review["request"]!["object"]!.AsObject(), patch).ToJsonString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Review_OfAPodWithAWrongAnnotation_IsDenied_WithABoundedMessage()
+    {
+        await using var host = await StartAsync();
+        var annotations = $"pico.dev/access: token, pico.dev/endpoints: web/80, pico.dev/token-secret: {new string('a', 100_000)}";
+        var pod = Manifests.Parse($"metadata: {{annotations: {{ {annotations} }} }}\nspec: {{containers: [{{name: a}}]}}");
+
+        var review = $$"""{"request": {"uid": "u", "kind": {"kind": "Pod"}, "operation": "CREATE", "object": {{pod.ToJsonString()}} } }""";
+        var response = (await PostAsync(host, review))["response"]!;
+
+        Assert.Equal(("u", false, null), ((string?)response["uid"], (bool)response["allowed"]!, response["patch"]));
+        Assert.Matches("^InvalidAnnotation: pico.dev/access: .{1,2048}$", (string?)response["status"]!["message"]);
+    }
+
     [Theory]
     [InlineData("no JSON")]
+    [InlineData("""{"request": {"uid": "u", "kind": {"kind": "Pod"}, "operation": "CREATE", "object": {"metadata": 5}}}""")]
+    public async Task Review_ThatCannotBeRead_IsLeftToTheFailurePolicy(string body)
+    {
+        await using var host = await StartAsync();
+
+        var failure = await Assert.ThrowsAsync<HttpRequestException>(() => PostAsync(host, body));
+
+        Assert.Equal(HttpStatusCode.InternalServerError, failure.StatusCode);
+    }
+
+    [Theory]
     [InlineData("{}")]
     [InlineData("[]")]
-    [InlineData("""{"request": {"uid": "u", "kind": {"kind": "Pod"}, "operation": "CREATE", "object": {"metadata": 5}}}""")]
     [InlineData("""{"request": {"uid": "u", "kind": {"kind": "Pod"}, "operation": "CREATE", "object": {"metadata": {"annotations": {"pico.dev/inject": "true"}}}}}""")]
     [InlineData("""{"request": {"uid": "u", "kind": {"kind": "Service"}, "operation": "CREATE", "object": {}}}""")]
-    public async Task Review_ThatIsNotUnderstood_IsAllowedWithoutChange(string body)
+    public async Task Review_OfNoWholePod_IsAllowedWithoutChange(string body)
     {
         await using var host = await StartAsync();
 
@@ -158,7 +182,7 @@ public sealed class WebhookTests : IAsyncDisposable
         };
         using var http = new HttpClient(handler);
         using var response = await http.PostAsync($"https://{host.Address}/inject", new StringContent(body, Encoding.UTF8, "application/json"), TestContext.Current.CancellationToken);
-        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+        response.EnsureSuccessStatusCode();
         return JsonNode.Parse(await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken))!;
     }
 }
