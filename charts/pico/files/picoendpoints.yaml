@@ -521,7 +521,7 @@ spec:
                   description: The endpoint's URL, if the controller's url-template option is set.
                   type: string
                 release:
-                  description: The Pico release that serves a remote endpoint.
+                  description: The Pico release that serves the endpoint.
                   type: string
                 address:
                   description: The name and port of a remote endpoint's Service.

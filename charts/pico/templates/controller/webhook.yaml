@@ -40,8 +40,9 @@ webhooks:
       service: {name: {{ $service }}, namespace: {{ .Release.Namespace }}, path: /inject, port: 443}
     rules:
       - {apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE], scope: Namespaced}
-    # With Ignore, a pod starts without an agent rather than not at all; the controller reports it.
-    failurePolicy: {{ default "Ignore" .Values.injector.failurePolicy }}
+    {{- $matchesAnnotations := semverCompare ">=1.28-0" .Capabilities.KubeVersion.Version }}
+    # With Fail, a rollout waits for the controller. With Ignore, it replaces working pods with pods that have no sidecar.
+    failurePolicy: {{ default (ternary "Fail" "Ignore" $matchesAnnotations) .Values.injector.failurePolicy }}
     sideEffects: None
     reinvocationPolicy: IfNeeded
     timeoutSeconds: {{ .Values.injector.timeoutSeconds }}
@@ -57,15 +58,16 @@ webhooks:
     objectSelector:
       matchExpressions:
         - {key: pico.dev/component, operator: DoesNotExist}
-    {{- if semverCompare ">=1.28-0" .Capabilities.KubeVersion.Version }}
-    # Only pods that ask for a sidecar are sent at all, so no other pod ever waits for the controller. The annotation pico.dev/inject counts before the label.
+    {{- if $matchesAnnotations }}
+    # Only pods that ask for a sidecar, if only by a misspelt annotation, are sent at all, so no other pod ever waits for the controller.
+    # The annotation pico.dev/inject counts before the label.
     matchConditions:
       - name: asks-for-an-agent
         expression: >-
           (has(object.metadata.annotations) && 'pico.dev/forward' in object.metadata.annotations)
           || (has(object.metadata.annotations) && 'pico.dev/inject' in object.metadata.annotations ? object.metadata.annotations['pico.dev/inject'] != 'false'
           : has(object.metadata.labels) && 'pico.dev/inject' in object.metadata.labels ? object.metadata.labels['pico.dev/inject'] != 'false'
-          : has(object.metadata.annotations) && 'pico.dev/endpoints' in object.metadata.annotations)
+          : has(object.metadata.annotations) && object.metadata.annotations.exists(key, key.startsWith('pico.dev/')))
     {{- else if eq (toString .Values.injector.failurePolicy) "Fail" }}
     {{- fail "injector.failurePolicy is Fail, but Kubernetes before 1.28 would then reject all pods while the controller is unavailable: set the policy to Ignore" }}
     {{- end }}
