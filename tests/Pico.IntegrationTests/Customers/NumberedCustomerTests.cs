@@ -11,7 +11,7 @@ public sealed class NumberedCustomerTests
     public async Task Invitation_IsWrittenForACustomersFile_AndRefusedForAPipe(string redirection, bool isWritten)
     {
         using var folder = new TempFolder();
-        var script = $"set -o pipefail; \"$@\" invite 12345 web/80 --server wss://agents.example.com {redirection}";
+        var script = $"set -o pipefail; \"$@\" invite 12345 web/80 --from '*' --server wss://agents.example.com {redirection}";
 
         var result = await new Command(Tool.Bash, ["-c", script, "bash", .. PicoProgram.Pico]) { WorkingDirectory = folder.Path }.RunAsync();
 
