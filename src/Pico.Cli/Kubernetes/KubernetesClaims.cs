@@ -17,6 +17,9 @@ internal sealed class KubernetesClaims(EndpointClaims claims) : IEndpointClaims,
     public IRemoteEndpoints Remotes => this;
 
     /// <inheritdoc/>
+    public IIdRecord? Record { get; } = claims.Recorder is { } recorder ? new KubernetesIdRecord(recorder) : null;
+
+    /// <inheritdoc/>
     public bool AreRead => claims.HasReadRemotes;
 
     /// <inheritdoc/>

@@ -63,7 +63,8 @@ internal static partial class KubernetesJoint
         if (hasAccounts || hasServices)
         {
             var readsHome = hasServices || kubernetes.ClaimNamespaces.Count == 0 || kubernetes.ClaimNamespaces.Contains(home);
-            claims = new EndpointClaims(access, hasAccounts ? kubernetes.ClaimNamespaces : null, loggers, time, readsHome ? home : "");
+            (string, string)? record = hasAccounts && IdRecorder.NameBeside(kubernetes.RevokedConfigMap) is { } name ? (home, name) : null;
+            claims = new EndpointClaims(access, hasAccounts ? kubernetes.ClaimNamespaces : null, loggers, time, readsHome ? home : "", record);
             server.Upstream.Claims = new KubernetesClaims(claims);
         }
 

@@ -36,7 +36,8 @@ internal sealed class KubernetesSettings
         .Add(
             "cluster.kubernetes.revoked-config-map", OptionTypes.AnyText, s => s.RevokedConfigMap, (s, v) => s.RevokedConfigMap = v,
             "The revocation ConfigMap's name. The server watches it to apply revocations immediately, before the kubelet updates the files. "
-            + "Needs permission to list and watch it.")
+            + "Needs permission to list and watch it. If its name is RELEASE-revoked, the server also records each endpoint ID's namespace in the "
+            + "ConfigMap RELEASE-ids, which it must be able to list, watch and patch.")
         .Add(
             "kube-config", OptionTypes.ExistingFile, s => s.ConfigFile, (s, v) => s.ConfigFile = v,
             "Kubeconfig file. If unset, only the pod's ServiceAccount is used.")

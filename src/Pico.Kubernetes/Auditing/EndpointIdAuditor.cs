@@ -28,49 +28,45 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
 
     private Problem? AuditRefusals(string id, IEnumerable<AgentPod> pods)
     {
-        var owner = view.Claims.Owner(id);
         var displaced = new List<AgentPod>();
         foreach (var pod in pods)
         {
             if (RefusalOf(pod, id) is not { } refusal)
                 continue;
-            var isDisplaced = IsShutOutBy(owner, pod);
-            events.Warning(EventTarget.Of(pod), Fault.Refused, $"The pod gets no requests: {refusal}. {Advise(pod, id, isDisplaced)}");
-            if (isDisplaced)
+            events.Warning(EventTarget.Of(pod), Fault.Refused, $"The pod gets no requests: {refusal}. {Advise(pod, id)}");
+            if (IsShutOut(pod, id))
                 displaced.Add(pod);
         }
 
         if (displaced.Count == 0)
             return null;
-        // Younger pods may be newcomers, or the displaced team's replacements. So they count, but are no reason to delete the claim.
-        var werePodsFirst = !owner!.IsRemote && displaced.Exists(p => p.Created < owner.ClaimedSince);
-        var remedy = werePodsFirst
-            ? "The pods had the ID first. If they should keep it, delete that PicoEndpoint. An admission policy can restrict claims (docs/kubernetes.md)."
-            : "Check which namespace should have the ID. If the claim is legitimate, change the pods' annotation.";
+        var owner = view.Claims.Owner(id) is { } endpoint ? $"the PicoEndpoint {endpoint.Key}" : "another namespace";
         return new(
             ProblemKind.EndpointTaken,
-            $"The PicoEndpoint {owner.Key} has claimed the endpoint ID {id}, so annotated pods in other namespaces ({NamespacesOf(displaced)}) "
-            + $"get no requests. {remedy}");
+            $"The endpoint ID {id} belongs to {owner}, so the annotated pods in {NamespacesOf(displaced)} get no requests. "
+            + "Change their annotation, or follow their Events to give them the ID.");
     }
 
+    // Where the servers record IDs, namespaces share one only because an administrator or a migration has listed them.
     private Problem? AuditSharing(string id, string server, List<AgentPod> annotated)
     {
         var areClaimsEnforced = _usesLocalServers && server.Length == 0;
+        if (areClaimsEnforced && view.Claims.Record is not null)
+            return null;
         var owner = areClaimsEnforced ? null : view.Claims.Owner(id);
         var ofOwner = owner is null ? [] : AgentsOf(owner, server);
         List<AgentPod> serving = [.. annotated, .. ofOwner];
         if (serving.DistinctBy(p => p.Key.Namespace).Count() < 2)
             return null;
 
-        var warning = $"Pods in another namespace serve the endpoint {id} too, and receive some of its requests. " + (areClaimsEnforced
-            ? $"Claim the ID with a PicoEndpoint, or use a different ID in {PicoNames.Endpoints}."
-            : "Use a different ID, or ask the servers' administrator to restrict this ID to your namespace.");
+        var warning = $"Pods in another namespace serve the endpoint {id} too, and receive some of its requests. "
+            + "Use a different ID, or ask the servers' administrator to restrict this ID to your namespace.";
         foreach (var pod in annotated)
             events.Warning(EventTarget.Of(pod), nameof(ProblemKind.EndpointShared), warning);
         if (ofOwner.Length > 0)
             events.Warning(EventTarget.Of(owner!), nameof(ProblemKind.EndpointShared), warning);
         var remedy = areClaimsEnforced
-            ? "To prevent this, set auth.serviceAccounts.policy to 'prefix'."
+            ? "To prevent this, set auth.serviceAccounts.enabled."
             : "To prevent this, narrow the 'namespaces' rules in this cluster's PicoWorkloadCluster, or in the servers' auth.issuers.";
         return new(ProblemKind.EndpointShared, $"Requests for endpoint {id} are split across namespaces {NamespacesOf(serving)}. {remedy}");
     }
@@ -87,23 +83,33 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
     {
         if (view.ReportOf(pod) is { Endpoints: not null } report)
             return report.FaultOf(id) is { Reason: Fault.Refused } fault ? fault.Text : null;
-        var isRefused = _usesLocalServers && !pod.HasOwnToken && IsShutOutBy(view.Claims.Owner(id), pod);
-        return isRefused ? $"a PicoEndpoint in another namespace owns the endpoint ID {id}" : null;
+        var isRefused = _usesLocalServers && !pod.HasOwnToken && IsShutOut(pod, id);
+        return isRefused ? $"the endpoint ID {id} belongs to another namespace" : null;
     }
 
-    private bool IsShutOutBy(PicoEndpoint? owner, AgentPod pod) =>
-        options.HasLocalServers && pod.Server.Length == 0 && owner is not null && owner.Key.Namespace != pod.Key.Namespace;
+    private bool IsShutOut(AgentPod pod, string id) => IsExcluded(pod, id) || IsClaimedElsewhere(pod, id);
 
-    private string Advise(AgentPod pod, string id, bool isDisplaced)
+    private bool IsExcluded(AgentPod pod, string id) => pod is { Server.Length: 0, HasOwnToken: false } && view.Claims.Excludes(id, pod.Key.Namespace);
+
+    private bool IsClaimedElsewhere(AgentPod pod, string id) =>
+        options.HasLocalServers && pod.Server.Length == 0 && (view.Claims.Owner(id)?.Key.Namespace ?? pod.Key.Namespace) != pod.Key.Namespace;
+
+    private string Advise(AgentPod pod, string id)
     {
         var prefix = $"{pod.Key.Namespace}-";
         var followsLocalRules = _usesLocalServers && pod is { Server.Length: 0, HasOwnToken: false };
         var prefixHelps = followsLocalRules && !$"{id}-".StartsWith(prefix, StringComparison.Ordinal);
         var where = prefixHelps ? $", such as {PicoNames.Endpoints}: \"{prefix}{id}/PORT\"" : $" in {PicoNames.Endpoints}";
-        return isDisplaced
-            ? "If the ID is yours, create a PicoEndpoint for it, and ask your cluster administrator to delete the conflicting PicoEndpoint. "
-                + $"Otherwise, use a different ID{where}."
-            : $"Use an ID that the servers permit{where}.";
+        if (!IsShutOut(pod, id))
+            return $"Use an ID that the servers permit{where}.";
+        if (!IsExcluded(pod, id) || view.Claims.Record is not { } record)
+            return $"Use a different ID{where}. If the ID is yours, ask your cluster administrator to delete the conflicting PicoEndpoint.";
+
+        // A PicoEndpoint keeps its ID for its own namespace, also from others that the record lists.
+        var isShareable = !IsClaimedElsewhere(pod, id);
+        var staying = isShareable ? record.Find(id)?.Namespaces ?? [] : [];
+        var command = IdRecord.CommandFor(record.Key, id, [.. staying, pod.Key.Namespace]);
+        return $"Use a different ID{where}. To {(isShareable ? "share the ID" : "move the ID here")}, an administrator runs: {command}";
     }
 
     private static string NamespacesOf(IEnumerable<AgentPod> pods) =>

@@ -14,6 +14,7 @@ internal sealed class ClusterView
     private readonly List<IInformer> _informers = [];
     private readonly string _connectsTo;
     private readonly Task _holdsTried = Task.CompletedTask;
+    private readonly Task _recordTried = Task.CompletedTask;
 
     // By namespace; the empty name stands for all. Closed: its PicoEndpoints may not be read, as when it was deleted together with its Role.
     private readonly Dictionary<string, Task> _synced = [];
@@ -49,6 +50,17 @@ internal sealed class ClusterView
             Customers.NoteEndpoint(key, before, after);
             LocalEndpoints.Set(key, after is { IsRemote: false } ? after : null);
         };
+        if (options.HasLocalServers && IdRecord.NameBeside(options.Deployment, "-controller") is { } recordName)
+        {
+            var records = new ObjectStore<IdRecord>();
+            records.Changed += (_, _, record) =>
+            {
+                foreach (var endpointId in record is null ? [] : Claims.NoteRecord(record))
+                    HoldChanged?.Invoke(endpointId);
+            };
+            _recordTried = TryWatch(ResourceTypes.ConfigMaps, ListQuery.ForName(options.Namespace, recordName), map => new IdRecord(map), records);
+        }
+
         foreach (var @namespace in options.WatchNamespaces.Count > 0 ? options.WatchNamespaces : (IReadOnlyList<string?>)[null])
         {
             var everything = new ListQuery(@namespace);
@@ -77,11 +89,12 @@ internal sealed class ClusterView
             Watch(ResourceTypes.Events, everything with { FieldSelector = "reason=FailedCreate" }, FailedCreate.Of, FailedCreates);
         }
 
-        Task TryWatch<T>(ResourceType<T> type, ListQuery query, Func<T, T?> project, ObjectStore<T> store)
-            where T : class, IKubernetesObject<V1ObjectMeta>
+        Task TryWatch<T, TItem>(ResourceType<T> type, ListQuery query, Func<T, TItem?> project, ObjectStore<TItem> store)
+            where T : IKubernetesObject<V1ObjectMeta>
+            where TItem : class
         {
             var failed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _informers.Add(new Informer<T, T>(client, type, query, project, store, time, logger, _ => failed.TrySetResult()));
+            _informers.Add(new Informer<T, TItem>(client, type, query, project, store, time, logger, _ => failed.TrySetResult()));
             return Task.WhenAny(_informers[^1].Synced, failed.Task);
         }
 
@@ -100,7 +113,7 @@ internal sealed class ClusterView
         }
     }
 
-    /// <summary>A customer's record or a workload cluster has taken or given up this endpoint ID.</summary>
+    /// <summary>A customer, a workload cluster or a namespace has taken or given up this endpoint ID.</summary>
     public event Action<string>? HoldChanged;
 
     /// <summary>Which release looks after what.</summary>
@@ -149,10 +162,13 @@ internal sealed class ClusterView
     /// <summary>Completes when everything is known for the first time. A watched namespace that is closed holds up no other.</summary>
     public Task Synced => Task.WhenAll(_synced
         .Select(s => _closed.TryGetValue(s.Key, out var closed) ? Task.WhenAny(s.Value, closed.Task) : s.Value)
-        .Concat([Releases.Synced, _holdsTried]));
+        .Concat([Releases.Synced, _holdsTried, _recordTried]));
 
     /// <summary>False until a namespace that was closed at the start has been read in full.</summary>
     public bool Knows(string @namespace) => _synced.GetValueOrDefault(@namespace)?.IsCompleted != false;
+
+    /// <summary>True if the objects of the namespace are watched.</summary>
+    public bool Watches(string @namespace) => _synced.ContainsKey("") || _synced.ContainsKey(@namespace);
 
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)).Append(Remote.RunAsync(stop)));
 

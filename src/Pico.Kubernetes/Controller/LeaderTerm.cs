@@ -89,7 +89,8 @@ internal sealed partial class LeaderTerm(
             LogSynced(view.Endpoints.Count, view.Pods.Count);
             var checking = options.CheckAgents ? checker.RunAsync(stop) : Task.CompletedTask;
             var retrying = pods?.RunAsync(stop) ?? Task.CompletedTask;
-            await Loops.WhenAllAsync(over, workers.RunAsync(options.Workers, stop), LookAgainAsync(planner, stop), checking, retrying); // 2.
+            var pruning = new IdRecordPruner(client, view, time, logger).RunAsync(stop);
+            await Loops.WhenAllAsync(over, workers.RunAsync(options.Workers, stop), LookAgainAsync(planner, stop), checking, retrying, pruning); // 2.
         }
 
         async Task<TimeSpan?> WorkAsync(WorkItem item, CancellationToken token)

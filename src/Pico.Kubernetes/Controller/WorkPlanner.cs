@@ -48,6 +48,7 @@ internal sealed class WorkPlanner
         view.Customers.Changed += key => _queue.Add(new WorkItem(WorkKind.Customer, key));
         view.HoldChanged += id =>
         {
+            AddAudit();
             AddClaimants(view.Claims.Claimants(id));
             AddCustomer(view.Customers.KeyOf(id));
         };
@@ -108,6 +109,8 @@ internal sealed class WorkPlanner
             AddCustomer(_view.Customers.KeyOf(name));
         if (before is { IsForService: true } && before.Metadata.Uid != after?.Metadata.Uid)
             AddLeftovers(key.Namespace);
+        if (after is not null && before?.IsServing != after.IsServing)
+            AddIfExcluded(after);
         if (before is not null && after is not null && before.Metadata.Generation == after.Metadata.Generation
             && before.Metadata.DeletionTimestamp == after.Metadata.DeletionTimestamp && before.ClaimedSince == after.ClaimedSince)
         {
@@ -116,6 +119,13 @@ internal sealed class WorkPlanner
 
         _queue.Add(WorkItem.OfNamespace(key.Namespace));
         AddClaimants(_view.Claims.Rivals(before).Concat(_view.Claims.Rivals(after)));
+    }
+
+    // The record takes effect on a resource only once its agents no longer serve.
+    private void AddIfExcluded(PicoEndpoint endpoint)
+    {
+        if (endpoint.Spec.EndpointId is { } id && _view.Claims.Excludes(id, endpoint.Key.Namespace))
+            AddClaimants(_view.Claims.Claimants(id));
     }
 
     private void AddClaimants(IEnumerable<ObjectKey> claimants)

@@ -49,13 +49,18 @@ public sealed partial class EndpointClaims
     /// <param name="loggers">Where troubles are told.</param>
     /// <param name="time">The clock.</param>
     /// <param name="home">The namespace whose remote PicoEndpoints count, also if it is not among <paramref name="namespaces"/>; empty: none.</param>
-    public EndpointClaims(KubeAccess access, IReadOnlyList<string>? namespaces, ILoggerFactory loggers, TimeProvider time, string home = "")
+    /// <param name="record">The ConfigMap that records the namespace of each ID; null: there is none.</param>
+    public EndpointClaims(
+        KubeAccess access, IReadOnlyList<string>? namespaces, ILoggerFactory loggers, TimeProvider time, string home = "",
+        (string Namespace, string Name)? record = null)
     {
         ArgumentNullException.ThrowIfNull(access);
         ArgumentNullException.ThrowIfNull(home);
         _index = new EndpointIndex(home);
         _time = time;
         _logger = loggers.CreateLogger("Pico.Kubernetes");
+        Recorder = record is { } key ? new(access.Client, new(key.Namespace, key.Name), _index, time, _logger) : null;
+        Recorder?.Changed += NoteRecorded;
         var store = new ObjectStore<PicoEndpoint>();
         store.Changed += (_, before, after) => Note(before, after);
         var claiming = (namespaces is [] ? [Everywhere] : namespaces ?? []).Distinct().ToDictionary(n => n, n => Watch(n, Trim));
@@ -90,6 +95,9 @@ public sealed partial class EndpointClaims
     /// </summary>
     public Task Known { get; }
 
+    /// <summary>Follows and writes the record of IDs; null if there is none. <see cref="Known"/> does not wait for it.</summary>
+    public IdRecorder? Recorder { get; }
+
     /// <summary>Why <see cref="Known"/> has not completed; null once it has.</summary>
     public string? WhyUnknown => Known.IsCompleted ? null : _lastFailure;
 
@@ -109,13 +117,20 @@ public sealed partial class EndpointClaims
     public EndpointPolicy PolicyOf(string endpointId) => _policies.GetValueOrDefault(endpointId, EndpointPolicy.None);
 
     /// <summary>Follows the claims until <paramref name="stop"/>.</summary>
-    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)));
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)).Append(Recorder?.RunAsync(stop) ?? Task.CompletedTask));
 
     /// <summary>Notes that a record of the release's namespace changed, since its entries hold their IDs against workloads.</summary>
     internal void NoteCustomer(PicoCustomer? before, PicoCustomer? after)
     {
         foreach (var endpointId in _index.NoteHolds(before, after))
             Renew(endpointId);
+    }
+
+    // The servers themselves remove the agents of a namespace that the record excludes, so its access need not outlive its claim.
+    private void NoteRecorded(string endpointId)
+    {
+        if (_index.Claimants(endpointId).Count > 0)
+            Renew(endpointId, keepsAccess: false);
     }
 
     private void Note(PicoEndpoint? before, PicoEndpoint? after)
@@ -135,7 +150,7 @@ public sealed partial class EndpointClaims
         (endpoint.Metadata.Uid, endpoint.Metadata.Generation, endpoint.Metadata.DeletionTimestamp, endpoint.Status?.TargetPort, endpoint.ClaimedSince,
             EndpointMetadata.CustomerOf(endpoint));
 
-    private void Renew(string endpointId)
+    private void Renew(string endpointId, bool keepsAccess = true)
     {
         lock (_renewing)
         {
@@ -145,9 +160,10 @@ public sealed partial class EndpointClaims
             else
                 _remotes.TryRemove(endpointId, out _);
 
+            var isUnclaimed = OwnerOf(endpointId) is null && !_index.IsHeld(endpointId);
             if (policy != EndpointPolicy.None)
                 _policies[endpointId] = policy;
-            else if (OwnerOf(endpointId) is null && !_index.IsHeld(endpointId) && PolicyOf(endpointId).Access is { Restricts: true } access)
+            else if (keepsAccess && isUnclaimed && PolicyOf(endpointId).Access is { Restricts: true } access)
                 _ = ForgetLaterAsync(endpointId, _policies[endpointId] = new() { Access = access });
             else
                 _policies.TryRemove(endpointId, out _);

@@ -21,7 +21,7 @@ internal enum ProblemKind
     /// <summary>Sidecars were made before TLS was switched on or off at the servers.</summary>
     SidecarOutdated,
 
-    /// <summary>The servers refuse annotated pods, because a PicoEndpoint of another namespace has claimed their endpoint ID.</summary>
+    /// <summary>The servers refuse annotated pods, because their endpoint ID belongs to another namespace.</summary>
     EndpointTaken,
 
     /// <summary>The leader has not read the cluster yet, and reconciles nothing. Every start is like this for a while, so only the metric shows it.</summary>

@@ -5,7 +5,8 @@ namespace Pico.Kubernetes.Resources;
 /// <summary>
 /// Who claims which endpoint ID. The resource that has named the ID for longest wins (<see cref="PicoEndpoint.ClaimedSince"/>). Ties go by creation,
 /// namespace and name, so that every observer names the same one. A remote endpoint comes before all others, and
-/// only remote endpoints claim an ID that a customer's record or a workload cluster's item holds. From any thread.
+/// only remote endpoints claim an ID that a customer's record or a workload cluster's item holds. Below these, the <see cref="IdRecord"/> keeps
+/// an ID for the namespaces that have registered it: other namespaces' resources claim nothing. From any thread.
 /// </summary>
 /// <param name="home">The release's own namespace. A remote endpoint elsewhere claims nothing.</param>
 internal sealed class EndpointIndex(string home = "")
@@ -14,6 +15,13 @@ internal sealed class EndpointIndex(string home = "")
     private readonly Dictionary<string, List<PicoEndpoint>> _claims = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _held = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _ofClusters = new(StringComparer.OrdinalIgnoreCase);
+    private volatile IdRecord? _record;
+
+    /// <summary>The last version of the record; null if none has been seen.</summary>
+    public IdRecord? Record => _record;
+
+    /// <summary>True while the record is being filled after an upgrade, and so excludes nobody.</summary>
+    public bool IsMigrating => _record?.MigratesUntil is not null;
 
     /// <summary>The only namespace in which remote endpoints count.</summary>
     public string Home => home;
@@ -45,6 +53,36 @@ internal sealed class EndpointIndex(string home = "")
     /// <summary>The same for a PicoWorkloadCluster of <see cref="Home"/>.</summary>
     public IReadOnlyList<string> NoteItems(PicoWorkloadCluster? before, PicoWorkloadCluster? after) =>
         Replace(_ofClusters, before?.EndpointIds ?? [], after?.EndpointIds ?? []);
+
+    /// <summary>Notes a new version of the record. Gives the IDs that it may have given to others. One call at a time.</summary>
+    public IReadOnlyList<string> NoteRecord(IdRecord record)
+    {
+        var (former, wasMigrating) = (_record, IsMigrating);
+        _record = record;
+        var changed = record.Differences(former);
+        return [.. wasMigrating == IsMigrating ? changed : changed.Union(record.Entries.Select(entry => entry.Id))];
+    }
+
+    /// <summary>The namespaces that the record gives the ID to. Null if it has no entry, or if a customer, an item or a remote endpoint has the ID.</summary>
+    public IReadOnlyList<string>? NamespacesOf(string endpointId)
+    {
+        if (_record?.Find(endpointId) is not { } entry)
+            return null;
+        lock (_lock)
+        {
+            var isRemote = _claims.GetValueOrDefault(endpointId)?.Exists(c => c is { IsRemote: true, Metadata.DeletionTimestamp: null }) == true;
+            return isRemote || IsHeld(endpointId) ? null : entry.Namespaces;
+        }
+    }
+
+    /// <summary>True if the record keeps the ID from <paramref name="namespace"/>.</summary>
+    public bool Excludes(string endpointId, string @namespace) => !IsMigrating && NamespacesOf(endpointId)?.Contains(@namespace) == false;
+
+    /// <summary>
+    /// True if the record keeps its ID from <paramref name="endpoint"/>. The controller leaves agents alone until the servers have refused them, because
+    /// after a rollback the record is stale until the first new server begins its migration. The servers do not read that part of the status.
+    /// </summary>
+    public bool Excludes(PicoEndpoint endpoint) => !endpoint.IsServing && Excludes(endpoint.Spec.EndpointId!, endpoint.Key.Namespace);
 
     /// <summary>True if a customer's record or a workload cluster's item holds the ID.</summary>
     public bool IsHeld(string endpointId)
@@ -136,8 +174,14 @@ internal sealed class EndpointIndex(string home = "")
         return [.. former.Except(present), .. present.Except(former)];
     }
 
-    private List<PicoEndpoint>? ClaimsOf(string endpointId) =>
-        _claims.GetValueOrDefault(endpointId) is not { } claims ? null : IsHeld(endpointId) ? claims.FindAll(c => c.IsRemote) : claims;
+    private List<PicoEndpoint>? ClaimsOf(string endpointId)
+    {
+        if (_claims.GetValueOrDefault(endpointId) is not { } claims)
+            return null;
+        if (IsHeld(endpointId))
+            return claims.FindAll(c => c.IsRemote);
+        return claims.Exists(Excludes) ? claims.FindAll(c => !Excludes(c)) : claims;
+    }
 
     private static Comparer<Rank> ByAge { get; } = Comparer<Rank>.Create(
         (a, b) => a.IsRemote != b.IsRemote ? b.IsRemote.CompareTo(a.IsRemote)

@@ -58,6 +58,10 @@ internal sealed class PicoEndpoint : IKubernetesObject<V1ObjectMeta>
     public bool IsProgrammed => Status is { Conditions: { } conditions } && Status.ObservedGeneration == Metadata.Generation
         && conditions.Any(condition => condition is { Type: "Programmed", Status: "True" });
 
+    /// <summary>True if the status says that agents serve the present spec.</summary>
+    [JsonIgnore]
+    public bool IsServing => Status is { ReadyAgents: > 0 } && Status.ObservedGeneration == Metadata.Generation;
+
     /// <summary>True if its manifest is known to set <c>spec.protocol</c>. The spec cannot show that, because the API server fills in the default.</summary>
     [JsonIgnore]
     public bool SetsProtocol { get; set; }

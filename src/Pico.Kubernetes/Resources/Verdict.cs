@@ -25,6 +25,8 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
         var owner = index.Owner(endpoint.Spec.EndpointId!);
         if (!endpoint.IsRemote && (owner is { IsRemote: true } || index.IsHeld(endpoint.Spec.EndpointId!)))
             return new(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: use another spec.endpointId.");
+        if (index.Excludes(endpoint))
+            return OfRecordedId(endpoint, index.Record!);
         if (owner is null || owner.Key == endpoint.Key)
             return OfOwner(endpoint.Spec);
         // Another namespace's names are nobody's business here.
@@ -37,6 +39,11 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
 
     /// <summary>The verdict on a spec with <see cref="PicoEndpointSpec.IdKeptBecause"/>, if its agents cannot stay.</summary>
     public static Verdict OfLostName(PicoEndpointSpec spec) => new(false, "Invalid", $"spec.endpointId is \"{spec.IdTemplate}\": {spec.IdKeptBecause}.");
+
+    private static Verdict OfRecordedId(PicoEndpoint endpoint, IdRecord record) => new(
+        false, "Conflict",
+        $"The endpoint ID \"{endpoint.Spec.EndpointId}\" belongs to another namespace: use a different spec.endpointId. "
+        + $"To move the ID here, an administrator runs: {IdRecord.CommandFor(record.Key, endpoint.Spec.EndpointId!, endpoint.Key.Namespace)}");
 
     private static Verdict OfOwner(PicoEndpointSpec spec)
     {

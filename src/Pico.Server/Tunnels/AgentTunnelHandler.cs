@@ -22,6 +22,7 @@ internal sealed partial class AgentTunnelHandler(
     private static readonly TimeSpan LongestCheck = TimeSpan.FromMinutes(1);
 
     private TunnelRecord? _tunnel;
+    private volatile DeferredRegistrations? _deferred; // made by the reader, for the first new ID
     private TunnelAccess? _access;
     private volatile bool _ended;
 
@@ -41,7 +42,19 @@ internal sealed partial class AgentTunnelHandler(
     /// <inheritdoc/>
     public void OnRegister(TunnelConnection tunnel, Registration registration)
     {
-        var refusal = EndpointPolicy.TryParse(registration.Policy, out var policy, out var wrong) ? Register(tunnel, registration, policy) : $"{wrong}.";
+        var endpointId = registration.EndpointId;
+        var mayRecord = _tunnel is not null && EndpointId.IsValid(endpointId) && JudgeByGossip(endpointId) is null;
+        var recording = mayRecord ? admission.RecordAsync(_tunnel!, endpointId, registration.Protocol) : null;
+        if (recording is { IsCompletedSuccessfully: false })
+            (_deferred ??= new(logger)).Add(registration.Id, recording, refusal => Answer(tunnel, registration, refusal));
+        else
+            Answer(tunnel, registration, recording?.Result);
+    }
+
+    private void Answer(TunnelConnection tunnel, Registration registration, string? refusal)
+    {
+        var isValid = EndpointPolicy.TryParse(registration.Policy, out var policy, out var wrong);
+        refusal ??= isValid ? Register(tunnel, registration, policy) : $"{wrong}.";
         if (registration.IsLeaving)
         {
             tunnel.AnswerRegistration(registration.Id, refusal);
@@ -69,6 +82,7 @@ internal sealed partial class AgentTunnelHandler(
     /// <inheritdoc/>
     public void OnDeregister(TunnelConnection tunnel, uint registrationId)
     {
+        _deferred?.Cancel(registrationId);
         if (_tunnel is null || !_tunnel.Upstreams.TryRemove(registrationId, out var upstream))
             return;
 
@@ -84,6 +98,7 @@ internal sealed partial class AgentTunnelHandler(
     {
         var cause = reason == TunnelError.None ? "graceful close" : $"{reason}";
         LogGoAway(tunnel.Remote.Name, tunnel.Remote.Id, cause, message);
+        _deferred?.CancelAll();
         WithdrawAll();
         if (message.StartsWith(GoAwayText.Replaced, StringComparison.Ordinal))
             _tunnel?.Moves.Leave();

@@ -40,13 +40,16 @@ internal sealed partial class RegistrationKeeper(
         if (options.Claims is { } claims)
         {
             claims.Changed += Note;
+            claims.Record?.Changed += Note;
+            claims.Record?.UseRoutes(endpointId => routes.TryGet(endpointId, out _));
             _ = RunAsync(claims);
         }
 
         var (claimsKnown, customersKnown) = (options.Claims?.Known ?? Task.CompletedTask, Customers.IsEnabled ? Customers.Known : Task.CompletedTask);
+        var recordKnown = options.Claims?.Record?.Known ?? Task.CompletedTask;
         try
         {
-            await Task.WhenAll(claimsKnown, customersKnown, Clusters.Known).WaitAsync(StartPatience, time, cancellationToken);
+            await Task.WhenAll(claimsKnown, recordKnown, customersKnown, Clusters.Known).WaitAsync(StartPatience, time, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -64,6 +67,7 @@ internal sealed partial class RegistrationKeeper(
     {
         if (options.Claims is { } claims)
             claims.Changed -= Note;
+        options.Claims?.Record?.Changed -= Note;
         gates.Entries.Changed -= Note;
         Customers.UnknownIdsChanged -= NoteAllOf;
         Clusters.RulesChanged -= NoteMatching;

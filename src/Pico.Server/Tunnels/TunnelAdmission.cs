@@ -1,4 +1,5 @@
 using System.Net;
+using Pico.Model;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Limits;
@@ -16,6 +17,11 @@ internal sealed class TunnelAdmission(
 {
     /// <summary>So many refusals are told in a second, and logged: agents ask again and again, and strangers as often as they like.</summary>
     public const int RefusalsToldPerSecond = 5;
+
+    /// <summary>How long a registration waits for its ID to be recorded. The agent makes no other change meanwhile, and asks again after a refusal.</summary>
+    private static readonly TimeSpan RecordTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly Task<string?> NeedsNoRecord = Task.FromResult<string?>(null);
 
     private readonly Rate _refusalsTold = Rate.PerSecond(RefusalsToldPerSecond, time)!;
     private long _toldUntil; // of that rate
@@ -137,14 +143,26 @@ internal sealed class TunnelAdmission(
         return $"The tunnel has reached its limit of {most} endpoints.";
     }
 
+    /// <summary>Records a new ID before it is registered. Gives the refusal, or null if the registration is to be judged now. A known ID never waits.</summary>
+    public Task<string?> RecordAsync(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol)
+    {
+        if (!NeedsRecord(tunnel, endpointId) || ownership.Record is not { IsMigrating: false } record)
+            return NeedsNoRecord;
+        return JudgeRegistration(tunnel, endpointId, protocol) is { } refusal
+            ? Task.FromResult<string?>(refusal)
+            : AwaitRecordAsync(endpointId, record.RecordAsync(endpointId, tunnel.Token.Namespace));
+    }
+
     /// <summary>Null if the agent of <paramref name="tunnel"/> may have that endpoint at this moment, else the reason.</summary>
     public string? JudgeOwner(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol) => ownership.Judge(tunnel.Token, endpointId, protocol);
 
-    /// <summary>Null if <paramref name="upstream"/> may stay registered, else the reason. This binds it to its item, if it has one.</summary>
+    /// <summary>Null if <paramref name="upstream"/> may stay registered, else the reason. This binds it to its item, and records its ID if need be.</summary>
     public string? JudgeAgain(TunnelRecord tunnel, LocalUpstream upstream)
     {
         var hasLostRule = upstream.HasLostRule(isReserved: false);
         var refusal = JudgeOwner(tunnel, upstream.EndpointId, upstream.Protocol);
+        if (refusal is null && NeedsRecord(tunnel, upstream.EndpointId))
+            ownership.Record!.RecordAdmitted(upstream.EndpointId, tunnel.Token.Namespace);
         if (refusal is not null || !hasLostRule)
             return refusal;
         return $"endpoint_not_permitted: PicoWorkloadCluster {tunnel.Token.Issuer} no longer has the item or rule that permitted {upstream.EndpointId}";
@@ -183,6 +201,22 @@ internal sealed class TunnelAdmission(
     {
         var address = IPEndPoint.TryParse(tunnel.Connection.RemoteAddress, out var peer) ? $"{peer.Address}" : "";
         return TellRefused(tunnel.Connection.Remote.Name, why, EndpointId.IsValid(endpointId) ? [endpointId] : [], tunnel.Token, address, tunnel);
+    }
+
+    // A check leaves no entry. Any agent can give itself a check's name, so the record still judges it.
+    private bool NeedsRecord(TunnelRecord tunnel, string endpointId) =>
+        tunnel.Connection.Remote is { IsDry: false, Name: not CheckEndpoint.Name } && ownership.IsUnrecorded(tunnel.Token, endpointId);
+
+    private async Task<string?> AwaitRecordAsync(string endpointId, Task<string?> recording)
+    {
+        try
+        {
+            return await recording.WaitAsync(RecordTimeout, time) is { } obstacle ? EndpointOwnership.ExplainUnrecorded(endpointId, obstacle) : null;
+        }
+        catch (TimeoutException)
+        {
+            return EndpointOwnership.ExplainUnrecorded(endpointId, $"the API server has not confirmed it within {RecordTimeout.TotalSeconds} s");
+        }
     }
 
     // A JWT is taken for the customer's whose ID it was made for. One that permits every endpoint may be anybody's.

@@ -49,6 +49,9 @@ rules:
   - {apiGroups: [apps], resources: [deployments], resourceNames: [{{ $name }}], verbs: [get]}
   - {apiGroups: [apps], resources: [deployments/status], resourceNames: [{{ $name }}], verbs: [patch]}
   - {apiGroups: [""], resources: [events], verbs: [create, patch]}
+  {{- if include "pico.hasServers" . }}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ include "pico.fullname" . }}-ids], verbs: [list, watch, patch]}
+  {{- end }}
   {{- if include "pico.servicePorts" . }}
   # Remote endpoints, also those of customers.
   - {apiGroups: [pico.dev], resources: [picoendpoints], verbs: [create, patch, delete]}

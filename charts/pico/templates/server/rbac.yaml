@@ -39,6 +39,10 @@ subjects:
 {{- if include "pico.server.usesApi" . }}
 {{- $rules := list (dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list (include "pico.revokedConfigMap" .)) "verbs" (list "list" "watch")) }}
 {{- $rules = append $rules (dict "apiGroups" (list "pico.dev") "resources" (list "picoworkloadclusters") "verbs" (list "list" "watch")) }}
+{{- if include "pico.server.hasAccounts" . }}
+{{- $ids := printf "%s-ids" (include "pico.fullname" .) }}
+{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list $ids) "verbs" (list "list" "watch" "patch")) }}
+{{- end }}
 {{- if include "pico.servicePorts" . }}
 {{- $rules = append $rules (dict "apiGroups" (list "pico.dev") "resources" (list "picocustomers") "verbs" (list "list" "watch")) }}
 {{- end }}

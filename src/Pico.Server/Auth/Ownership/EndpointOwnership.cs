@@ -10,6 +10,7 @@ namespace Pico.Server.Auth.Ownership;
 /// (3) Until the claims are known, a token must name the ID in full. (4) So it must for a remote endpoint, which no ServiceAccount of
 /// this cluster gets. (5) So it must for an ID in a customer's record or a cluster's items, which no anonymous agent gets.
 /// An item counts as naming its ID for its own namespace. (6) A customer gets only what its record has. Without claims and records, tokens alone decide.
+/// (7) A ServiceAccount of this cluster that passes all that still needs its namespace in the <see cref="IIdRecord"/>, or an ID that is free.
 /// </summary>
 internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedPolicy unclaimed, EndpointEntries? entries = null)
 {
@@ -18,7 +19,10 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
     /// <summary>True if the node can have customers' entries or clusters' items.</summary>
     public bool HasRecords => entries is { IsEnabled: true };
 
-    /// <summary>The entry that holds <paramref name="endpointId"/>. A PicoEndpoint that is not remote comes before a customer, but after a cluster.</summary>
+    /// <summary>The record of which namespace registered each ID first; null if there is none.</summary>
+    public IIdRecord? Record => knownClaims?.Record;
+
+    /// <summary>The entry that holds <paramref name="endpointId"/>. A workload of this cluster comes before a customer, but after a cluster.</summary>
     public EndpointEntry FindEntry(string endpointId)
     {
         var entry = FindWrittenEntry(endpointId);
@@ -64,17 +68,42 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         }
 
         if (claims.OwnerOf(endpointId) is { } owner)
-            return token.Namespace == owner ? null : $"{Code}: endpoint {endpointId} belongs to namespace {owner}{Hint(token)}"; // 1
+            return token.Namespace == owner ? JudgeByRecord(token, endpointId) : $"{Code}: endpoint {endpointId} belongs to namespace {owner}{Hint(token)}"; // 1
         return unclaimed == UnclaimedPolicy.Open || token.Namespace.Length == 0 || BeginsWith(endpointId, token.Namespace) // 2
-            ? null
+            ? JudgeByRecord(token, endpointId)
             : $"{Code}: no PicoEndpoint claims {endpointId} in namespace {token.Namespace}; an unclaimed ID must begin with '{token.Namespace}-'";
     }
+
+    /// <summary>True if <paramref name="token"/> is of a namespace that the record does not list for <paramref name="endpointId"/>.</summary>
+    public bool IsUnrecorded(VerifiedToken token, string endpointId) =>
+        token.Namespace.Length > 0 && Record is { } record && record.NamespacesOf(endpointId)?.Contains(token.Namespace) != true;
+
+    /// <summary>The refusal of an ID that cannot be recorded now, because of <paramref name="obstacle"/>.</summary>
+    public static string ExplainUnrecorded(string endpointId, string? obstacle) =>
+        $"{Code}: this server cannot record the namespace of endpoint {endpointId} yet: {obstacle}";
 
     /// <summary>Why <paramref name="token"/> may not have an ID that is a customer's or a cluster's; null if it may, or if its own record decides.</summary>
     public static string? JudgeAtCustomersId(VerifiedToken token, string endpointId) => token.Customer.Length > 0 || token.Endpoints.Name(endpointId)
         ? null
         : $"{Code}: endpoint {endpointId} belongs to a customer or a workload cluster: registering it requires that customer's secret, "
             + $"an item in that cluster's spec.endpoints, or a token that lists its exact ID{NameRule(token)}";
+
+    // 7
+    private string? JudgeByRecord(VerifiedToken token, string endpointId)
+    {
+        if (!IsUnrecorded(token, endpointId) || Record is not { IsMigrating: false } record)
+            return null;
+        if (!record.Known.IsCompleted)
+            return ExplainUnrecorded(endpointId, record.Obstacle);
+        if (record.NamespacesOf(endpointId) is { } owners)
+            return $"{Code}: endpoint {endpointId} belongs to {(owners.Count > 0 ? $"namespace {string.Join(", ", owners)}" : "no namespace")}";
+        if (entries is { Clusters.IsKnown: false })
+            return ExplainUnrecorded(endpointId, "it has not loaded the PicoWorkloadClusters");
+        if (entries?.Clusters.Snapshot.Rules.IsForOtherNamespaces(endpointId, token.Namespace) != true)
+            return null;
+        return $"{Code}: a workload cluster's rule gives endpoint {endpointId} to another namespace; "
+            + $"to share it, an administrator runs: {record.CommandFor(endpointId, token.Namespace)}";
+    }
 
     // Only the item's own cluster may learn what is wrong with it.
     private static string? JudgeInOwnCluster(VerifiedToken token, ClusterItem item)
@@ -106,7 +135,7 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         if (entries.Find(endpointId).Item is not null)
             return $"{Code}: endpoint {endpointId} belongs to a PicoWorkloadCluster; the server's operator must rename one of the two endpoints";
         if (IsOfWorkload(endpointId))
-            return $"{Code}: endpoint {endpointId} belongs to a PicoEndpoint that is not remote; the server's operator must rename one of the two endpoints";
+            return $"{Code}: endpoint {endpointId} belongs to {NameWorkload(endpointId)}; the server's operator must rename one of the two endpoints";
         if (permitted.Protocol is null || permitted.IsTcp == (protocol == EndpointProtocol.Tcp))
             return null;
         return permitted.IsTcp
@@ -114,7 +143,11 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
             : $"protocol_mismatch: the PicoCustomer lists {endpointId} as {permitted.Protocol}, but the agent offers TCP; use the same protocol in both";
     }
 
-    private bool IsOfWorkload(string endpointId) => knownClaims?.OwnerOf(endpointId) is not null && knownClaims.Remotes?.Find(endpointId) is null;
+    private bool IsOfWorkload(string endpointId) =>
+        Record?.NamespacesOf(endpointId) is not null || (knownClaims?.OwnerOf(endpointId) is not null && knownClaims.Remotes?.Find(endpointId) is null);
+
+    private string NameWorkload(string endpointId) =>
+        knownClaims?.OwnerOf(endpointId) is null ? "pods in the server's cluster" : "a PicoEndpoint that is not remote";
 
     private static string NameRule(VerifiedToken token) =>
         token.IsOfWorkloadCluster ? $". Check the rule for namespace {token.AccountNamespace} in workload cluster {token.Issuer}" : "";

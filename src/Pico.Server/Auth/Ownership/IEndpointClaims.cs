@@ -14,6 +14,9 @@ public interface IEndpointClaims
     /// <summary>The claims of remote endpoints; null if there can be none.</summary>
     IRemoteEndpoints? Remotes => null;
 
+    /// <summary>The record of which namespace registered each ID first; null if there is none.</summary>
+    IIdRecord? Record => null;
+
     /// <summary>An endpoint ID may have another owner, policy or port than before. What hears it returns at once.</summary>
     event Action<string>? Changed;
 

@@ -11,6 +11,9 @@ internal sealed class RuleIndex
     private readonly Dictionary<string, SiteId?> _prefixes = new(StringComparer.OrdinalIgnoreCase);
     private readonly int[] _prefixLengths;
 
+    // By the IDs that rules name in full.
+    private readonly Dictionary<string, HashSet<string>> _namespaces = new(StringComparer.OrdinalIgnoreCase);
+
     /// <summary>Indexes the rules of all namespaces of <paramref name="clusters"/>.</summary>
     public RuleIndex(IEnumerable<IssuerOptions> clusters)
     {
@@ -22,10 +25,16 @@ internal sealed class RuleIndex
                 var (index, key) = pattern.EndsWith('*') ? (_prefixes, pattern[..^1]) : (_ids, pattern);
                 index[key] = index.GetValueOrDefault(key, site) == site ? site : null;
             }
+
+            foreach (var (name, rule) in cluster.Namespaces)
+                AddNamespace(name.Trim(), rule);
         }
 
         _prefixLengths = [.. _prefixes.Keys.Select(static prefix => prefix.Length).Distinct()];
     }
+
+    /// <summary>True if rules name <paramref name="endpointId"/> in full, and none of them is for a namespace called <paramref name="name"/>.</summary>
+    public bool IsForOtherNamespaces(string endpointId, string name) => _namespaces.GetValueOrDefault(endpointId)?.Contains(name) == false;
 
     /// <summary>The only cluster that may register <paramref name="endpointId"/>, or the ID itself if several may. Null if none may.</summary>
     /// <param name="endpointId">The ID.</param>
@@ -43,5 +52,15 @@ internal sealed class RuleIndex
         }
 
         return isPermitted ? only ?? new(SiteId.SharedEndpoint, endpointId) : null;
+    }
+
+    private void AddNamespace(string name, IEnumerable<string> rule)
+    {
+        foreach (var endpointId in rule.Where(static pattern => !pattern.EndsWith('*')))
+        {
+            if (!_namespaces.TryGetValue(endpointId, out var names))
+                _namespaces[endpointId] = names = new(StringComparer.OrdinalIgnoreCase);
+            names.Add(name);
+        }
     }
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Ownership;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 
@@ -23,13 +24,16 @@ internal sealed partial class RolloutGate(
 
     private readonly Lock _lock = new();
     private volatile bool _isOpen;
+    private IIdRecord? _record;
     private (long At, long Failures)? _first; // of the first judgment; under _lock
     private string? _logged; // under _lock
 
     /// <summary>Begins to judge, if the servers are discovered.</summary>
     /// <param name="self">This server.</param>
-    public void Start(GossipMember self)
+    /// <param name="record">The record of endpoint IDs; null if there is none.</param>
+    public void Start(GossipMember self, IIdRecord? record = null)
     {
+        _record = record;
         lifecycle.HasIssuerKeys = auth.HaveIssuerKeys;
         if (options.Discovery is not null)
             lifecycle.JudgeRollout = hasJoined => _isOpen ? null : Judge(self, hasJoined);
@@ -47,16 +51,18 @@ internal sealed partial class RolloutGate(
             var isEarly = time.GetElapsedTime(first.At) < options.JoinTimeout;
             var members = peers.All.Where(static peer => peer.IsUsable).Select(GossipMember.Of).ToList();
             var missingKeys = auth.ExplainMissingIssuerKeys();
+            var recordObstacle = _record?.FindRolloutObstacle();
             if (!watch.HasListed)
             {
                 // Earlier failures do not count: the server may have waited for the same API server, which has just come back.
                 var mayBeListedSoon = isEarly && watch.Failures == first.Failures;
-                return mayBeListedSoon && !RolloutRule.IsMetWithoutPods(members, missingKeys) ? AwaitsPods : Open();
+                var isMet = recordObstacle is null && RolloutRule.IsMetWithoutPods(members, missingKeys);
+                return mayBeListedSoon && !isMet ? AwaitsPods : Open();
             }
 
             var listed = pods.All;
             var isStale = watch.DownSince is { } since && time.GetElapsedTime(since) >= MaxListAge;
-            if (isStale || RolloutRule.FindHold(self, listed, members, missingKeys) is not { } reason)
+            if (isStale || RolloutRule.FindHold(self, listed, members, missingKeys, recordObstacle) is not { } reason)
                 return Open();
             if (RolloutRule.AwaitsProbe(listed, members))
                 return _logged is null ? AwaitsProbe : new(_logged, IsObstacle: true); // a reported cause stands until the probe has ended

@@ -4,7 +4,7 @@ namespace Pico.Server.Cluster.Discovery;
 
 /// <summary>
 /// A rollout does not replace better servers. While its Deployment has a ready, non-terminating pod of another revision, a new server waits until
-/// (1) it has joined a ready server and reaches it over TCP, and (2) it has its issuer's keys, if a ready server has them.
+/// (1) it has joined a ready server and reaches it over TCP, (2) it has its issuer's keys, if a ready server has them, and (3) it can record endpoint IDs.
 /// Pods of the same revision hold up nobody, because after a power cut, dead pods can count as ready for a long time.
 /// </summary>
 internal static class RolloutRule
@@ -17,7 +17,9 @@ internal static class RolloutRule
     /// <param name="pods">All pods that the selector matches.</param>
     /// <param name="members">The servers that it has joined.</param>
     /// <param name="missingKeys">Why it lacks its issuer's keys; null if it has them, or needs none.</param>
-    public static string? FindHold(GossipMember self, IReadOnlyList<DiscoveredNode> pods, IReadOnlyList<GossipMember> members, string? missingKeys)
+    /// <param name="recordObstacle">Why it cannot record endpoint IDs; null if it can, or need not.</param>
+    public static string? FindHold(
+        GossipMember self, IReadOnlyList<DiscoveredNode> pods, IReadOnlyList<GossipMember> members, string? missingKeys, string? recordObstacle = null)
     {
         if (pods.FirstOrDefault(self.RunsIn) is not { Revision.Length: > 0 } own)
             return null;
@@ -41,6 +43,9 @@ internal static class RolloutRule
             return $"The rollout is paused: this server gossips with server {name} over UDP, but cannot connect to it over TCP. {OpenPort} {Override}";
         }
 
+        if (recordObstacle is not null) // 3
+            return $"The rollout is paused: this server cannot record endpoint IDs: {recordObstacle}";
+
         var better = ready.Where(static member => member.HasIssuerKeys).MinBy(static member => member.NodeId, StringComparer.Ordinal);
         if (missingKeys is null || better is null) // 2
             return null;
@@ -49,7 +54,7 @@ internal static class RolloutRule
             + $"{Override} {missingKeys}";
     }
 
-    /// <summary>True if the members' own announcements meet both conditions, so that a slow list of pods is not worth waiting for.</summary>
+    /// <summary>True if the members' own announcements meet the first two conditions, so that a slow list of pods is not worth waiting for.</summary>
     public static bool IsMetWithoutPods(IReadOnlyList<GossipMember> members, string? missingKeys) =>
         members.Any(static member => member.IsReady && IsConnected(member)) && (missingKeys is null || !members.Any(static member => member.HasIssuerKeys));
 

@@ -14,8 +14,15 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, IEndpointClaims? c
     /// <summary>True if the node knows of PicoEndpoints, customers' records or workload clusters.</summary>
     public bool HasDeclarations => claims is not null || ownership is { HasRecords: true };
 
-    /// <summary>True if a PicoEndpoint, a customer's entry or a cluster's item has <paramref name="endpointId"/>.</summary>
-    public bool IsRecorded(string endpointId) => claims?.OwnerOf(endpointId) is not null || EntryOf(endpointId).IsReserved;
+    /// <summary>True if a PicoEndpoint, a namespace, a customer's entry or a cluster's item has <paramref name="endpointId"/>.</summary>
+    public bool IsRecorded(string endpointId) =>
+        claims?.OwnerOf(endpointId) is not null || claims?.Record?.NamespacesOf(endpointId) is not null || EntryOf(endpointId).IsReserved;
+
+    /// <summary>The namespaces that the record gives <paramref name="endpointId"/> to, and where that is written; null if it has no say in the ID.</summary>
+    public (string Namespaces, string Source)? FindOwner(string endpointId) =>
+        claims?.Record is { } record && record.NamespacesOf(endpointId) is { } namespaces && EntryOf(endpointId).Item is null
+            ? (string.Join(", ", namespaces), record.Source)
+            : null;
 
     /// <summary>What the PicoEndpoint and the customer's entry of <paramref name="endpointId"/> ask for.</summary>
     public EndpointPolicy Declared(string endpointId) => Declared(endpointId, EntryOf(endpointId));

@@ -81,9 +81,9 @@ public sealed class AuditTests
     }
 
     [Theory]
-    [InlineData("orders", "such as pico.dev/endpoints: \"billing-orders/PORT\".", -1, "change the pods' annotation")]
-    [InlineData("billing-web", "use a different ID in pico.dev/endpoints.", 1, "delete that PicoEndpoint")]
-    public async Task OneId_AnnotatedInTwoNamespaces_IsToldToBoth_AndSoIsAClaimThatDisplacesOne(string id, string advice, int daysLater, string remedy)
+    [InlineData("orders", "such as pico.dev/endpoints: \"billing-orders/PORT\".")]
+    [InlineData("billing-web", "Use a different ID in pico.dev/endpoints.")]
+    public async Task OneId_AnnotatedInTwoNamespacesWithoutARecord_IsToldToBoth_AndSoIsAClaimThatDisplacesOne(string id, string advice)
     {
         using var api = new FakeApiServer();
         api.Put(Controller, "{}");
@@ -94,10 +94,9 @@ public sealed class AuditTests
         Assert.Equal(await leader.EventAsync("a", "EndpointShared"), await leader.EventAsync("b", "EndpointShared"));
         await Eventually.TrueAsync(() => leader.Metrics.Problems is [{ Kind: ProblemKind.EndpointShared }]);
 
-        api.Now += TimeSpan.FromDays(daysLater);
         api.Put(RunningLeader.Orders, Manifests.ForPods(id, "web"));
-        Assert.EndsWith(advice, await leader.EventAsync("b", "RegistrationRefused"), StringComparison.Ordinal);
-        Assert.Matches($@"shop/orders .* {id}, .*\(billing\) get no.*{remedy}", await leader.EventAsync("pico-controller", "EndpointTaken"));
+        Assert.Contains(advice, await leader.EventAsync("b", "RegistrationRefused"), StringComparison.Ordinal);
+        Assert.Matches($"{id} belongs to .* shop/orders, .* in billing get no", await leader.EventAsync("pico-controller", "EndpointTaken"));
         Assert.Equal(ProblemKind.EndpointTaken, Assert.Single(leader.Metrics.Problems).Kind);
 
         api.Remove("/api/v1/namespaces/billing/pods/b");

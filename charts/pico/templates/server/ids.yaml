@@ -1,0 +1,8 @@
+{{- if and (include "pico.hasServers" .) (include "pico.server.hasAccounts" .) }}
+# The servers record here which namespace has which endpoint ID. It has no data in the chart, so that applying the chart again keeps the entries.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- $kept := dict "helm.sh/resource-policy" "keep" }}
+  {{- include "pico.metadata" (dict "root" . "component" "ids" "name" (printf "%s-ids" (include "pico.fullname" .)) "annotations" $kept) | nindent 2 }}
+{{- end }}

@@ -1,0 +1,209 @@
+using System.Threading.Channels;
+using k8s.Models;
+using Microsoft.Extensions.Logging;
+using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Resources.Client;
+using Pico.Kubernetes.Watching;
+
+namespace Pico.Kubernetes.Discovery;
+
+/// <summary>
+/// Follows and writes the <see cref="IdRecord"/> for one server. (1) All waiting IDs go into one patch, which carries the resource version, so that one
+/// server wins. (2) Only the watch brings a result, also that of the server's own write, so versions never arrive out of order.
+/// The last version stays in effect while the API server is away, and if the ConfigMap is deleted. Thread-safe.
+/// </summary>
+public sealed partial class IdRecorder
+{
+    private const string NoAnswer = "the API server has not responded yet";
+
+    // Lets requests gather, and the other servers have their turn.
+    private static readonly TimeSpan AfterWrite = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan AfterConflict = TimeSpan.FromMilliseconds(50);
+
+    // How often the migration's deadline is compared with the clock and the other servers. That costs no request.
+    private static readonly TimeSpan MigrationCheck = TimeSpan.FromSeconds(10);
+
+    private readonly KubeClient _client;
+    private readonly ObjectKey _key;
+    private readonly EndpointIndex _index;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly ObjectStore<IdRecord> _store = new();
+    private readonly Informer<V1ConfigMap, IdRecord> _informer;
+    private readonly IdRequests _requests = new();
+    private readonly Channel<bool> _work = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private volatile string _readFailure = NoAnswer;
+    private volatile string? _writeFailure;
+    private volatile bool _hasWritten;
+
+    internal IdRecorder(KubeClient client, ObjectKey key, EndpointIndex index, TimeProvider time, ILogger logger)
+    {
+        (_client, _key, _index, _time, _logger) = (client, key, index, time, logger);
+        _store.Changed += (_, _, record) => Note(record);
+        var query = ListQuery.ForName(key.Namespace, key.Name);
+        _informer = new(client, ResourceTypes.ConfigMaps, query, static map => new(map), _store, time, logger, e => _readFailure = Explain(e));
+    }
+
+    /// <summary>The record may give this ID to other namespaces than before. Handlers must not wait.</summary>
+    public event Action<string>? Changed;
+
+    /// <summary>The ConfigMap's name.</summary>
+    public string Name => _key.Name;
+
+    /// <summary>Says whether an ID has an agent at any server. The entry of such an ID never gives way.</summary>
+    public Func<string, bool> IsServed { get; set; } = static _ => true;
+
+    /// <summary>Says whether a server of 0.15.0 runs, which admits agents without the record.</summary>
+    public Func<bool> SeesOlderServer { get; set; } = static () => false;
+
+    /// <summary>Completes after the first read, also if that finds no ConfigMap.</summary>
+    public Task Known => _informer.Synced;
+
+    /// <summary>True while every namespace that the other rules admit is recorded.</summary>
+    public bool IsMigrating => _index.IsMigrating || SeesOlderServer();
+
+    /// <summary>Why no ID can be recorded now; null if nothing is known to prevent it.</summary>
+    public string? Obstacle
+    {
+        get
+        {
+            if (!Known.IsCompleted)
+                return _readFailure;
+            return _store.Get(_key) is null ? $"the ConfigMap {_key} does not exist; install the chart's version of it again" : _writeFailure;
+        }
+    }
+
+    /// <summary>The record's name, from that of the release's ConfigMap of revoked tokens; null if that is not named as in the chart.</summary>
+    public static string? NameBeside(string revokedConfigMap) => IdRecord.NameBeside(revokedConfigMap, "-revoked");
+
+    /// <summary>Why this server must not replace another yet; null once it has shown that it may write, and any migration has begun.</summary>
+    public string? FindRolloutObstacle()
+    {
+        if (_hasWritten && (_index.IsMigrating || !SeesOlderServer()))
+            return null;
+        Wake();
+        return Obstacle ?? NoAnswer;
+    }
+
+    /// <inheritdoc cref="EndpointIndex.NamespacesOf"/>
+    public IReadOnlyList<string>? NamespacesOf(string endpointId) => _index.NamespacesOf(endpointId);
+
+    /// <summary>The command by which an administrator gives <paramref name="endpointId"/> to <paramref name="namespace"/>.</summary>
+    public string CommandFor(string endpointId, string @namespace) => IdRecord.CommandFor(_key, endpointId, @namespace);
+
+    /// <summary>Asks for an ID. Gives null once the record has an entry for it, which may be another namespace's, or else why it has none.</summary>
+    public Task<string?> RecordAsync(string endpointId, string @namespace)
+    {
+        if (Obstacle is { } obstacle)
+            return Task.FromResult<string?>(obstacle);
+        return Add(endpointId, @namespace, isAdmitted: false)?.Result.Task
+            ?? Task.FromResult<string?>($"{IdRequests.MaxPerNamespace} other IDs of the namespace {@namespace} are waiting");
+    }
+
+    /// <summary>Records an ID that an agent already serves, as soon as that is possible.</summary>
+    public void RecordAdmitted(string endpointId, string @namespace) => Add(endpointId, @namespace, isAdmitted: true);
+
+    internal Task RunAsync(CancellationToken stop) => Task.WhenAll(_informer.RunAsync(stop), KeepWritingAsync(stop));
+
+    private IdRequest? Add(string endpointId, string @namespace, bool isAdmitted)
+    {
+        var request = _requests.Add(endpointId.ToLowerInvariant(), @namespace, isAdmitted, shares: isAdmitted && IsMigrating);
+        Wake();
+        return request;
+    }
+
+    private void Wake() => _work.Writer.TryWrite(true);
+
+    // 2.
+    private void Note(IdRecord? record)
+    {
+        if (record is null)
+        {
+            LogDeleted($"{_key}");
+            return;
+        }
+
+        foreach (var endpointId in _index.NoteRecord(record))
+            Changed?.Invoke(endpointId);
+        _requests.Settle(record);
+        Wake();
+    }
+
+    private async Task KeepWritingAsync(CancellationToken stop)
+    {
+        await using var timer = _time.CreateTimer(_ => Wake(), null, MigrationCheck, MigrationCheck);
+        var writing = KubeRetries.Confirming.Pipeline(_time, NoteFailure);
+        try
+        {
+            await foreach (var _ in _work.Reader.ReadAllAsync(stop))
+                await Task.Delay(await writing.ExecuteAsync(WriteAsync, stop), _time, stop);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // Asked for.
+        }
+    }
+
+    // 1. Returns the pause before the next write. An empty patch tests the permission at the start, and the API server after a failure.
+    private async ValueTask<TimeSpan> WriteAsync(CancellationToken stop)
+    {
+        if (_store.Get(_key) is null || _index.Record is not { } record)
+            return TimeSpan.Zero;
+        var edit = Plan(record);
+        var needsTest = !_hasWritten || _writeFailure is not null;
+        if (edit.IsEmpty && !needsTest)
+            return TimeSpan.Zero;
+
+        var pause = edit.IsEmpty ? TimeSpan.Zero : AfterWrite;
+        try
+        {
+            await _client.MergeAsync(ResourceTypes.ConfigMaps, _key, subresource: null, edit.ToPatch(), stop);
+            if (edit.Removed is [var first, ..] removed)
+                LogGaveWay($"{_key}", removed.Count, record.Find(first)!.Value);
+        }
+        catch (KubeApiException e) when (e.IsConflict)
+        {
+            pause = AfterConflict; // the watch brings the newer version, and so the next try
+        }
+
+        _hasWritten = true;
+        _writeFailure = null;
+        return pause;
+    }
+
+    private IdRecordEdit Plan(IdRecord record)
+    {
+        _requests.Settle(record);
+        var edit = new IdRecordEdit(record);
+        edit.FollowMigration(SeesOlderServer(), _client.ServerTime);
+        foreach (var request in _requests.All)
+        {
+            if (!edit.TryAdd(request.Id, request.Namespace, request.Shares, IsServed))
+                _requests.End(request, $"the ConfigMap {_key} is full; remove the entries that are no longer needed");
+        }
+
+        return edit;
+    }
+
+    private void NoteFailure(Exception failure, int failures)
+    {
+        var reason = Explain(failure);
+        _writeFailure = reason;
+        _requests.Fail(reason);
+        if (failures == 1)
+            LogNotWritten($"{_key}", reason);
+    }
+
+    private string Explain(Exception failure) => failure is KubeApiException { IsForbidden: true }
+        ? $"the server needs permission to list, watch and patch the ConfigMap {_key}: {failure.Message}"
+        : failure.Message;
+
+    [LoggerMessage(6613, LogLevel.Warning, "Cannot write the ConfigMap {ConfigMap}, so new endpoint IDs have to wait; will retry: {Reason}")]
+    private partial void LogNotWritten(string configMap, string reason);
+
+    [LoggerMessage(6614, LogLevel.Warning, "The ConfigMap {ConfigMap} was deleted. Its last entries still apply, and new endpoint IDs wait until it is back")]
+    private partial void LogDeleted(string configMap);
+
+    [LoggerMessage(6615, LogLevel.Warning, "The ConfigMap {ConfigMap} is full, so {Count} endpoint IDs without an agent were removed, first of namespace {Namespace}")]
+    private partial void LogGaveWay(string configMap, int count, string @namespace);
+}

@@ -1,0 +1,68 @@
+using System.Globalization;
+using k8s.Models;
+
+namespace Pico.Kubernetes.Resources;
+
+/// <summary>One version of the ConfigMap that says which namespaces have which endpoint ID, as in <c>catalog: team-a,team-b</c>. Immutable.</summary>
+internal sealed class IdRecord
+{
+    /// <summary>The annotation with the end of a migration. While it is there, the servers record every namespace that 0.15.0 would admit.</summary>
+    public const string MigrationAnnotation = PicoNames.Prefix + "migration-until";
+
+    private const StringSplitOptions ListItems = StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries;
+
+    private readonly Dictionary<string, IdEntry> _entries = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Reads <paramref name="map"/>.</summary>
+    public IdRecord(V1ConfigMap map)
+    {
+        Key = ObjectKey.Of(map.Metadata);
+        Version = map.Metadata.ResourceVersion;
+        foreach (var (id, namespaces) in map.Data ?? new Dictionary<string, string>())
+            _entries.TryAdd(id, new(id, namespaces.ToLowerInvariant().Split(',', ListItems)));
+        if (map.GetAnnotation(MigrationAnnotation) is { } text)
+            MigratesUntil = DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var end) ? end : default;
+    }
+
+    /// <summary>The ConfigMap's namespace and name.</summary>
+    public ObjectKey Key { get; }
+
+    /// <summary>Its resource version.</summary>
+    public string Version { get; }
+
+    /// <summary>When the migration ends; null if there is none. A time that cannot be read has passed.</summary>
+    public DateTimeOffset? MigratesUntil { get; }
+
+    /// <summary>All entries.</summary>
+    public IReadOnlyCollection<IdEntry> Entries => _entries.Values;
+
+    /// <summary>The record's name, from that of another object of the release; null if that name does not end in <paramref name="suffix"/>.</summary>
+    public static string? NameBeside(string name, string suffix) => name.EndsWith(suffix, StringComparison.Ordinal) ? $"{name[..^suffix.Length]}-ids" : null;
+
+    /// <summary>The command that gives <paramref name="endpointId"/> to <paramref name="namespaces"/> in the ConfigMap <paramref name="key"/>.</summary>
+    public static string CommandFor(ObjectKey key, string endpointId, params IEnumerable<string> namespaces) =>
+        $"kubectl patch configmap {key.Name} --namespace {key.Namespace} --patch "
+        + $$$"""'{"data":{"{{{endpointId.ToLowerInvariant()}}}":"{{{string.Join(',', namespaces)}}}"}}'""";
+
+    /// <summary>The entry of <paramref name="endpointId"/>, in either case; null if there is none.</summary>
+    public IdEntry? Find(string endpointId) => _entries.GetValueOrDefault(endpointId);
+
+    /// <summary>The IDs whose entries differ from those of <paramref name="other"/>.</summary>
+    public IEnumerable<string> Differences(IdRecord? other) =>
+        _entries.Keys.Union(other?._entries.Keys.AsEnumerable() ?? [], _entries.Comparer).Where(id => Find(id)?.Value != other?.Find(id)?.Value);
+}
+
+/// <summary>One key of the record.</summary>
+/// <param name="Id">The endpoint ID, as it is written.</param>
+/// <param name="Namespaces">Those that have it. If there is none, the ID is kept from all.</param>
+internal sealed record IdEntry(string Id, IReadOnlyList<string> Namespaces)
+{
+    // The API server stores each key a second time, in managedFields.
+    private const int Overhead = 16;
+
+    /// <summary>The key's value in the ConfigMap.</summary>
+    public string Value => string.Join(',', Namespaces);
+
+    /// <summary>The bytes that it counts for.</summary>
+    public int Size => Id.Length + Namespaces.Sum(static name => name.Length + 1) + Overhead;
+}

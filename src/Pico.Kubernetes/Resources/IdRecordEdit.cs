@@ -1,0 +1,134 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace Pico.Kubernetes.Resources;
+
+/// <summary>The changes that one write makes to one version of the <see cref="IdRecord"/>. It has no I/O and no clock.</summary>
+internal sealed class IdRecordEdit
+{
+    /// <summary>The bound of all <see cref="IdEntry.Size"/>s, about 10,000 entries. With its managedFields, the object then stays within etcd's limit.</summary>
+    public const int MaxSize = 512 * 1024;
+
+    /// <summary>How long a migration outlasts the last server of 0.15.0, at least.</summary>
+    public static readonly TimeSpan MigrationTail = TimeSpan.FromMinutes(10);
+
+    // The namespace with most leaves a tenth free, since it may serve all of its IDs, and then none gives way.
+    private const int MaxSizeForLargest = MaxSize / 10 * 9;
+
+    private static readonly TimeSpan MigrationStep = TimeSpan.FromMinutes(1);
+
+    private readonly IdRecord _record;
+    private readonly Dictionary<string, IdEntry?> _changes = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, int> _sizes = []; // by namespace, of the entries that it has alone
+    private readonly Dictionary<string, Queue<IdEntry>> _unserved = [];
+    private readonly JsonObject _annotations = [];
+    private int _size;
+
+    /// <summary>Begins without changes.</summary>
+    public IdRecordEdit(IdRecord record)
+    {
+        _record = record;
+        foreach (var entry in record.Entries)
+            Count(entry, +1);
+    }
+
+    /// <summary>True if it changes nothing.</summary>
+    public bool IsEmpty => _changes.Count == 0 && _annotations.Count == 0;
+
+    /// <summary>The IDs whose entries it removes.</summary>
+    public IReadOnlyList<string> Removed => [.. _changes.Where(static change => change.Value is null).Select(static change => change.Key)];
+
+    /// <summary>The merge patch, which fails with a conflict if the record has changed meanwhile.</summary>
+    public JsonObject ToPatch()
+    {
+        var metadata = new JsonObject { ["resourceVersion"] = _record.Version };
+        var patch = new JsonObject { ["metadata"] = metadata };
+        if (_annotations.Count > 0)
+            metadata["annotations"] = _annotations.DeepClone();
+        if (_changes.Count > 0)
+            patch["data"] = new JsonObject(_changes.Select(static change => KeyValuePair.Create(change.Key, (JsonNode?)change.Value?.Value)));
+        return patch;
+    }
+
+    /// <summary>Gives an ID to a namespace, unless another has it. False if there is no room.</summary>
+    /// <param name="endpointId">The ID, in lower case.</param>
+    /// <param name="namespace">The namespace.</param>
+    /// <param name="shares">True to add the namespace also to those that have the ID already.</param>
+    /// <param name="isServed">Says whether an ID has an agent. Only other entries give way.</param>
+    public bool TryAdd(string endpointId, string @namespace, bool shares, Func<string, bool> isServed)
+    {
+        var present = Find(endpointId);
+        if (present is not null && (!shares || present.Namespaces.Contains(@namespace)))
+            return true;
+        var entry = new IdEntry(present?.Id ?? endpointId, [.. present?.Namespaces ?? [], @namespace]);
+        if (!MakeRoom(entry.Size, @namespace, isServed))
+            return false;
+        Set(entry.Id, entry);
+        return true;
+    }
+
+    /// <summary>Takes <paramref name="namespaces"/> out of all entries, and removes those that they leave empty.</summary>
+    public void RemoveNamespaces(IReadOnlySet<string> namespaces)
+    {
+        foreach (var entry in _record.Entries.Where(entry => entry.Namespaces.Any(namespaces.Contains)))
+        {
+            string[] others = [.. entry.Namespaces.Where(name => !namespaces.Contains(name))];
+            Set(entry.Id, others.Length > 0 ? entry with { Namespaces = others } : null);
+        }
+    }
+
+    /// <summary>Begins or prolongs the migration while a server of 0.15.0 runs, and otherwise ends it at its deadline.</summary>
+    public void FollowMigration(bool seesOlderServer, DateTimeOffset now)
+    {
+        if (seesOlderServer && (_record.MigratesUntil ?? default) < now + MigrationTail)
+        {
+            var deadline = (now + MigrationTail + MigrationStep).UtcDateTime;
+            _annotations[IdRecord.MigrationAnnotation] = deadline.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+        }
+        else if (_record.MigratesUntil <= now)
+        {
+            _annotations[IdRecord.MigrationAnnotation] = null;
+        }
+    }
+
+    private IdEntry? Find(string endpointId) => _changes.TryGetValue(endpointId, out var changed) ? changed : _record.Find(endpointId);
+
+    private bool MakeRoom(int size, string @namespace, Func<string, bool> isServed)
+    {
+        while (_size + size > MaxSizeForLargest)
+        {
+            var largest = _sizes.Count > 0 ? _sizes.MaxBy(static pair => pair.Value).Key : "";
+            if (largest != @namespace && _size + size <= MaxSize)
+                return true;
+            if (!UnservedOf(largest, isServed).TryDequeue(out var entry))
+                return false;
+            if (!_changes.ContainsKey(entry.Id))
+                Set(entry.Id, null);
+        }
+
+        return true;
+    }
+
+    // A shared entry is an administrator's decision, which no registration would bring back.
+    private Queue<IdEntry> UnservedOf(string @namespace, Func<string, bool> isServed)
+    {
+        if (!_unserved.TryGetValue(@namespace, out var entries))
+            _unserved[@namespace] = entries = new(_record.Entries.Where(entry => entry.Value == @namespace && !isServed(entry.Id)));
+        return entries;
+    }
+
+    private void Set(string endpointId, IdEntry? entry)
+    {
+        Count(Find(endpointId), -1);
+        Count(entry, +1);
+        _changes[endpointId] = entry;
+    }
+
+    private void Count(IdEntry? entry, int sign)
+    {
+        var change = sign * (entry?.Size ?? 0);
+        _size += change;
+        if (entry?.Namespaces is [var only])
+            _sizes[only] = _sizes.GetValueOrDefault(only) + change;
+    }
+}

@@ -1,0 +1,50 @@
+using Microsoft.Extensions.Logging;
+using Pico.Tunnel;
+
+namespace Pico.Server.Tunnels;
+
+/// <summary>One tunnel's registrations whose answers wait until their IDs are recorded, while its reader goes on. Thread-safe.</summary>
+internal sealed class DeferredRegistrations(ILogger logger)
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<uint, Deferred> _waiting = [];
+
+    /// <summary>Calls <paramref name="answer"/> once: with the refusal or null that <paramref name="recording"/> gives, or with that of a cancellation.</summary>
+    public void Add(uint registrationId, Task<string?> recording, Action<string?> answer)
+    {
+        lock (_lock)
+        {
+            var deferred = _waiting[registrationId] = new(answer);
+            deferred.Work = WaitAsync(registrationId, recording).LogFaultAsync(logger, "answering a registration");
+        }
+    }
+
+    /// <summary>Refuses one registration if it still waits. It cannot be accepted after this has returned.</summary>
+    public void Cancel(uint registrationId) => Answer(registrationId, "The agent has withdrawn the registration.");
+
+    /// <summary>Refuses all that still wait.</summary>
+    public void CancelAll()
+    {
+        lock (_lock)
+        {
+            foreach (var registrationId in _waiting.Keys.ToArray())
+                Answer(registrationId, "The tunnel is closing.");
+        }
+    }
+
+    private async Task WaitAsync(uint registrationId, Task<string?> recording) => Answer(registrationId, await recording);
+
+    private void Answer(uint registrationId, string? refusal)
+    {
+        lock (_lock)
+        {
+            if (_waiting.Remove(registrationId, out var deferred))
+                deferred.Answer(refusal);
+        }
+    }
+
+    private sealed record Deferred(Action<string?> Answer)
+    {
+        public Task? Work { get; set; }
+    }
+}

@@ -1,0 +1,159 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Controller;
+using Pico.Kubernetes.Observing;
+using Pico.Kubernetes.Resources;
+using Pico.Kubernetes.Settings;
+using Pico.Tests.Fixtures.Kubernetes;
+
+namespace Pico.Tests.Kubernetes.Controller;
+
+/// <summary>What the controller makes of the servers' record of endpoint IDs.</summary>
+public sealed class RecordedIdTests : IAsyncLifetime
+{
+    private const string Shop = "/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/";
+    private const string Other = "/apis/pico.dev/v1alpha1/namespaces/other/picoendpoints/";
+    private const string Customers = "/apis/pico.dev/v1alpha1/namespaces/pico/picocustomers/";
+    private const string Command = "kubectl patch configmap pico-ids --namespace pico --patch ";
+
+    private readonly RemoteScene _scene = new();
+
+    private FakeApiServer Api => _scene.Api;
+
+    public async ValueTask InitializeAsync()
+    {
+        await _scene.StartAsync();
+        Api.Put("/apis/apps/v1/namespaces/pico/deployments/pico-controller", "{}");
+    }
+
+    public ValueTask DisposeAsync() => _scene.DisposeAsync();
+
+    [Fact]
+    public async Task WaitingCopy_InheritsNothingFromATypoOrAReplacement_UntilTheIdIsMoved()
+    {
+        Record("orders: shop");
+        Api.Put(Shop + "web", Manifests.ForPods("orders", "web", more: "  access: {netwroks: [10.0.0.0/8]}"));
+        Api.Put(Other + "web", Manifests.ForPods("orders", "web"));
+        await using var leader = Lead();
+
+        await _scene.UntilAsync("web", "Accepted False Invalid", Shop);
+        var status = await _scene.UntilAsync("web", "Accepted False Conflict", Other);
+        Assert.EndsWith(Command + """'{"data":{"orders":"other"}}'""", (string?)status["conditions"]![0]!["message"], StringComparison.Ordinal);
+
+        Api.Remove(Shop + "web");
+        Api.Now += TimeSpan.FromHours(1);
+        Api.Put(Shop + "web", Manifests.ForPods("orders", "web"));
+        await _scene.UntilAsync("web", "Accepted True Accepted", Shop);
+
+        Record("orders: other");
+        await _scene.UntilAsync("web", "Accepted True Accepted", Other);
+        await _scene.UntilAsync("web", "Accepted False Conflict", Shop);
+    }
+
+    [Fact]
+    public async Task Resource_ThatServesAnIdOfAStaleEntry_KeepsItsAgents_UntilTheyNoLongerServe()
+    {
+        Api.Put(RunningLeader.Orders, Manifests.ForPods("orders", "web"));
+        Api.Put("/api/v1/namespaces/shop/pods/a", Manifests.Sidecar("web", isReady: true));
+        await using (var earlier = new RunningLeader(Api, new() { CheckAgents = false }))
+            await earlier.ReadyAsync("True", "AgentsReady");
+        Record("orders: other");
+        Api.Put(Shop + "later", Manifests.ForPods("orders", "web"));
+
+        await using var leader = Lead();
+
+        await _scene.UntilAsync("later", "Accepted False Conflict", Shop);
+        await leader.ReadyAsync("True", "AgentsReady");
+        Api.Put("/api/v1/namespaces/shop/pods/a", Manifests.Sidecar("web", isReady: false));
+        await _scene.UntilAsync("orders", "Accepted False Conflict", Shop);
+    }
+
+    [Fact]
+    public async Task RefusedPod_GetsAnEventWithTheCommand_AndASharedIdIsNoProblem()
+    {
+        Record("orders: shop");
+        Api.Put("/api/v1/namespaces/shop/pods/original", Annotated("orders"));
+        Api.Put("/api/v1/namespaces/other/pods/copy", Annotated("orders"));
+        await using var leader = Lead();
+
+        Assert.EndsWith(Command + """'{"data":{"orders":"shop,other"}}'""", await leader.EventAsync("copy", "RegistrationRefused"), StringComparison.Ordinal);
+        await Eventually.TrueAsync(() => leader.Metrics.Problems is [{ Kind: ProblemKind.EndpointTaken }]);
+
+        Record("orders: 'shop,other'");
+        await Eventually.TrueAsync(() => leader.Metrics.Problems.Count == 0);
+    }
+
+    [Fact]
+    public async Task Customer_TakesARecordedId_OnlyIfNoPodServedItWhenItWasFirstNamed()
+    {
+        Record("acme-web: shop, acme-db: shop");
+        Api.Put("/api/v1/namespaces/shop/pods/web", Annotated("acme-web"));
+        var entries = "[{name: web, port: 80}, {name: db}]";
+        Api.Put(Customers + "acme", Manifests.Parse($"spec: {{credentials: [{{sha256: {new string('a', 64)}}}], endpoints: {entries}}}"));
+        await using (Lead())
+            Assert.Equal("""["acme-db"]""", (await _scene.UntilAsync("acme", "Ready False Conflict", Customers))["heldIds"]!.ToJsonString());
+
+        // The team scales to zero, and a new leader sees one more entry.
+        Api.Remove("/api/v1/namespaces/shop/pods/web");
+        var customer = Api.Get(Customers + "acme")!;
+        customer["spec"]!["endpoints"]!.AsArray().Add((JsonNode)new JsonObject { ["name"] = "more" });
+        Api.Put(Customers + "acme", customer);
+        await using var leader = Lead();
+
+        Assert.Equal("""["acme-db","acme-more"]""", (await _scene.UntilAsync("acme", "Ready False Conflict", Customers))["heldIds"]!.ToJsonString());
+        Assert.Empty(Api.Objects(RemoteScene.Endpoints));
+        Record("");
+        await _scene.UntilAsync("acme-web", "Programmed True ServiceCreated");
+    }
+
+    [Theory]
+    [InlineData(true, "kept=shop returned=back shared=shop")]
+    [InlineData(false, "gone=gone kept=shop returned=back shared=gone,shop")]
+    public async Task Entry_IsRemovedADayAfterItsNamespace_WhereNamespacesMayBeListed(bool mayList, string left)
+    {
+        const string Entries = "gone: gone, kept: shop, returned: back, shared: 'gone,shop'";
+        Record(Entries);
+        Api.Put("/api/v1/namespaces/shop", "{}");
+        Api.Intercept = request => !mayList && request.RequestUri!.AbsolutePath == "/api/v1/namespaces" ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "no") : null;
+        var (clock, stop, options) = (new TestClock(), TestContext.Current.CancellationToken, new ControllerOptions { Release = "pico" });
+        await using var leader = new RunningLeader(Api, options);
+        await leader.Releases.Synced;
+        using var client = Api.Connect(PacedClock.Shared);
+        var view = new ClusterView(client, options, leader.Releases, new(1, 34), clock, NullLogger.Instance);
+        view.Claims.NoteRecord(new((await client.GetAsync<V1ConfigMap>(ResourceTypes.ConfigMaps, "pico", "pico-ids", stop))!));
+        var pruner = new IdRecordPruner(client, view, clock, NullLogger.Instance);
+        var whole = RecordScene.EntriesIn(Api);
+
+        await pruner.PruneAsync(stop);
+        clock.Advance(TimeSpan.FromHours(23));
+        Api.Put("/api/v1/namespaces/back", "{}");
+        await pruner.PruneAsync(stop);
+        Assert.Equal(whole, RecordScene.EntriesIn(Api));
+
+        Api.Remove("/api/v1/namespaces/back");
+        clock.Advance(TimeSpan.FromHours(1));
+        await pruner.PruneAsync(stop);
+        Assert.Equal(left, RecordScene.EntriesIn(Api));
+    }
+
+    private static JsonObject Annotated(string id)
+    {
+        var pod = Manifests.Sidecar("web", isReady: true);
+        pod["metadata"]!["annotations"] = Manifests.Parse($"pico.dev/endpoints: {id}/80");
+        pod["spec"] = Manifests.Parse($"containers: [{{name: pico-agent, env: [{{name: PICO_ENDPOINTS, value: {id}/80}}]}}]");
+        return pod;
+    }
+
+    private void Record(string entries) => Api.Put(RecordScene.Path, Manifests.Parse($"data: {{{entries}}}"));
+
+    private RunningLeader Lead() => new(Api, new()
+    {
+        Deployment = "pico-controller",
+        CheckAgents = false,
+        Agent = { Server = "ws://pico-upstream.pico.svc:8001" },
+        Remote = { ServerLabels = ["app=pico"] },
+    });
+}
