@@ -52,8 +52,10 @@ public sealed class PicoRelease : IAsyncDisposable
         await _installing.WaitAsync(TestContext.Current.CancellationToken);
         try
         {
-            if (!_isInstalled)
-                await (Images.AreOfANamedRelease ? InstallPackageAsync() : InstallAsync());
+            if (_isInstalled)
+                return;
+            await new IdRecord(await ClusterAsync()).DeleteAsync();
+            await (Images.AreOfANamedRelease ? InstallPackageAsync() : InstallAsync());
         }
         finally
         {
@@ -61,12 +63,13 @@ public sealed class PicoRelease : IAsyncDisposable
         }
     }
 
-    /// <summary>The cluster without Pico; the next test that needs it installs it anew.</summary>
+    /// <summary>The cluster without Pico and without its record of IDs, which would keep earlier tests' IDs. The next test that needs it installs it anew.</summary>
     internal async Task<Kubectl> ClusterWithoutItAsync()
     {
         var kubectl = await ClusterAsync();
         if ((await HelmAsync("status", Name, "--namespace", Namespace)).ExitCode == 0)
             await UninstallAsync();
+        await new IdRecord(kubectl).DeleteAsync();
         return kubectl;
     }
 

@@ -6,7 +6,7 @@ using Pico.Options.Customers;
 
 namespace Pico.ClusterTests.Load;
 
-/// <summary>The last release is upgraded to this one and rolled back. Half of the requests are POSTs, and none is repeated.</summary>
+/// <summary>The last release is upgraded to this one, rolled back, and upgraded again. Half of the requests are POSTs, and none is repeated.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(2)]
 public sealed class UpgradeTests(PicoRelease pico)
@@ -29,6 +29,7 @@ public sealed class UpgradeTests(PicoRelease pico)
         await pico.ClusterWithoutItAsync();
         await using var scene = await TestNamespace.CreateAsync(pico);
         await using var named = new NamedRelease(await TestNamespace.CreateAsync(pico));
+        await using var shared = new SharedId(scene.Endpoint("shared"), pico);
         try
         {
             var token = await MintCustomerTokenAsync(scene.Kubectl);
@@ -42,6 +43,9 @@ public sealed class UpgradeTests(PicoRelease pico)
             ways.Add((Remote, await ConnectCustomerAsync(scene, token)));
             ways.Add(("acme-web", await ConnectByRecordAsync(scene)));
             ways.Add((await ConnectWorkloadClusterAsync(scene), ""));
+            await shared.AddNamespaceAsync();
+            await shared.AddNamespaceAsync();
+            ways.Add((shared.Id, ""));
             await named.InstallAsync();
             ways.AddRange(NamedRelease.Endpoints.Select(endpoint => (endpoint, "")));
 
@@ -53,17 +57,24 @@ public sealed class UpgradeTests(PicoRelease pico)
 
             var failed = new List<string>();
             await UnderLoadAsync("no change", LastRelease.Commit, load => load.WaitAsync(TimeSpan.FromSeconds(15)));
-            await UnderLoadAsync("upgrade", Images.Agent, async _ =>
-            {
-                await pico.InstallAsync(KeyValues);
-                await named.UpgradeAsync();
-            });
+            await UnderLoadAsync("upgrade", Images.Agent, _ => UpgradeAsync());
             await UnderLoadAsync("rollback", LastRelease.Commit, async _ =>
             {
                 await named.RollBackAsync();
                 await pico.RollBackAsync();
             });
+            // The record stays through the rollback, and does not know this namespace.
+            await shared.AddNamespaceAsync();
+            await UnderLoadAsync("second upgrade", Images.Agent, _ => UpgradeAsync());
             Assert.True(failed.Count == 0, string.Join('\n', failed));
+
+            async Task UpgradeAsync()
+            {
+                await pico.InstallAsync(KeyValues);
+                await named.UpgradeAsync();
+                await pico.UntilServersAsync(3);
+                await shared.EndMigrationAsync(stranger: scene);
+            }
 
             async Task UnderLoadAsync(string step, string image, Func<LoadRun, Task> change)
             {
@@ -74,6 +85,7 @@ public sealed class UpgradeTests(PicoRelease pico)
                 await UntilGatewayRunsAsync(scene, image);
                 await UntilGatewayRunsAsync(named.Place, image);
                 await named.UntilReadyAsync();
+                await shared.UntilAllNamespacesServeAsync();
 
                 foreach (var ((endpoint, _), load) in ways.Zip(loads))
                 {

@@ -3,7 +3,7 @@ using Pico.ClusterTests.Fixtures;
 
 namespace Pico.ClusterTests.Restore;
 
-/// <summary>A namespace as a backup tool saves it, but without the chart's objects other than the gossip key, and without the users' pods.</summary>
+/// <summary>A namespace as a backup tool saves it, but without the chart's objects other than the gossip key and the IDs, and without the users' pods.</summary>
 internal sealed class Backup(TestNamespace scene, JsonNode[] objects)
 {
     /// <summary>Kubernetes' own kinds. Pods and ReplicaSets come before their Deployments.</summary>
@@ -53,7 +53,7 @@ internal sealed class Backup(TestNamespace scene, JsonNode[] objects)
         return ((string?)item["kind"], (string?)item["metadata"]!["name"]) switch
         {
             ("Pod" or "ReplicaSet", _) => manager == "pico-controller",
-            ("Secret", "pico-gossip") => true,
+            ("Secret", "pico-gossip") or ("ConfigMap", "pico-ids") => true,
             _ => manager != "Helm",
         };
     }

@@ -10,7 +10,7 @@ public sealed class ConflictTests(PicoRelease pico)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
 
     [Fact]
-    public async Task PicoEndpoint_WhoseIdAnotherNamespaceHas_IsRefusedUntilTheOwnerGoes()
+    public async Task PicoEndpoint_WhoseIdAnotherNamespaceHas_IsRefusedUntilTheIdIsMoved()
     {
         await using var owner = await pico.CreateNamespaceAsync();
         await using var rival = await pico.CreateNamespaceAsync();
@@ -20,9 +20,6 @@ public sealed class ConflictTests(PicoRelease pico)
             rival.DeployAsync(Manifests.Service("second", "pico.dev/inject: \"true\""), "second"));
         await owner.ApplyAsync(Manifests.Endpoint("orders", id, "first"));
         await owner.UntilAllServeAsync(id, Patience);
-        // A second later by the API server's clock, which counts whole seconds.
-        var created = (await owner.Kubectl.FindAsync(owner.Name, "pep/orders"))!["metadata"]!["creationTimestamp"]!.GetValue<DateTime>();
-        await Eventually.TrueAsync("the next second", Patience, () => TimeProvider.System.GetUtcNow().UtcDateTime > created.AddSeconds(2));
 
         await rival.ApplyAsync(Manifests.Endpoint("orders", id, "second"));
         var refused = await rival.Kubectl.UntilAsync("the rival is refused", rival.Name, "pep/orders", Patience, pep => Conditions.IsFalse(pep, "Accepted", "Conflict"));
@@ -30,7 +27,7 @@ public sealed class ConflictTests(PicoRelease pico)
         Assert.DoesNotContain(owner.Name, Message(refused), StringComparison.Ordinal);
         await owner.UntilAllAnswerAsync(id, Patience, (status, body) => status == HttpStatusCode.OK && body.StartsWith("first-", StringComparison.Ordinal));
 
-        await owner.Kubectl.RunAsync("delete", "pep/orders", "--namespace", owner.Name);
+        await new IdRecord(owner.Kubectl).GiveAsync(id, rival.Name);
         await rival.UntilAllAnswerAsync(id, Patience, (status, body) => status == HttpStatusCode.OK && body.StartsWith("second-", StringComparison.Ordinal));
     }
 
