@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using Pico.Agent.Proxying;
 using Pico.Agent.Serving;
 
@@ -31,6 +32,9 @@ internal sealed record ServiceTarget(string Host, int Port) : EndpointTarget
 {
     /// <summary>True if HTTP is only the default, at a port that usually speaks something else (<see cref="DatabaseNotice"/>).</summary>
     internal bool MayLackTcp { get; init; }
+
+    /// <summary>The addresses of a sidecar's pod, if they take the place of <c>localhost</c>; otherwise empty.</summary>
+    internal IPAddress[] PodAddresses { get; init; } = [];
 
     /// <summary>Its host and port.</summary>
     internal string Authority => $"{(Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)}:{Port}";

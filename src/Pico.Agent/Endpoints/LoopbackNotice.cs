@@ -15,7 +15,7 @@ internal static class LoopbackNotice
 
     /// <summary>The same for the agent's log, which names only TCP services. An HTTP service gets the client's address in a header.</summary>
     public static string? ForLog(EndpointSpec spec) =>
-        spec is { Protocol: EndpointProtocol.Tcp, Service: not null } && Explain(spec, "every client", []) is { } notice
+        spec is { Protocol: EndpointProtocol.Tcp, Service.PodAddresses: [] } && Explain(spec, "every client", []) is { } notice
             ? $"{notice} If it supports the PROXY protocol, as mail servers do, set send-proxy=v2."
             : null;
 
