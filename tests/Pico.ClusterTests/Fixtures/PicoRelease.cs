@@ -203,11 +203,15 @@ public sealed class PicoRelease : IAsyncDisposable
 
     private async Task InstallChartAsync(string chart, IEnumerable<string> settings)
     {
-        var result = await HelmAsync(
+        string[] upgrade =
         [
             "upgrade", Name, chart, "--install", "--namespace", Namespace, "--create-namespace",
             "--wait", "--timeout", $"{(int)InstallTimeout.TotalSeconds}s", .. settings,
-        ]);
+        ];
+        var result = await HelmAsync(upgrade);
+        // A test gets exactly its values, even if the one before it had more protections.
+        if (Charts.Helm.FindConsent(result) is { } consent)
+            result = await HelmAsync([.. upgrade, consent]);
         if (result.ExitCode != 0)
             Assert.Fail($"{result.Error}\n{result.Text}\n{(await Kubectl.TryAsync("get", "pods,events", "--namespace", Namespace)).Text}");
         await UntilLedAsync();

@@ -49,7 +49,7 @@ internal sealed class RestoreScene(TestNamespace home, TestNamespace shop, TestN
         var file = _folder.File("acme.yaml");
         var record = await PicoProgram.RunAsync(
             "invite", "acme", "web/localhost:8080", "--public", "web", "--server", $"ws://pico-upstream.{home.Name}.svc:8001",
-            "--namespace", home.Name, "--out", file);
+            "--from", "*", "--namespace", home.Name, "--out", file);
         await home.ApplyAsync(record.Succeeded().Text);
         await home.ApplyAsync(ClusterKey.Resource("edge", $$"""
             jwks: '{{_edge.Jwks}}', namespaces: {shop: [edge-web]}, endpoints: [{name: db, namespace: shop, clients: [{{customer.Name}}/default]}]
