@@ -86,7 +86,7 @@ internal static class MetricLabels
             + "and `upstream-ca` or the like, for an unexpired root CA in that port's certificate file"),
         ("limit", "the option that sets the limit"),
         ("result", "`ok` or `error`; for syncs, `complete` or `failed`"),
-        ("outcome", "`injected`, `skipped` (see `reason`), `not_asked` or `failed` (unreadable AdmissionReview)"),
+        ("outcome", "`injected`, `denied`, `skipped` (see `reason`), `not_asked` or `failed` (unreadable AdmissionReview)"),
         ("node", "a server's ID"),
         ("name", "the agent's name"),
         ("version", "Pico's version"),

@@ -62,6 +62,20 @@ public sealed class AuditTests
     }
 
     [Fact]
+    public async Task Workload_WhosePodsTheInjectorDenies_IsToldToCorrectItsAnnotations()
+    {
+        using var api = new FakeApiServer();
+        var denial = "admission webhook \"injector.pico.dev\" denied the request: InvalidAnnotation: pico.dev/access: there is no such setting";
+        api.Put("/apis/apps/v1/namespaces/shop/deployments/web", Manifests.Parse($$"""
+            spec: {replicas: 1, template: {metadata: {annotations: {pico.dev/inject: 'true', pico.dev/access: token} } } }
+            status: {conditions: [{type: ReplicaFailure, status: 'True', message: '{{denial}}'}]}
+            """));
+        await using var leader = new RunningLeader(api, new());
+
+        Assert.EndsWith($"annotations in the pod template. Error: {denial}", await leader.EventAsync("web", "AdmissionRefused"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Workloads_WithMisplacedAnnotationsOrRefusedPods_AreTold()
     {
         const string Spec = "spec: {replicas: 1, template: {metadata: {annotations: {pico.dev/inject: 'true'}}}}\n";
