@@ -67,6 +67,19 @@ public sealed class RemovedSidecarTests : IDisposable
         Assert.DoesNotContain("removed", kept.Trouble, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(Exposes)]
+    [InlineData($"{Exposes}, pico.dev/forward: 5432=acme-db")]
+    public void CopyByKubectlDebug_WithItsSidecarsAndWithoutLabels_AsksForNothing(string annotations)
+    {
+        var pod = InjectedPods.Create("web", annotations);
+        pod["metadata"]!.AsObject().Remove("labels");
+
+        var kept = AgentPod.Of(KubernetesJson.Deserialize<V1Pod>(pod.ToJsonString()));
+
+        Assert.True(kept is null or { Wish.Asks: false, ForwarderWish.Asks: false });
+    }
+
     private static JsonObject WithoutInitContainers(string annotation)
     {
         var pod = InjectedPods.Create("web", annotation);
