@@ -195,7 +195,7 @@ internal sealed class ClusterView
 
     /// <summary>The release that writes the ConfigMap of the namespace.</summary>
     public string OwnerOfConfigMap(string @namespace) =>
-        Releases.OwnerOf(@namespace, ConfigMaps.Get(new(@namespace, PicoNames.ConfigMap)) is { } map ? Release.MarkOf(map.Metadata) : null);
+        Releases.OwnerOf(@namespace, ConfigMaps.Get(new(@namespace, PicoNames.ConfigMap)) is { } map ? Release.MarkOf(map.Metadata) : MarkInStatus(@namespace));
 
     /// <summary>The endpoints of a namespace that sidecars serve.</summary>
     public PicoEndpoint[] SidecarEndpoints(string @namespace) =>
@@ -203,7 +203,12 @@ internal sealed class ClusterView
 
     // A release that has only Roles sees no other and is seen by none. The server in an unmarked Deployment still shows that it is another's.
     private string? MarkOf(GatewayState? gateway, PicoEndpoint endpoint) =>
-        gateway is { Mark: "" } && endpoint.Spec.Server is null && gateway.ConnectsTo != _connectsTo ? gateway.ConnectsTo : gateway?.Mark;
+        gateway is { Mark: "" } && endpoint.Spec.Server is null && gateway.ConnectsTo != _connectsTo ? gateway.ConnectsTo
+        : gateway?.Mark ?? endpoint.Status?.Release;
+
+    // An uninstallation removes the marked objects, and leaves the resources.
+    private string? MarkInStatus(string @namespace) =>
+        LocalEndpoints.In(@namespace).Where(e => e.IsForSidecars).Select(e => e.Status?.Release).Min(StringComparer.Ordinal);
 
     private static PicoEndpoint Read(PicoEndpoint endpoint, ClusterName clusterName)
     {

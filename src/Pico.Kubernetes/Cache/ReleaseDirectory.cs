@@ -9,7 +9,8 @@ namespace Pico.Kubernetes.Cache;
 
 /// <summary>
 /// Decides which release looks after something, by a rule that gives every controller the same answer: (1) the release that the namespace's label names;
-/// (2) the release that has marked the object; (3) the oldest release whose webhook selects the namespace; (4) the oldest that watches it. From any thread.
+/// (2) the release that has marked the object, even if it is gone or has stopped watching, since another would publish it to other clients;
+/// (3) the oldest release whose webhook selects the namespace; (4) the oldest that watches it. From any thread.
 /// </summary>
 internal sealed class ReleaseDirectory
 {
@@ -74,7 +75,7 @@ internal sealed class ReleaseDirectory
     {
         if (ChosenBy(@namespace) is { } chosen)
             return chosen; // 1.
-        if (mark is { Length: > 0 } && Find(mark)?.Watches(@namespace) != false)
+        if (mark is { Length: > 0 })
             return mark; // 2.
         var watching = Array.FindAll(_oldestFirst, r => r.Watches(@namespace));
         var selecting = mark is "" ? null : Array.Find(watching, r => Selects(r, @namespace)); // 3.

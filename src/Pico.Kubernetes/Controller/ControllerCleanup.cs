@@ -66,12 +66,13 @@ public sealed partial class ControllerCleanup : IDisposable
                 $"nothing was removed from the cluster at {_client.Address}, because a controller may still be running: {string.Join("; ", _failures)}");
         var own = Release.NameOf(_options);
         var others = new List<Release?>();
+        var isLast = false;
         await TryAsync("look for other releases", FindOthersAsync, isOptional: true);
         var knowsOthers = _failures.Count == 0;
         var removed = new List<ObjectKey>();
         foreach (var @namespace in _options.WatchNamespaces.Count > 0 ? _options.WatchNamespaces : (IReadOnlyList<string?>)[null])
         {
-            // 2. Another release may take an endpoint over as soon as its Deployment is gone, so the ServiceAccount goes first.
+            // 2. Another release may take an unmarked endpoint over as soon as its Deployment is gone, so the ServiceAccount goes first.
             var managed = new ListQuery(@namespace, LabelSelector: PicoNames.ManagedSelector);
             await TryAsync($"list deployments in {@namespace ?? "all namespaces"}", () => FindMakersAsync(managed));
             await RemoveAsync(ResourceTypes.ServiceAccounts, managed, IsOurs);
@@ -79,7 +80,7 @@ public sealed partial class ControllerCleanup : IDisposable
             await RemoveAsync(ResourceTypes.ConfigMaps, ListQuery.ForName(@namespace, PicoNames.ConfigMap), IsOurs);
             foreach (var name in _options.CopiedPullSecrets)
                 await RemoveAsync(ResourceTypes.Secrets, ListQuery.ForName(@namespace, name), IsOurs);
-            await TryAsync("write the status of PicoEndpoints", () => MarkUnservedAsync(@namespace, [.. removed], cancellationToken), isOptional: true);
+            await TryAsync("write the status of PicoEndpoints", () => MarkUnservedAsync(@namespace, [.. removed], isLast, cancellationToken), isOptional: true);
         }
 
         await TryAsync("write the status of PicoCustomers", () => MarkCustomersUnservedAsync(cancellationToken), isOptional: true);
@@ -99,6 +100,7 @@ public sealed partial class ControllerCleanup : IDisposable
         {
             others.AddRange((await _client.ListAllAsync(ResourceTypes.MutatingWebhooks, ReleaseDirectory.Query, cancellationToken)).Select(Release.Of));
             others.AddRange((await _client.ListAllAsync(ResourceTypes.ClusterRoles, ReleaseDirectory.Query, cancellationToken)).Select(Release.Of));
+            isLast = others.OfType<Release>().All(release => release.Name == own);
         }
 
         async Task FindMakersAsync(ListQuery managed) => others.AddRange((await _client.ListAllAsync(ResourceTypes.Deployments, managed, cancellationToken))
@@ -196,18 +198,19 @@ public sealed partial class ControllerCleanup : IDisposable
         }
     }
 
-    private async Task MarkUnservedAsync(string? @namespace, HashSet<ObjectKey> removed, CancellationToken cancellationToken)
+    private async Task MarkUnservedAsync(string? @namespace, HashSet<ObjectKey> removed, bool isLast, CancellationToken cancellationToken)
     {
         var (_, reason, message) = Uninstalled;
         foreach (var endpoint in await _client.ListAllAsync(ResourceTypes.PicoEndpoints, new(@namespace), cancellationToken))
         {
-            var wasServed = endpoint.IsRemote
-                ? endpoint.Status?.Release == Release.NameOf(_options)
-                : removed.Contains(new(endpoint.Key.Namespace, endpoint.IsForService ? GatewayNames.NameFor(endpoint.Key.Name) : PicoNames.ConfigMap));
+            var agents = endpoint.Key with { Name = endpoint.IsForService ? GatewayNames.NameFor(endpoint.Key.Name) : PicoNames.ConfigMap };
+            var wasServed = endpoint.Status?.Release == Release.NameOf(_options) || (!endpoint.IsRemote && removed.Contains(agents));
             if (!wasServed)
                 continue;
             var status = StatusWriter.Write(
                 endpoint, Uninstalled, new Programming(false, reason, message), new EndpointReadiness(reason, message, 0, 0), "", _time.GetUtcNow());
+            // The mark keeps the remaining releases from publishing the endpoint. After the last one, a release of any name may begin anew.
+            status.Release = endpoint.IsRemote || isLast ? null : Release.NameOf(_options);
             await _client.MergeAsync(ResourceTypes.PicoEndpoints, endpoint.Key, "status", StatusWriter.Patch(status), cancellationToken);
         }
     }

@@ -44,6 +44,7 @@ internal sealed class EndpointReconciler(
         if (readiness.Reason == EndpointReadiness.Checking && endpoint.Status?.ObservedGeneration == endpoint.Metadata.Generation)
             return BeforeNextTry;
         var status = StatusWriter.Write(endpoint, verdict, programming, readiness, options.UrlTemplate, time.GetUtcNow());
+        status.Release = view.Releases.Own;
         if (StatusWriter.Differs(endpoint.Status, status)) // 4.
         {
             await client.MergeAsync(ResourceTypes.PicoEndpoints, key, "status", StatusWriter.Patch(status), stop);

@@ -30,7 +30,7 @@ internal sealed class PicoEndpointStatus
     [JsonPropertyName("url")]
     public string? Url { get; set; }
 
-    /// <summary>Remote: the release that serves it. Other releases leave the resource alone.</summary>
+    /// <summary>The release that serves it. Other releases leave the resource alone.</summary>
     [JsonPropertyName("release")]
     public string? Release { get; set; }
 

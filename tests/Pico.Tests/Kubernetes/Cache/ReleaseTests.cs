@@ -16,7 +16,7 @@ public sealed class ReleaseTests
     [InlineData("team: b", "", "first")]
     [InlineData("team: b", "first", "first")]
     [InlineData("", "unknown", "unknown")]
-    [InlineData("", "elsewhere", "first")]
+    [InlineData("", "elsewhere", "elsewhere")]
     [InlineData("pico.dev/release: second", "first", "second")]
     public async Task Owner_IsTheSameForEveryRelease(string labels, string? mark, string owner)
     {
