@@ -357,11 +357,10 @@ injector:
   namespaceSelector: {}
   # -- How long the API server waits for the webhook.
   timeoutSeconds: 5
-  # -- What happens to a pod that requests a sidecar while no controller is available. Ignore: it starts without one, and gets an Event later.
-  # Fail: it is rejected, and its workload retries. Pods that request no sidecar, and Pico's own, are never rejected. Fail requires Kubernetes 1.28.
-  # It also rejects the pods of a second release, unless namespaceSelector or controller.watchNamespaces excludes their namespaces.
-  # For Fail with helm template, pass your cluster's --kube-version.
-  failurePolicy: Ignore
+  # -- What happens to a pod that requests a sidecar while no controller is available. Fail: it is rejected, and its workload retries.
+  # Ignore: it starts without one, and gets an Event later. If empty, Fail on Kubernetes 1.28 and later, and Ignore before.
+  # Pods without Pico's annotations, and Pico's own, are never rejected. With helm template, pass your cluster's --kube-version.
+  failurePolicy: ""
   # -- Annotations for the MutatingWebhookConfiguration only (ci/aks-values.yaml).
   annotations: {}
   # -- `auto`: native sidecars if the API server and all kubelets run 1.29+. `native`: the same, but ignores kubelet versions. `container`: plain containers.

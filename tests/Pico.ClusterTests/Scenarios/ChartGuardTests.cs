@@ -14,6 +14,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
         [
             "annotations: {pico.dev/endpoints: web/80}",
             "annotations: {pico.dev/forward: 5432=acme-db}",
+            "annotations: {pico.dev/endpoint: web/80}",
             "labels: {pico.dev/inject: 'true'}",
             "annotations: {pico.dev/inject: 'true'}, labels: {pico.dev/inject: 'false'}",
         ];
@@ -28,7 +29,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
         await using var scene = await pico.CreateNamespaceAsync();
         await using var release = new SmallRelease(scene);
 
-        (await release.UpgradeAsync([.. NoPods, "injector.failurePolicy=Fail"])).Succeeded();
+        (await release.UpgradeAsync(NoPods)).Succeeded();
 
         await Eventually.TrueAsync("the API server knows the webhook", TimeSpan.FromSeconds(30), _ => IsRefusedAsync(asking[0]));
         foreach (var metadata in asking)
