@@ -126,7 +126,8 @@ spec:
                 endpointId:
                   description: >-
                     The endpoint's ID, unique across the Pico installation. An ID that a PicoCustomer claims is available only to a remote resource.
-                    If several resources name the same ID, a remote resource takes precedence; otherwise, the earliest valid claim wins.
+                    If several resources name the same ID, a remote resource takes precedence, then the namespace that registered the ID first,
+                    and then the earliest valid claim.
                     In a workload cluster, it can begin with `$(CLUSTER_NAME)-`, which stands for the chart's clusterName and a hyphen.
                   type: string
                   minLength: 1
