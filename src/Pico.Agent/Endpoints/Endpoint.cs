@@ -10,7 +10,7 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
 
     // Written by the health monitor's loop alone.
     private volatile bool _isHealthy = wasHealthy || spec.Health is null;
-    private volatile string? _unreachableDetail;
+    private volatile string? _healthFailure;
 
     public EndpointSpec Spec { get; } = spec;
 
@@ -20,7 +20,7 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
     /// <summary>What its streams run under.</summary>
     public Lease Lease { get; init; } = new(spec);
 
-    /// <summary>What the controller's checks have found out about its service.</summary>
+    /// <summary>Whether its service accepts connections.</summary>
     public ServiceOutage Outage { get; init; } = new(time);
 
     /// <summary>Bounds how often it is said that the service cannot be reached.</summary>
@@ -33,13 +33,10 @@ internal sealed class Endpoint(EndpointSpec spec, bool wasHealthy, TimeProvider 
         set => _isHealthy = value;
     }
 
-    /// <summary>True while the agent has tried the service since it got this address, and has never reached it. It stays registered.</summary>
-    public bool IsUnreachable => UnreachableDetail is not null;
-
-    /// <summary>The service's address and the error of the first try; null unless it <see cref="IsUnreachable"/>.</summary>
-    public string? UnreachableDetail
+    /// <summary>Why its health check has failed; null while it <see cref="IsHealthy"/>, and before the first check.</summary>
+    public string? HealthFailure
     {
-        get => _unreachableDetail;
-        set => _unreachableDetail = value;
+        get => _healthFailure;
+        set => _healthFailure = value;
     }
 }

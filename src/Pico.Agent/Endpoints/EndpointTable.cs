@@ -16,6 +16,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
 
     private readonly Lock _lock = new();
     private readonly ChangeSignal _changed = new();
+    private readonly ChangeSignal _probeNeeded = new();
     private readonly Expiries _expiries = new(time); // under _lock, as the next four
     private EndpointSpec[] _specs = [];
     private ITimer? _timer;
@@ -39,6 +40,9 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
 
     /// <summary>Completes at the next change of the table, or of some endpoint's health.</summary>
     public Task Changed => _changed.Next;
+
+    /// <summary>Completes when some endpoint's service next <see cref="ServiceOutage.NeedsProbe"/>.</summary>
+    public Task ProbeNeeded => _probeNeeded.Next;
 
     /// <summary>Takes <paramref name="specs"/> (no ID twice) for the old ones. An endpoint whose spec is the same stays the same object; one that was well is taken to be
     /// so still, until its next check.</summary>
@@ -98,7 +102,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
         {
             var old = _endpoints.GetValueOrDefault(spec.Id);
             if (_expiries.LeaseOf(spec.Id) is { } lease)
-                next.Add(spec.Id, old?.Spec == spec ? old : Create(spec, old is { IsHealthy: true }, lease));
+                next.Add(spec.Id, old?.Spec == spec ? old : Create(spec, old, lease));
             else if (!_expired.Contains(spec))
                 LogExpired(logger ?? NullLogger.Instance, spec.Id, spec.UntilText!);
         }
@@ -108,8 +112,12 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
         SetTimer();
     }
 
-    private Endpoint Create(EndpointSpec spec, bool wasHealthy, Lease lease) =>
-        new(spec, wasHealthy, time, logger) { Lease = lease, Outage = new(time, SignalChange) };
+    private Endpoint Create(EndpointSpec spec, Endpoint? old, Lease lease)
+    {
+        var isSameService = old?.Spec.Url == spec.Url && old.Spec.Tls == spec.Tls;
+        var outage = isSameService ? old!.Outage : new(time, SignalChange, _probeNeeded.Raise);
+        return new(spec, old is { IsHealthy: true }, time, logger) { Lease = lease, Outage = outage };
+    }
 
     private TimeSpan? LeftOfUntil => _expiries.NextUntil - time.GetUtcNow();
 

@@ -2,79 +2,152 @@ using Pico.Options;
 
 namespace Pico.Agent.Endpoints;
 
+/// <summary>What registrations say of a service. When it changes, the endpoint is registered again.</summary>
+/// <param name="Failure">The service's address and error during a confirmed outage; otherwise null.</param>
+/// <param name="Recoveries">Counts the recoveries. Each needs a new registration, because servers keep a failure with the old one.</param>
+internal sealed record ServiceReport(string? Failure, int Recoveries);
+
 /// <summary>
-/// What the controller's checks have found out about a service, for the servers' status. Servers learn of a service only through clients otherwise.
-/// Thread-safe.
+/// Whether a service accepts connections, from clients' connects, the agent's probes and the controller's checks. Thread-safe.
+/// <code>
+///   working ─a client fails─▶ in doubt ─a probe or check fails─▶ down (reported at once)
+///   in doubt ─reached─▶ working (reported once no client has failed for a quiet time)
+///   down ─reached─▶ working (reported at once)
+/// </code>
 /// </summary>
+/// <remarks>A new registration closes the servers' idle streams, so a service that only drops some connections must cause few.</remarks>
 /// <param name="time">The clock.</param>
-/// <param name="changed">Called when the endpoint must be registered again.</param>
-internal sealed class ServiceOutage(TimeProvider time, Action? changed = null)
+/// <param name="changed">Called when <see cref="Report"/> has changed.</param>
+/// <param name="needsProbe">Called when <see cref="NeedsProbe"/> becomes true.</param>
+internal sealed class ServiceOutage(TimeProvider time, Action? changed = null, Action? needsProbe = null)
 {
-    /// <summary>Servers take a reported failure for current, so it ends when the checks have stopped for this long.</summary>
+    /// <summary>Servers take a reported failure for current, so it ends when probes and checks have stopped for this long.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
+
+    /// <summary>The least time between two recoveries.</summary>
+    public static readonly TimeSpan MinQuietTime = TimeSpan.FromSeconds(5);
+
+    /// <summary>While each recovery is followed by a failure within this time, the quiet time doubles up to it.</summary>
+    public static readonly TimeSpan MaxQuietTime = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
 
     // Written under _lock.
-    private volatile bool _hasClientFailed; // and nothing has reached the service since
-    private volatile string? _detail;
-    private volatile int _recoveries;
-    private ITimer? _expiry;
+    private volatile ServiceReport _report = new(null, 0);
+    private volatile bool _isWorking;
+    private volatile bool _needsProbe;
+    private volatile int _timesReached;
+    private bool _hasClientFailed; // and nothing has reached the service since
+    private bool _owesRecovery; // a client has failed since the last recovery
+    private long? _recoveredAt;
+    private TimeSpan _quietTime = MinQuietTime;
+    private ITimer? _timer;
 
-    /// <summary>The service's address and error while checks confirm an outage; otherwise null.</summary>
-    public string? Detail => _detail;
+    /// <summary>What the servers are to know.</summary>
+    public ServiceReport Report => _report;
 
-    /// <summary>How often a check has passed after a client's failure. That needs a new registration, since servers keep the failure with the old.</summary>
-    public int Recoveries => _recoveries;
+    /// <summary>True from a client's failed connect until something reaches the service.</summary>
+    public bool NeedsProbe => _needsProbe;
+
+    /// <summary>How often the service was reached for the first time, or after a failure.</summary>
+    public int TimesReached => _timesReached;
 
     /// <summary>Records that the agent could not connect for a client.</summary>
-    public void RecordClientFailure()
+    /// <param name="isListening">True if only the TLS handshake has failed. A probe cannot tell when that is over.</param>
+    public void RecordClientFailure(bool isListening)
     {
-        lock (_lock)
-            _hasClientFailed = true;
-    }
-
-    /// <summary>Records that the agent has connected for a client, which that client's server sees by itself.</summary>
-    public void RecordClientSuccess()
-    {
-        if (!_hasClientFailed && _detail is null)
-            return;
-        lock (_lock)
-            _hasClientFailed = false;
-        Report(null);
-    }
-
-    /// <summary>Records a check's result.</summary>
-    /// <param name="failure">Null if it reached the service.</param>
-    /// <param name="isOverdue">True if the service has had its time to start. Until then a failure counts only after a client's.</param>
-    public void RecordCheck(string? failure, bool isOverdue)
-    {
-        bool hasRecovered;
         lock (_lock)
         {
-            hasRecovered = failure is null && _hasClientFailed;
-            if (hasRecovered)
-            {
-                _hasClientFailed = false;
-                _recoveries++;
-            }
+            if (!_owesRecovery)
+                _quietTime = HasRecoveredWithin(MaxQuietTime) ? TimeSpan.FromTicks(Math.Min(2 * _quietTime.Ticks, MaxQuietTime.Ticks)) : MinQuietTime;
+            _isWorking = false;
+            _hasClientFailed = true;
+            _owesRecovery = true;
+            if (isListening || _needsProbe)
+                return;
+            _needsProbe = true;
         }
 
-        Report(isOverdue || _hasClientFailed ? failure : null, hasRecovered);
+        needsProbe?.Invoke();
     }
 
-    private void Report(string? failure, bool hasRecovered = false)
+    /// <summary>Records that a client's connect, a probe or a check has reached the service.</summary>
+    public void RecordSuccess()
     {
+        if (_isWorking)
+            return;
         lock (_lock)
         {
-            _expiry?.Dispose();
-            _expiry = failure is null ? null : TimerThread.For(time).CreateTimer(_ => Report(null), null, Lifetime, Timeout.InfiniteTimeSpan);
-            var isKnown = failure is null ? _detail is null : _detail is not null;
-            if (isKnown && !hasRecovered)
+            _isWorking = true;
+            _timesReached++;
+            _hasClientFailed = false;
+            _needsProbe = false;
+            if (_report.Failure is null)
+            {
+                if (_owesRecovery)
+                    SetTimer(_quietTime, EndQuietTime);
                 return;
-            _detail = failure;
+            }
+
+            Recover();
         }
 
         changed?.Invoke();
+    }
+
+    /// <summary>Records that a probe or a check has failed.</summary>
+    /// <param name="failure">The service's address and error.</param>
+    /// <param name="isOverdue">True if the service has had its time to start. Until then a failure counts only after a client's.</param>
+    public void RecordFailure(string failure, bool isOverdue)
+    {
+        lock (_lock)
+        {
+            var counts = isOverdue || _hasClientFailed;
+            if (!counts || HasRecoveredWithin(MinQuietTime))
+                return;
+            _isWorking = false;
+            SetTimer(Lifetime, Expire);
+            if (_report.Failure is not null)
+                return;
+            _report = _report with { Failure = failure };
+        }
+
+        changed?.Invoke();
+    }
+
+    private void EndQuietTime()
+    {
+        lock (_lock)
+        {
+            if (!_isWorking || !_owesRecovery)
+                return;
+            Recover();
+        }
+
+        changed?.Invoke();
+    }
+
+    private void Expire()
+    {
+        lock (_lock)
+            _report = _report with { Failure = null };
+        changed?.Invoke();
+    }
+
+    // This method and the next two need the lock.
+    private void Recover()
+    {
+        _timer?.Dispose();
+        _owesRecovery = false;
+        _recoveredAt = time.GetTimestamp();
+        _report = new(null, _report.Recoveries + 1);
+    }
+
+    private bool HasRecoveredWithin(TimeSpan span) => _recoveredAt is { } at && time.GetElapsedTime(at) < span;
+
+    private void SetTimer(TimeSpan wait, Action elapsed)
+    {
+        _timer?.Dispose();
+        _timer = TimerThread.For(time).CreateTimer(_ => elapsed(), null, wait, Timeout.InfiniteTimeSpan);
     }
 }

@@ -8,29 +8,26 @@ using Pico.Tunnel;
 namespace Pico.Agent.Health;
 
 /// <summary>
-/// A customer's agent tries each service until it has reached it once, so that the vendor sees a wrong address before a client fails.
-/// Probing restarts only for a changed address. It is disabled on systems where the service would notice the probe (<see cref="SilentProbe"/>).
+/// Probes a service until it listens: after a client's connect has failed, and in a customer's agent also at a new address, so that the vendor
+/// sees a wrong one before a client fails. It is disabled on systems where the service would notice the probe (<see cref="SilentProbe"/>).
 /// </summary>
 internal sealed partial class FirstContact(EndpointTable table, ICredentialSource credentials, TimeProvider time, ILogger logger)
 {
     /// <summary>The pause after the first failure. It doubles up to <see cref="LongestPause"/>.</summary>
     public static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>A service that starts late is shown as unreachable for this long at the most.</summary>
+    /// <summary>A service that listens again is shown as unreachable for this long at the most.</summary>
     public static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
 
-    private static readonly HealthCheckSettings Connect = new() { Timeout = TimeSpan.FromSeconds(5) };
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
 
-    // The ID and address of each endpoint that has answered. Only FollowAsync's loop uses this set.
-    private readonly HashSet<string> _reached = [];
-
-    /// <summary>Probes the services of new and changed endpoints until <paramref name="stop"/>.</summary>
+    /// <summary>Probes the services that need it until <paramref name="stop"/>.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         try
         {
-            if (await HasSecretAsync(stop) && SilentProbe.IsSilent)
-                await FollowAsync(stop);
+            if (SilentProbe.IsSilent)
+                await FollowAsync(probesNew: await HasSecretAsync(stop), stop);
         }
         catch (OperationCanceledException)
         {
@@ -38,7 +35,12 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
         }
     }
 
-    private static string KeyOf(Endpoint endpoint) => $"{endpoint.Spec.Id} {endpoint.Spec.Url}";
+    // Endpoints with a health check are skipped, because that check is more informative and withdraws a failing endpoint.
+    private static bool IsDue(Endpoint endpoint, bool probesNew)
+    {
+        var isNew = probesNew && endpoint.Outage.TimesReached == 0;
+        return endpoint.Spec is { Service: not null, Health: null } && (isNew || endpoint.Outage.NeedsProbe);
+    }
 
     private async Task<bool> HasSecretAsync(CancellationToken stop)
     {
@@ -52,48 +54,58 @@ internal sealed partial class FirstContact(EndpointTable table, ICredentialSourc
         }
     }
 
-    private async Task FollowAsync(CancellationToken stop)
+    private async Task FollowAsync(bool probesNew, CancellationToken stop)
     {
-        var pause = FirstPause;
+        var probing = new Dictionary<ServiceOutage, Task>();
         while (true)
         {
-            var changed = table.Changed;
-            var due = FindDue();
-            var failures = await Task.WhenAll(Array.ConvertAll(due, endpoint => TryAsync(endpoint, stop)));
-            for (var i = 0; i < due.Length; i++)
-                Note(due[i], failures[i]);
+            Task[] news = [table.Changed, table.ProbeNeeded];
+            foreach (var (outage, ended) in probing.Where(static each => each.Value.IsCompleted).ToArray())
+            {
+                probing.Remove(outage);
+                await ended;
+            }
 
-            var hasFailed = Array.Exists(failures, static failure => failure is not null);
-            await changed.WaitAsync(hasFailed ? pause : Timeout.InfiniteTimeSpan, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            stop.ThrowIfCancellationRequested();
-            pause = changed.IsCompleted ? FirstPause : pause * 2 < LongestPause ? pause * 2 : LongestPause;
+            foreach (var endpoint in table.Endpoints.Values)
+            {
+                if (IsDue(endpoint, probesNew) && !probing.ContainsKey(endpoint.Outage))
+                    probing.Add(endpoint.Outage, ProbeUntilReachedAsync(endpoint, probesNew, stop));
+            }
+
+            await Task.WhenAny([.. news, .. probing.Values]).WaitAsync(stop);
         }
     }
 
-    // Endpoints with a health check are skipped, because that check is more informative and withdraws a failing endpoint.
-    private Endpoint[] FindDue()
+    private async Task ProbeUntilReachedAsync(Endpoint endpoint, bool probesNew, CancellationToken stop)
     {
-        Endpoint[] endpoints = [.. table.Endpoints.Values.Where(static endpoint => endpoint.Spec is { Service: not null, Health: null })];
-        _reached.IntersectWith(endpoints.Select(KeyOf));
-        return Array.FindAll(endpoints, endpoint => !_reached.Contains(KeyOf(endpoint)));
-    }
+        var outage = endpoint.Outage;
+        var timesReached = outage.TimesReached;
+        // One failure proves little, and the next client may reach the service first.
+        if (outage.NeedsProbe)
+            await Task.Delay(FirstPause, time, stop);
+        var hasFailed = false;
+        for (var pause = FirstPause; IsStillDue(); pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        {
+            var failure = await HealthCheck.ProbeAsync(endpoint, ProbeTimeout, time, stop);
+            if (failure is null)
+                outage.RecordSuccess();
+            if (failure is null || !IsStillDue())
+                break;
+            outage.RecordFailure($"{endpoint.Spec.Url}: {failure}", isOverdue: true);
+            if (!hasFailed && !outage.NeedsProbe) // a client's failure is logged where it happens
+                LogNotReached(endpoint.Spec, failure);
+            hasFailed = true;
+            await Task.Delay(pause, time, stop);
+        }
 
-    // Probe without TLS, because the service must not notice the probe, and would see a handshake.
-    private Task<string?> TryAsync(Endpoint endpoint, CancellationToken stop) =>
-        HealthCheck.RunAsync(new Endpoint(endpoint.Spec with { Tls = null }, wasHealthy: true, time), Connect, time, stop);
-
-    private void Note(Endpoint endpoint, string? failure)
-    {
-        if (failure is null)
-            _reached.Add(KeyOf(endpoint));
-        if (endpoint.IsUnreachable == failure is not null)
-            return;
-        endpoint.UnreachableDetail = failure is null ? null : $"{endpoint.Spec.Url}: {failure}";
-        table.SignalChange();
-        if (failure is null)
+        if (hasFailed && outage.TimesReached != timesReached)
             LogReached(endpoint.Spec);
-        else
-            LogNotReached(endpoint.Spec, failure);
+
+        bool IsStillDue()
+        {
+            var current = table.Endpoints.GetValueOrDefault(endpoint.Spec.Id);
+            return current?.Outage == outage && outage.TimesReached == timesReached && IsDue(current, probesNew);
+        }
     }
 
     [LoggerMessage(3411, LogLevel.Warning, "Cannot connect to the service for {Endpoint}. Start the service, or correct its address. Cause: {Reason}")]

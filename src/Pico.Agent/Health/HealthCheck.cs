@@ -31,13 +31,20 @@ internal static class HealthCheck
 
     private static readonly TimeSpan AlertWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>Gives null if the service is well, else what is wrong. Throws only when <paramref name="cancellationToken"/> fires.</summary>
-    public static async Task<string?> RunAsync(Endpoint endpoint, HealthCheckSettings settings, TimeProvider time, CancellationToken cancellationToken) =>
-        (await FindFailureAsync(endpoint, settings, time, cancellationToken))?.Text;
+    /// <summary>
+    /// Gives null if the service is well, else what is wrong. Throws only when <paramref name="cancellationToken"/> fires.
+    /// A caller that repeats the check passes its <paramref name="history"/>.
+    /// </summary>
+    public static Task<HealthFailure?> FindFailureAsync(
+        Endpoint endpoint, HealthCheckSettings settings, TimeProvider time, CancellationToken cancellationToken, HandshakeHistory? history = null) =>
+        CheckAsync(endpoint, settings, onlyConnects: settings.Path.Length == 0 && endpoint.Spec.Tls is null, history, time, cancellationToken);
 
-    /// <summary>The same, with the cause of a failure of TLS. A caller that repeats the check passes its <paramref name="history"/>.</summary>
-    public static async Task<HealthFailure?> FindFailureAsync(
-        Endpoint endpoint, HealthCheckSettings settings, TimeProvider time, CancellationToken cancellationToken, HandshakeHistory? history = null)
+    /// <summary>Gives null if the service's port accepts a connection. It leaves out TLS, because the service would notice a handshake.</summary>
+    public static async Task<string?> ProbeAsync(Endpoint endpoint, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken) =>
+        (await CheckAsync(endpoint, new() { Timeout = timeout }, onlyConnects: true, history: null, time, cancellationToken))?.Text;
+
+    private static async Task<HealthFailure?> CheckAsync(
+        Endpoint endpoint, HealthCheckSettings settings, bool onlyConnects, HandshakeHistory? history, TimeProvider time, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(settings.Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
@@ -45,7 +52,7 @@ internal static class HealthCheck
         try
         {
             await endpoint.Connector.EnsureResolvedAsync(timeout, settings.Timeout, either.Token);
-            if (settings.Path.Length == 0 && endpoint.Spec.Tls is null)
+            if (onlyConnects)
             {
                 await endpoint.Connector.ProbeAsync(settings.Timeout, either.Token);
                 return null;

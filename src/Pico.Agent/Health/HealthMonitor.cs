@@ -58,6 +58,8 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
             {
                 var failure = await HealthCheck.FindFailureAsync(endpoint, settings, time, gone.Token, handshakes);
                 (good, bad) = failure is null ? (good + 1, 0) : (0, bad + 1);
+                if (failure is null)
+                    endpoint.Outage.RecordSuccess();
                 if (!endpoint.IsHealthy && good >= (isKnown ? settings.HealthyThreshold : 1))
                     Set(endpoint, true, null);
                 else if (failure is not null && (!isKnown || (endpoint.IsHealthy && bad >= settings.UnhealthyThreshold)))
@@ -77,6 +79,7 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
 
     private void Set(Endpoint endpoint, bool isHealthy, string? failure)
     {
+        endpoint.HealthFailure = failure;
         endpoint.IsHealthy = isHealthy;
         table.SignalChange();
         if (isHealthy)

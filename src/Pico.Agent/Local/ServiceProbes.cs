@@ -10,7 +10,7 @@ namespace Pico.Agent.Local;
 /// <summary>Who asks for the page <c>/check</c>.</summary>
 internal enum CheckCaller
 {
-    /// <summary>Somebody who may never ask again, so the servers do not hear of the result.</summary>
+    /// <summary>Somebody who may never ask again, so the servers do not hear of a failure.</summary>
     Other,
 
     /// <summary>The controller, while the application may still be starting.</summary>
@@ -61,8 +61,10 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
         var failure = await HealthCheck.FindFailureAsync(endpoint, new() { Timeout = connectTimeout }, TimerThread.For(time), stop);
         // One failure proves little: a crashed container's pod stays Ready for a moment.
         var isOverdue = caller == CheckCaller.ControllerOfStartedPod && hasFailedBefore;
-        if (caller != CheckCaller.Other)
-            endpoint.Outage.RecordCheck(failure is null ? null : $"{endpoint.Spec.Url}: {failure.Text}", isOverdue);
+        if (failure is null)
+            endpoint.Outage.RecordSuccess();
+        else if (caller != CheckCaller.Other)
+            endpoint.Outage.RecordFailure($"{endpoint.Spec.Url}: {failure.Text}", isOverdue);
         return failure;
     }
 

@@ -24,6 +24,9 @@ internal sealed partial class StreamForwarder(
     SocketSplicer splicer, ForwardingStatistics statistics, DestinationConnector destinations, ConnectionLog? log,
     AgentOptions options, TimeProvider time, ILogger logger) : IDisposable
 {
+    // A server that gives up an open after so long may count that as a failure of the service.
+    private static readonly TimeSpan LateConnect = TimeSpan.FromSeconds(1.5);
+
     private readonly StreamRoom _room = new(options.Memory);
     private readonly SocketBudget? _sockets = SocketMemory.CreateBudget(options.Memory, time, logger);
     private readonly ConnectSlots _connects = new(options.MaxConcurrentConnects);
@@ -170,6 +173,7 @@ internal sealed partial class StreamForwarder(
         var left = stream.CancelWhenBroken();
         var connectTimeout = options.ServiceConnectTimeout;
         var began = time.GetTimestamp();
+        var handshake = endpoint.Spec.Tls is null ? null : new HandshakeTrace();
         using var timer = new CancellationTokenSource(connectTimeout, time);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, left);
         try
@@ -182,13 +186,13 @@ internal sealed partial class StreamForwarder(
 
             await endpoint.Connector.EnsureResolvedAsync(timer, connectTimeout, timeout.Token);
             using var slot = await _connects.TakeAsync(endpoint, destination: null, timeout.Token);
-            var service = await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority, _sockets, client: client);
-            endpoint.Outage.RecordClientSuccess();
+            var service = await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority, _sockets, handshake, client);
+            endpoint.Outage.RecordSuccess();
             return (service, default);
         }
         catch (Exception e)
         {
-            return (null, e switch
+            var outcome = e switch
             {
                 ForbiddenDestinationException => new Outcome(ConnectionResult.Forbidden, e.Message),
                 SocketException { SocketErrorCode: SocketError.TooManyOpenSockets } =>
@@ -196,7 +200,12 @@ internal sealed partial class StreamForwarder(
                 OperationCanceledException when left.IsCancellationRequested => new(ConnectionResult.Reset, "the caller left before the service answered"),
                 TimeoutException or OperationCanceledException => new(ConnectionResult.Timeout, ExplainTimeout()),
                 _ => new(ConnectionResult.Unreachable, Cause.Of(e)) { IsRefused = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } },
-            });
+            };
+            var wasLate = outcome.Result == ConnectionResult.Reset && time.GetElapsedTime(began) >= LateConnect;
+            var hasFailed = wasLate || outcome.Result is ConnectionResult.Unreachable or ConnectionResult.Timeout;
+            if (hasFailed && destination is null)
+                endpoint.Outage.RecordClientFailure(isListening: e is TlsException || handshake is { IsUnderWay: true });
+            return (null, outcome);
         }
 
         string ExplainTimeout() => $"did not answer within {connectTimeout.TotalSeconds:0.#} s{(destination is null ? endpoint.Connector.TimeoutAdvice : "")}";
@@ -219,10 +228,7 @@ internal sealed partial class StreamForwarder(
         }
 
         if (failure.Result is ConnectionResult.Unreachable or ConnectionResult.Timeout)
-        {
-            endpoint.Outage.RecordClientFailure();
             failure = failure with { Reason = PortMappingNotice.AddTo(failure.Reason, endpoint.Spec.Service) };
-        }
 
         statistics.CountRefused();
         if (endpoint.Unreachable.ShouldSay(""))

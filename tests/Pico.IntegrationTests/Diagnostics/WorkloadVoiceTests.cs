@@ -33,7 +33,6 @@ public sealed class WorkloadVoiceTests(Browser browser) : IAsyncDisposable
 
         await _scene.StartApplicationAsync();
         await AssertAsync("the application is back");
-        await AssertAsync("a client has reached it again");
     }
 
     [Fact]

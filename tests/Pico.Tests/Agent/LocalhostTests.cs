@@ -45,7 +45,7 @@ public sealed class LocalhostTests
         using var service = new TestService(IPAddress.Parse(address));
         var endpoint = new Endpoint(new EndpointSpec { Id = "a", Target = new ServiceTarget("localhost", service.Port) }, wasHealthy: false, PacedClock.Shared);
 
-        Assert.Null(await HealthCheck.RunAsync(endpoint, new HealthCheckSettings { Timeout = TimeSpan.FromSeconds(20) }, PacedClock.Shared, Cancel));
+        Assert.Null(await HealthCheck.FindFailureAsync(endpoint, new HealthCheckSettings { Timeout = TimeSpan.FromSeconds(20) }, PacedClock.Shared, Cancel));
         using var connection = await endpoint.Connector.ConnectAsync(TimeSpan.FromSeconds(10), Cancel);
     }
 

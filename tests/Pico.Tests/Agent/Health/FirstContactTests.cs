@@ -11,7 +11,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Agent.Health;
 
-/// <summary>What a customer's agent does so that its record's status is current.</summary>
+/// <summary>What an agent does so that the status of its services is current.</summary>
 public sealed class FirstContactTests : IDisposable
 {
     private readonly TestClock _time = new();
@@ -57,29 +57,46 @@ public sealed class FirstContactTests : IDisposable
         Assert.Equal(FirstContact.FirstPause, await _time.WhenTimerAsync(typeof(FirstContact)));
         _service.Listen();
         _time.Advance(FirstContact.FirstPause);
-        await Eventually.TrueAsync(() => !table.Endpoints["acme-db"].IsUnreachable);
+        await Eventually.TrueAsync(() => !IsUnreachable(table, "acme-db"));
         var spec = Spec;
         _service.Close();
 
         table.Update([spec with { Until = DateTimeOffset.MaxValue }, spec with { Id = "acme-new" }]);
 
-        await Eventually.TrueAsync(() => table.Endpoints["acme-new"].IsUnreachable);
-        Assert.False(table.Endpoints["acme-db"].IsUnreachable);
+        await Eventually.TrueAsync(() => IsUnreachable(table, "acme-new"));
+        Assert.False(IsUnreachable(table, "acme-db"));
         table.Update([spec with { Target = spec.Service! with { Host = "127.0.0.2" } }]);
-        await Eventually.TrueAsync(() => table.Endpoints["acme-db"].IsUnreachable);
+        await Eventually.TrueAsync(() => IsUnreachable(table, "acme-db"));
         await _soon.CancelAsync();
         await running;
     }
 
     [Fact]
-    public async Task Agent_WithoutACustomersSecret_TriesNothing()
+    public async Task Agent_WithoutACustomersSecret_ProbesOnlyFromAClientsFailureUntilTheServiceListens()
     {
         using var table = new EndpointTable(_time);
         table.Update([Spec]);
+        var outage = table.Endpoints["acme-db"].Outage;
+        var running = Start(table, "a.b.c");
+        Assert.Empty(_time.Timers);
 
-        await Start(table, "a.b.c");
+        outage.RecordClientFailure(isListening: false);
+        table.Update([Spec with { Until = DateTimeOffset.MaxValue }]); // the service is the same
+        List<double> pauses = [];
+        for (var i = 0; i < 7; i++)
+            pauses.Add((await _time.ElapseAsync(typeof(FirstContact))).TotalSeconds);
+        await _time.WhenTimerAsync(typeof(FirstContact));
+        Assert.Equal([1, 1, 2, 4, 8, 15, 15], pauses);
+        Assert.True(IsUnreachable(table, "acme-db"));
 
-        Assert.False(table.Endpoints["acme-db"].IsUnreachable);
+        _service.Listen();
+        await _time.ElapseAsync(typeof(FirstContact));
+        await _logger.WaitForAsync("is now accepting connections", PacedClock.RealPatience);
+        Assert.False(IsUnreachable(table, "acme-db"));
+        Assert.Empty(_time.TimeLeftOf(typeof(FirstContact)));
+        Assert.False(_service.Poll(0, SelectMode.SelectRead));
+        await _soon.CancelAsync();
+        await running;
     }
 
     [Fact]
@@ -96,6 +113,8 @@ public sealed class FirstContactTests : IDisposable
 
         await node.NextTunnelAsync(_soon.Token);
     }
+
+    private static bool IsUnreachable(EndpointTable table, string id) => table.Endpoints[id].Outage.Report.Failure is not null;
 
     private Task Start(EndpointTable table, string token) =>
         new FirstContact(table, new CredentialSource(token, "", _time, _logger), _time, _logger).RunAsync(_soon.Token);

@@ -44,7 +44,7 @@ public sealed class HealthCheckTests
         var spec = Assert.Single(EndpointSpecParser.Parse([$"web/127.0.0.1:{service.Port}?health=/ready&health-timeout=1m{settings}"], []));
         var cancel = TestContext.Current.CancellationToken;
 
-        var check = HealthCheck.RunAsync(new Endpoint(spec, wasHealthy: false, PacedClock.Shared), spec.Health!, PacedClock.Shared, cancel);
+        var check = HealthCheck.FindFailureAsync(new Endpoint(spec, wasHealthy: false, PacedClock.Shared), spec.Health!, PacedClock.Shared, cancel);
         await using var connection = new NetworkStream(await service.Connections.Reader.ReadAsync(cancel), ownsSocket: true);
         var head = await TestNode.ReadHeadAsync(connection);
         await connection.WriteAsync("HTTP/1.1 200 OK\r\n\r\n"u8.ToArray(), cancel);
@@ -159,13 +159,13 @@ public sealed class HealthCheckTests
             await Eventually.TrueAsync(async () => await ProbeAsync() is not null);
         }
 
-        Task<string?> ProbeAsync() => HealthCheck.RunAsync(endpoint, new() { Timeout = Patience }, PacedClock.Shared, TestContext.Current.CancellationToken);
+        Task<string?> ProbeAsync() => HealthCheck.ProbeAsync(endpoint, Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 
-    private static Task<string?> CheckAsync(int port, HealthCheckSettings settings) =>
-        HealthCheck.RunAsync(
+    private static async Task<string?> CheckAsync(int port, HealthCheckSettings settings) =>
+        (await HealthCheck.FindFailureAsync(
             new Endpoint(new EndpointSpec { Id = "a", Target = new ServiceTarget("127.0.0.1", port) }, wasHealthy: false, PacedClock.Shared),
-            settings, PacedClock.Shared, TestContext.Current.CancellationToken);
+            settings, PacedClock.Shared, TestContext.Current.CancellationToken))?.Text;
 
     private static async Task AnswerAsync(Socket socket, string answer)
     {

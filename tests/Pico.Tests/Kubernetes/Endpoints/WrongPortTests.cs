@@ -40,7 +40,7 @@ public sealed class WrongPortTests : IAsyncLifetime
 
     [Fact]
     [Slow(OnlyWaits = true)]
-    public async Task Pods_AfterOneFailedRequest_StayFailing_UntilTheControllersCheckReachesThem()
+    public async Task Pods_AfterOneFailedRequest_StayFailing_UntilTheyListen()
     {
         var annotated = InjectedPods.Create("web", $"pico.dev/endpoints: web/{_port}", await StartAgentAsync("web"));
         var selected = InjectedPods.Create("orders", "pico.dev/inject: 'true'", await StartAgentAsync("orders"));
@@ -64,12 +64,14 @@ public sealed class WrongPortTests : IAsyncLifetime
 
     [Fact]
     [Slow(OnlyWaits = true)]
-    public async Task Agent_ThatNobodyChecks_StaysFailingWithTheAgeOfItsLastFailure_UntilAnotherAgentComes()
+    public async Task Agent_ThatCannotProbe_StaysFailingWithTheAgeOfItsLastFailure_UntilAnotherAgentComes()
     {
-        await StartAgentAsync("web");
+        using var withoutTls = new SwitchedService();
+        withoutTls.Listen();
+        await StartAgentAsync(new EndpointSpec { Id = "web", Target = new ServiceTarget("localhost", withoutTls.Port), Tls = new() });
         await FailAsync("web");
         _date.Advance(TimeSpan.FromHours(3));
-        await StatusAsync($"web +failing .*As of 3 h ago: .*:{_port}");
+        await StatusAsync($"web +failing .*As of 3 h ago: .*:{withoutTls.Port}");
 
         await FailAsync("web");
         _date.Advance(TimeSpan.FromMinutes(5));
@@ -138,17 +140,20 @@ public sealed class WrongPortTests : IAsyncLifetime
         [.. _api.Objects("/events/").Where(e => (string?)e["type"] == "Warning").Select(e => (string)e["involvedObject"]!["name"]!).Distinct().Order()];
 
     // Returns the agent's own port.
-    private async Task<int> StartAgentAsync(string id, int upstreams = 2)
+    private Task<int> StartAgentAsync(string id, int upstreams = 2) =>
+        StartAgentAsync(new EndpointSpec { Id = id, Target = new ServiceTarget("localhost", _port) }, upstreams);
+
+    private async Task<int> StartAgentAsync(EndpointSpec endpoint, int upstreams = 2)
     {
         _agents.Add(new(new()
         {
             Servers = [new($"ws://{_cluster[1].Server.UpstreamAddress}"), new($"ws://{_cluster[2].Server.UpstreamAddress}")],
             Connections = 2,
-            Endpoints = [new EndpointSpec { Id = id, Target = new ServiceTarget("localhost", _port) }],
+            Endpoints = [endpoint],
             BindAddress = "127.0.0.1:0",
             GracePeriod = TimeSpan.Zero,
         }));
-        await _cluster.KnowAsync(id, upstreams);
+        await _cluster.KnowAsync(endpoint.Id, upstreams);
         return _agents[^1].Agent.LocalAddress!.Port;
     }
 
