@@ -8,6 +8,9 @@ namespace Pico.Model;
 /// <param name="Endpoints">What is known of each entry of the record, in order.</param>
 public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Presence, IReadOnlyList<EndpointFacts> Endpoints)
 {
+    private const string NoneRegistered =
+        "Its agent is connected, but has registered none of the customer's endpoints. Check its configuration and health checks.";
+
     /// <summary>How long a new agent may take to register, before a missing endpoint counts as a mistake.</summary>
     public static readonly TimeSpan TimeToRegister = TimeSpan.FromSeconds(3);
 
@@ -20,11 +23,17 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     /// <summary>The TCP connections to its endpoints that were lately refused or cut.</summary>
     public IReadOnlyList<TcpTrouble> Troubles { get; init; } = [];
 
+    /// <summary>When its last agent was last heard; null while it has an agent, or if that is unknown.</summary>
+    public DateTimeOffset? LastHeardAt => HasAgent || IsServed ? null : LastDeparture?.LastHeardAt ?? LastLoss?.LastSeen?.LastHeardAt ?? LastLoss?.Since;
+
     private bool HasAgent => Presence.Agents.Count > 0;
 
     private bool IsServed => Endpoints.Count > 0 ? Endpoints.Any(static endpoint => endpoint.IsServed) : HasAgent;
 
     private Outage? LastLoss => Endpoints.Select(static endpoint => endpoint.Outage).Where(static o => o is { WasServed: true }).MaxBy(static o => o!.Since);
+
+    // Ignore a tunnel that ended long before the outage, since its agent merely switched tunnels.
+    private Departure? LastDeparture => Presence.LastSeen?.At < LastLoss?.Since - Outage.Slack ? null : Presence.LastSeen;
 
     private string? Mistake => Problems is [var first, ..] ? $"Its PicoCustomer is invalid: {first}." : null;
 
@@ -45,6 +54,9 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
         ? (HealthCause.RecordChanged, "The PicoCustomer has changed since its agent was refused. A running agent retries within a minute.")
         : (HealthCause.Refused, refusal.Reason);
 
+    private static string? ExplainFailedService(Outage? outage, DateTimeOffset now) =>
+        outage is { LastRefusal: null, LastSeen.IsServiceFailing: true } ? $"For {EndpointHealth.Round(now - outage.Since)}. {outage.LastSeen.Reason}" : null;
+
     private EndpointHealth Assess(EndpointFacts endpoint, DateTimeOffset now)
     {
         var health = EndpointHealth.Assess(endpoint, Presence.ServiceErrorOf(endpoint.Id), Presence.IsUnresponsive(endpoint.Id));
@@ -56,7 +68,7 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
             return health;
         var reason =
             health.Cause is HealthCause.NeverSeen or HealthCause.RecordChanged ? "The connected agent has not registered this endpoint." : health.Reason;
-        return health with { Cause = WhyUnregistered(now), Reason = reason };
+        return health with { Cause = WhyUnregistered(now), Reason = ExplainFailedService(endpoint.Outage, now) ?? reason };
     }
 
     private HealthCause WhyUnregistered(DateTimeOffset now) =>
@@ -69,13 +81,12 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
 
     private (HealthCause, string?) WhyOffline(DateTimeOffset now)
     {
-        var loss = LastLoss;
-        // Ignore a tunnel that ended long before the outage, since its agent merely switched tunnels. Also ignore a refusal from before the outage.
-        var departure = Presence.LastSeen?.At < loss?.Since - Outage.Slack ? null : Presence.LastSeen;
+        var (loss, departure) = (LastLoss, LastDeparture);
+        // Ignore a refusal from before the outage.
         var refusal = Presence.LastRefusal?.At < (loss?.Since ?? departure?.At) ? null : Presence.LastRefusal;
         var answer = refusal is { IsOutdated: false } && !Suspension.IsNamedIn(refusal.Reason) ? refusal.Reason : null;
         if (HasAgent)
-            return (WhyUnregistered(now), answer ?? "Its agent is connected, but has registered none of the customer's endpoints.");
+            return (WhyUnregistered(now), answer ?? ExplainFailedService(loss, now) ?? NoneRegistered);
         if (NodeWithoutRecords is { } node)
             return (HealthCause.RecordsNotRead, $"Server {node} has not loaded the PicoCustomers, so it rejects all customers.");
         if (Record.Credentials.All(credential => credential.Expires <= now))

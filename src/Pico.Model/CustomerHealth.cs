@@ -20,7 +20,7 @@ public enum CustomerState
 /// <param name="State">The overall state.</param>
 /// <param name="Cause">Why the state is not <c>Connected</c>.</param>
 /// <param name="Reason">A human-readable explanation; null if there is nothing to add to the state.</param>
-/// <param name="Since">When the customer's oldest open tunnel began or, without one, when the customer was last seen; null if unknown.</param>
+/// <param name="Since">When the customer's oldest open tunnel began or, without one, when the customer was disconnected; null if unknown.</param>
 /// <param name="Endpoints">The verdict on each entry of its record, in order.</param>
 /// <param name="Warnings">The warnings, the most urgent first. They do not affect the state.</param>
 public sealed record CustomerHealth(

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Pico.Model;
 
 /// <summary>What one server, or several together, know of a customer's agents. It changes only when something happens, and holds no secret.</summary>
@@ -165,6 +167,13 @@ public sealed record Departure(DateTimeOffset At, string Reason, string Agent, s
 
     /// <summary>When the agent was last heard, if its connection was lost or fell silent. Otherwise null.</summary>
     public DateTimeOffset? SilentSince { get; init; }
+
+    /// <summary>True if a connected agent gave up the endpoint while its service was failing, as after a health check. Otherwise null.</summary>
+    public bool? IsServiceFailing { get; init; }
+
+    /// <summary>When the agent was last heard. <see cref="At"/> is later by the time that the server has waited for it.</summary>
+    [JsonIgnore]
+    public DateTimeOffset LastHeardAt => SilentSince ?? At;
 
     /// <summary>True if a workload cluster's tunnel expired after a <see cref="RefusedRenewal"/>. Otherwise null.</summary>
     public bool? IsRenewalRefused { get; init; }

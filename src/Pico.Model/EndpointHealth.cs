@@ -15,6 +15,9 @@ public sealed record EndpointFacts(string Id, bool IsServed)
 
     /// <summary>The error behind <see cref="StateByTraffic"/>; null if there was none.</summary>
     public string? TrafficError { get; init; }
+
+    /// <summary>How long ago its service last failed, if it may have recovered unnoticed; otherwise null.</summary>
+    public TimeSpan? ServiceErrorAge { get; init; }
 }
 
 /// <summary>The verdict on one endpoint.</summary>
@@ -44,7 +47,7 @@ public sealed record EndpointHealth(string Id, EndpointState State, HealthCause 
         // Error rates decay when clients give up, so a failed service counts as failing until it accepts a connection.
         if (serviceError is not null)
         {
-            var reason = facts.TrafficError is { } ofClients ? $"{ofClients}. {serviceError}" : serviceError;
+            var reason = facts.TrafficError is { } ofClients ? $"{ofClients}. {serviceError}" : AddAge(serviceError, facts.ServiceErrorAge);
             return new(id, state < EndpointState.Failing ? EndpointState.Failing : state, HealthCause.ServiceUnreachable, reason);
         }
 
@@ -52,6 +55,17 @@ public sealed record EndpointHealth(string Id, EndpointState State, HealthCause 
             ? new(id, state, HealthCause.None, null)
             : new(id, state, HealthCause.RequestsFail, facts.TrafficError ?? "tunnels to this endpoint are temporarily excluded from load balancing");
     }
+
+    /// <summary>Says how old an error is, unless <paramref name="age"/> is null. The age comes first, because tables cut a long reason.</summary>
+    public static string AddAge(string error, TimeSpan? age) => age is { } known ? $"As of {Round(known)} ago: {error}" : error;
+
+    /// <summary>An age in whole minutes or hours, so that a text with it seldom changes.</summary>
+    internal static string Round(TimeSpan age) => age switch
+    {
+        { TotalMinutes: < 1 } => "less than 1 min",
+        { TotalHours: < 2 } => $"{(int)age.TotalMinutes} min",
+        _ => $"{(int)age.TotalHours} h",
+    };
 
     private static HealthCause CauseOf(Outage? outage) => outage switch
     {

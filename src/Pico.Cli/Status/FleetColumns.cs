@@ -13,7 +13,7 @@ internal static class FleetColumns
 {
     public static IReadOnlyList<Column<ClusterProblem>> Problems(DateTimeOffset now) =>
     [
-        new("PROBLEM", p => p.Count > 1 || p.Kind.EndsWith('s') ? p.Name : $"{p.Kind} {p.Name}") { Least = 30 },
+        new("PROBLEM", p => p.Count > 1 || p.Kind.EndsWith('s') ? p.Name : $"{(p.Kind == "node" ? "server" : p.Kind)} {p.Name}") { Least = 30 },
         new("STATE", p => p.State) { Colour = StatusColumns.ColourOf },
         new("FOR", p => Age(now, p.Since)) { IsNumber = true },
         new("REASON", p => p.Reason ?? "") { Least = 20 },

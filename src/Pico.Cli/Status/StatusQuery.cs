@@ -51,7 +51,7 @@ internal sealed class StatusQuery(StatusSettings settings)
         StatusSection.Customers => ["search", "state", "cause", "selector", "sort"],
         StatusSection.Clusters => ["search", "state"],
         StatusSection.Agents => ["search", "customer", "zone", "endpoint"],
-        StatusSection.Events => ["search", "customer", "level"],
+        StatusSection.Events => ["search", "customer", "endpoint", "level"],
         StatusSection.Connections => ["subject", "endpoint", "customer", "search"],
         _ => [],
     };

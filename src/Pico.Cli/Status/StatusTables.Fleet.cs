@@ -10,7 +10,7 @@ namespace Pico.Cli.Status;
 internal sealed partial class StatusTables
 {
     private static string Describe(Departure? last) =>
-        last is null ? "" : $"{ConsoleText.Time(last.At)}, {last.Agent} ({last.Software}) at {last.Address}. {last.Reason}";
+        last is null ? "" : $"{ConsoleText.Time(last.LastHeardAt)}, {last.Agent} ({last.Software}) at {last.Address}. {last.Reason}";
 
     private static string Describe(Refusal? last) => last is null ? "" : $"{ConsoleText.Time(last.At)}, from {last.Address}. {last.Reason}";
 

@@ -22,7 +22,7 @@ internal sealed record RemoteStatus(Programming Programming, int? Port, ServersS
     /// <summary>The PicoWorkloadCluster whose item has the endpoint's ID; null if there is none.</summary>
     public string? Cluster { get; init; }
 
-    /// <summary>The message for <see cref="HealthCause.ServiceUnreachable"/>. Once a service has been reached, only a client shows that it is back.</summary>
+    /// <summary>The message for <see cref="HealthCause.ServiceUnreachable"/>.</summary>
     public static string DescribeService(string error) => $"{error.TrimEnd('.')}. This error is reported until a connection succeeds.";
 
     /// <summary>The status that the resource should have.</summary>

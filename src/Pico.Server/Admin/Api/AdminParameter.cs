@@ -81,7 +81,7 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Zone { get; } = new("zone", "Only items in this zone.");
 
-    public static AdminParameter Endpoint { get; } = new("endpoint", "Only tunnels or agents that serve this endpoint, or connections to it.");
+    public static AdminParameter Endpoint { get; } = new("endpoint", "Only tunnels or agents that serve this endpoint, or its connections or events.");
 
     public static AdminParameter Subject { get; } = new("subject", "Only connections whose token has exactly this subject or jti.");
 

@@ -85,6 +85,6 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
         }
 
         var (things, next) = selection.Take(Sort);
-        return new StatusPage<AgentStatus>(things, total, next?.ToString()) { Unanswered = others.Unanswered };
+        return new StatusPage<AgentStatus>(things, total, next?.ToString()) { Matching = selection.Count, Unanswered = others.Unanswered };
     }
 }

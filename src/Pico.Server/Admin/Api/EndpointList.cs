@@ -47,6 +47,7 @@ internal sealed class EndpointList(RouteTable routes, EndpointReporter endpoints
         var total = routes.Count + (cluster?.Outages.Count ?? 0);
         return new StatusPage<EndpointStatus>([.. views.Select(view => endpoints.Describe(view, EndpointReporter.UpstreamsInList))], total, next?.ToString())
         {
+            Matching = selection.Count,
             Unanswered = cluster?.Others.Unanswered,
         };
 

@@ -14,21 +14,25 @@ internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook
 
     /// <summary>The supported query parameters.</summary>
     public static IReadOnlyList<AdminParameter> Parameters { get; } =
-        [AdminParameter.Search, AdminParameter.Customer, AdminParameter.Level, AdminParameter.Limit];
+        [AdminParameter.Search, AdminParameter.Customer, AdminParameter.Endpoint, AdminParameter.Level, AdminParameter.Limit];
 
     /// <summary>Queries the other nodes, and returns a function that builds the list.</summary>
     public async ValueTask<Func<AdminAnswer>> PrepareAsync(AdminQuery query, CancellationToken cancellationToken)
     {
         var (search, customer, limit) = (query.Text(AdminParameter.Search), query.Text(AdminParameter.Customer), query.Limit());
         var level = query.Choice(AdminParameter.Level) is { } word ? Enum.Parse<EventLevel>(word, ignoreCase: true) : EventLevel.Info;
-        var isFiltered = search is not null || customer is not null || level != EventLevel.Info;
+        var endpoint = query.Text(AdminParameter.Endpoint);
+        var isFiltered = (search ?? customer ?? endpoint) is not null || level != EventLevel.Info;
         var depth = isFiltered ? EventLog.Capacity : limit;
         var others = await peers.EventsAsync(depth, cancellationToken);
         return () =>
         {
             var own = events.ReadLast(depth).Items.Select(each => each with { Node = node.Id });
             var all = WithoutEchoes(own.Concat(others.Answers.SelectMany(static list => list)));
-            var wanted = all.Where(each => each.Level >= level && (search is null || Has(each, search)) && (customer is null || IsOf(each, customer)));
+            var wanted = all.Where(each => each.Level >= level)
+                .Where(each => search is null || Has(each, search))
+                .Where(each => customer is null || IsOf(each, customer))
+                .Where(each => endpoint is null || Concerns(each, endpoint));
             return AdminAnswer.Of(new StatusPage<ServerEvent>([.. wanted.Take(limit)], all.Count, Continue: null) { Unanswered = others.Unanswered });
         };
     }
@@ -42,7 +46,8 @@ internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook
         var (kept, last) = (new List<ServerEvent>(), new Dictionary<(EventKind, string), ServerEvent>());
         foreach (var each in events.OrderBy(static each => each.At))
         {
-            var key = (each.Kind, each.Subject);
+            // An endpoint has many upstreams, which only the messages tell apart.
+            var key = (each.Kind, IsOfUpstream(each.Kind) ? each.Message : each.Subject);
             if (IsNoticedByAll(each.Kind) && last.TryGetValue(key, out var first) && first.Node != each.Node && each.At - first.At < Echo)
                 continue;
             if (IsKnownAlready(each, last))
@@ -69,15 +74,23 @@ internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook
             && !Array.Exists(ends, kind => last.TryGetValue((kind, each.Subject), out var went) && went.At >= came.At);
     }
 
-    private static bool IsNoticedByAll(EventKind kind) => kind is EventKind.EndpointAppeared or EventKind.EndpointDisappeared
-        or EventKind.NodeJoined or EventKind.NodeDraining or EventKind.NodeLeft or EventKind.NodeFailed;
+    private static bool IsOfUpstream(EventKind kind) => kind is EventKind.UpstreamEjected or EventKind.UpstreamRecovered;
+
+    private static bool IsOfEndpoint(EventKind kind) => kind is EventKind.EndpointAppeared or EventKind.EndpointDisappeared || IsOfUpstream(kind);
+
+    private static bool IsNoticedByAll(EventKind kind) => IsOfEndpoint(kind)
+        || kind is EventKind.NodeJoined or EventKind.NodeDraining or EventKind.NodeLeft or EventKind.NodeFailed;
 
     private static bool Has(ServerEvent each, string search) =>
         each.Subject.Contains(search, StringComparison.OrdinalIgnoreCase) || each.Message.Contains(search, StringComparison.OrdinalIgnoreCase);
 
+    private static bool Concerns(ServerEvent each, string endpointId) => IsOfEndpoint(each.Kind)
+        ? each.Subject.Equals(endpointId, StringComparison.OrdinalIgnoreCase)
+        : each.Endpoints?.Contains(endpointId, StringComparer.OrdinalIgnoreCase) == true;
+
     private bool IsOf(ServerEvent each, string customer)
     {
-        var isOfEndpoint = each.Kind is EventKind.EndpointAppeared or EventKind.EndpointDisappeared or EventKind.UpstreamEjected or EventKind.UpstreamRecovered;
-        return customer.Equals(isOfEndpoint ? customers.List.FindEndpoint(each.Subject)?.Customer.Name : each.Customer, StringComparison.OrdinalIgnoreCase);
+        var owner = IsOfEndpoint(each.Kind) ? customers.List.FindEndpoint(each.Subject)?.Customer.Name : each.Customer;
+        return customer.Equals(owner, StringComparison.OrdinalIgnoreCase);
     }
 }

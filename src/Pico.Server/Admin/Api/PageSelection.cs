@@ -16,9 +16,13 @@ internal sealed class PageSelection<T>(int limit, PageCursor? after)
     private readonly PriorityQueue<T, (double Figure, string Name)> _chosen = new(Reverse);
     private bool _isMore;
 
+    /// <summary>How many things it was shown, on all pages.</summary>
+    public int Count { get; private set; }
+
     /// <summary>Shows it one thing.</summary>
     public void Add(double figure, string name, T thing)
     {
+        Count++;
         var key = (figure, name);
         if (after is not null && Compare(key, (after.Figure, after.Name)) <= 0)
             return;

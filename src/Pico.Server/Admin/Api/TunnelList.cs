@@ -50,7 +50,7 @@ internal sealed class TunnelList(AgentTunnels tunnels, TunnelReporter reporter)
         }
 
         var (things, next) = selection.Take(Sort);
-        return new StatusPage<TunnelStatus>([.. things.Select(reporter.Describe)], tunnels.Count, next?.ToString());
+        return new StatusPage<TunnelStatus>([.. things.Select(reporter.Describe)], tunnels.Count, next?.ToString()) { Matching = selection.Count };
     }
 
     private static bool Has(TunnelRecord tunnel, string search)

@@ -31,19 +31,18 @@ internal sealed class CustomerPages(CustomerReporter customers)
         if (query.TryContinue(out var after) && after.Sort != sort)
             throw new QueryException("The continue token is not valid for a list of customers in this sort order.");
 
-        var (selection, matching) = (new PageSelection<CustomerStatus>(query.Limit(), after), 0);
+        var selection = new PageSelection<CustomerStatus>(query.Limit(), after);
         var named = cluster.Customers.All.Where(record => name is null || record.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
         foreach (var record in named.Where(record => labels.Matches(record.Labels)))
         {
             var customer = customers.Describe(record, cluster);
             if (!HasState(customer, state) || !HasCause(customer, cause) || !HasText(customer, search))
                 continue;
-            matching++;
             selection.Add(FigureOf(customer, sort), customer.Name, customer);
         }
 
         var (things, next) = selection.Take(sort);
-        return new(things, cluster.Customers.All.Count, next?.ToString()) { Matching = matching, Unanswered = cluster.Others.Unanswered };
+        return new(things, cluster.Customers.All.Count, next?.ToString()) { Matching = selection.Count, Unanswered = cluster.Others.Unanswered };
     }
 
     private static bool HasState(CustomerStatus customer, string? state) =>

@@ -31,6 +31,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
             Reason = health.Reason,
             Warnings = [.. health.Warnings.Select(CustomerWarning.Of)],
             Since = health.Since,
+            LastHeardAt = facts.LastHeardAt,
             ExpiresAt = lastsForEver ? null : record.Credentials.Max(static credential => credential.Expires),
             RequestsPerSecond = Math.Round(views.Sum(static view => view.RequestsPerSecond), 2),
             ErrorsPerSecond = Math.Round(views.Sum(static view => view.ErrorsPerSecond), 2),
@@ -46,7 +47,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
         };
     }
 
-    private static CustomerFacts FactsOf(CustomerRecord record, List<EndpointView> views, ClusterView cluster) =>
+    private CustomerFacts FactsOf(CustomerRecord record, List<EndpointView> views, ClusterView cluster) =>
         new(record, cluster.Snapshot.PresenceOf(record.Name), [.. views.Select(FactsOf)])
         {
             Problems = [.. cluster.Customers.ProblemsOf(record)],
@@ -54,10 +55,11 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
             NodeWithoutRecords = cluster.Snapshot.NodeWithoutRecords,
         };
 
-    private static EndpointFacts FactsOf(EndpointView view) => new(view.Id, IsServed: view.Endpoint is not null)
+    private EndpointFacts FactsOf(EndpointView view) => new(view.Id, IsServed: view.Endpoint is not null)
     {
         Outage = view.Outage,
         StateByTraffic = view.State,
+        ServiceErrorAge = endpoints.AgeOfServiceError(view),
         TrafficError = AddOverloadReason(EndpointReporter.ErrorOf(view), EndpointReporter.OverloadReasonOf(view)),
     };
 

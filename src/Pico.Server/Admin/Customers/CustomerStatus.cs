@@ -23,8 +23,11 @@ public sealed record CustomerStatus
     /// <summary>Warnings, which do not affect the state.</summary>
     public required IReadOnlyList<CustomerWarning> Warnings { get; init; }
 
-    /// <summary>When its oldest open tunnel began, or when it was last seen. Null if no running node has seen an agent of it.</summary>
+    /// <summary>When its oldest open tunnel began, or when it was disconnected. Null if no running node has seen an agent of it.</summary>
     public DateTimeOffset? Since { get; init; }
+
+    /// <summary>When its last agent was last heard. Null while it has an agent, and if no running node has seen one.</summary>
+    public DateTimeOffset? LastHeardAt { get; init; }
 
     /// <summary>When the last of its secrets expires; null if one never does.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }

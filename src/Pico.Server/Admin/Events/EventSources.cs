@@ -43,7 +43,8 @@ internal sealed class EventSources(EventLog log)
         _ = services.GetRequiredService<Inheritance>().RunAsync().LogFaultAsync(logger, "fetching history from other servers");
         Listen(services.GetRequiredService<AgentTunnels>());
         Listen(services.GetRequiredService<RouteTable>());
-        Listen(services.GetRequiredService<UpstreamConnector>());
+        new UpstreamEvents(log, services.GetRequiredService<AgentHistory>(), services.GetRequiredService<TimeProvider>())
+            .Listen(services.GetRequiredService<UpstreamConnector>(), services.GetRequiredService<RouteTable>());
         if (services.GetService<PeerDirectory>() is { } peers)
             Listen(peers);
 
@@ -125,21 +126,6 @@ internal sealed class EventSources(EventLog log)
                 log.Add(kind, level, endpoint.EndpointId, $"Endpoint {endpoint.EndpointId} {what}.");
         }
     }
-
-    private void Listen(UpstreamConnector connector)
-    {
-        connector.Ejected += (upstream, error) =>
-        {
-            var detail = upstream.FailureDetail is { Length: > 0 } said ? $" ({said.TrimEnd('.')})" : "";
-            var message = $"The upstream for {upstream.EndpointId} via {upstream.Description} is temporarily excluded: {Words(error)}{detail}.";
-            log.Add(EventKind.UpstreamEjected, EventLevel.Error, upstream.EndpointId, message);
-        };
-        connector.Recovered += upstream => log.Add(
-            EventKind.UpstreamRecovered, EventLevel.Info, upstream.EndpointId, $"The upstream for {upstream.EndpointId} via {upstream.Description} recovered.");
-    }
-
-    // ServiceUnreachable → service unreachable
-    private static string Words(StreamError error) => string.Concat($"{error}".Select((c, i) => i > 0 && char.IsUpper(c) ? $" {char.ToLowerInvariant(c)}" : $"{char.ToLowerInvariant(c)}"));
 
     private void Listen(PeerDirectory peers)
     {

@@ -44,7 +44,11 @@ internal sealed class AgentHistory(
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
     private readonly ConditionalWeakTable<Refusal, CustomerRecord> _refusedUnder = []; // the customer's record at the time of the refusal
     private readonly ConditionalWeakTable<TunnelRecord, object?> _ofDeletedRecords = []; // tunnels still closing when their record was recreated
+    private readonly ChangeSignal _customerLost = new();
     private long _outageAt; // timestamp of the last mass disconnect; 0 if none
+
+    /// <summary>Completes when a customer's endpoint next loses its last agent, at any node.</summary>
+    public Task CustomerLost => _customerLost.Next;
 
     /// <summary>The IP address in <paramref name="address"/>, without the port, which changes with each connection.</summary>
     public static string HostOf(string address) => IPEndPoint.TryParse(address, out var endPoint) ? endPoint.Address.ToString() : address;
@@ -61,7 +65,12 @@ internal sealed class AgentHistory(
         tunnels.Renewed += _ => changes.Raise();
         tunnels.Removed += OnEnded;
         routes.Appeared += _ => changes.Raise();
-        routes.Disappeared += _ => changes.Raise();
+        routes.Disappeared += endpoint =>
+        {
+            changes.Raise();
+            if (customers.List.FindEndpoint(endpoint.EndpointId) is not null)
+                _customerLost.Raise();
+        };
         routes.ChangedHere += (_, _) => changes.Raise();
         routes.RemovedHere += OnWithdrawn;
         admission.Refused += OnRefused;
@@ -75,16 +84,22 @@ internal sealed class AgentHistory(
     /// <summary>Takes over the departures in another node's report that are later than those known here.</summary>
     public void Adopt(NodeReport report)
     {
-        foreach (var customer in report.Customers)
-        {
-            if (customer.LastSeen is { } departure && !(DepartureOfCustomer(customer.Name)?.At >= departure.At))
-                _customerDepartures.Set(customer.Name, departure);
-        }
-
         foreach (var outage in report.Outages)
         {
             if (outage.LastSeen is { } departure && !(DepartureOfEndpoint(outage.Id)?.At >= departure.At))
                 _withdrawals.Set(outage.Id, new Withdrawal(departure, IsLeaving: false, End: new()));
+        }
+
+        AdoptCustomers(report);
+    }
+
+    /// <summary>As <see cref="Adopt"/>, but only the customers' departures. The reason of an endpoint's can still change.</summary>
+    public void AdoptCustomers(NodeReport report)
+    {
+        foreach (var customer in report.Customers)
+        {
+            if (customer.LastSeen is { } departure && !(DepartureOfCustomer(customer.Name)?.At >= departure.At))
+                _customerDepartures.Set(customer.Name, departure);
         }
 
         changes.Raise();
@@ -100,8 +115,15 @@ internal sealed class AgentHistory(
     /// <summary>The last agent that gave up the endpoint at this node.</summary>
     public Departure? DepartureOfEndpoint(string endpointId) => _withdrawals.Find(endpointId) switch
     {
+        { Departure.IsServiceFailing: true, End.Value: null or { IsOrderly: false } } last => last.Departure, // its tunnel may only have moved
         { End.Value: { } end } last when last.IsLeaving || end.At - last.Departure.At < StopTime =>
-            Current(endpointId, last.Departure with { Reason = end.Reason, IsOrderly = end.IsOrderly, SilentSince = end.SilentSince }),
+            Current(endpointId, last.Departure with
+            {
+                Reason = end.Reason,
+                IsOrderly = end.IsOrderly,
+                SilentSince = end.SilentSince,
+                IsServiceFailing = null,
+            }),
         { } last => Current(endpointId, last.Departure),
         null => null,
     };
@@ -132,14 +154,27 @@ internal sealed class AgentHistory(
             ? new(upstream.EndpointId, error, change.At, failedAt) { IsRetried = change.IsRetried }
             : null;
 
-    // The detail comes from the agent, and contains the service's address and the OS error.
-    private static string ExplainService(string failure, string detail)
+    /// <summary>The registration by which a tunnel has replaced <paramref name="removed"/>; null if it no longer has the endpoint.</summary>
+    public LocalUpstream? FindSuccessor(LocalUpstream removed)
     {
-        // The agent reports both the configured and the dialled address. Drop the dialled address if it only repeats the configured one.
-        if (detail.Split(": ", 3) is [var configured, var dialled, var error] && configured.EndsWith($"/{dialled}", StringComparison.Ordinal))
-            detail = $"{configured}: {error}";
-        return detail.Length > 0 ? $"{failure}: {PrintableText.Of(EventLog.Cut(detail)).TrimEnd('.')}." : $"{failure}.";
+        foreach (var upstream in routes.TryGet(removed.EndpointId, out var endpoint) ? endpoint.Upstreams : [])
+        {
+            if (upstream is LocalUpstream local && local.Tunnel == removed.Tunnel)
+                return local;
+        }
+
+        return null;
     }
+
+    /// <summary>An agent's error has both the configured and the dialled address. Drops the latter if it only repeats the former.</summary>
+    public static string WithoutRepeatedAddress(string detail) =>
+        detail.Split(": ", 3) is [var configured, var dialled, var error] && configured.EndsWith($"/{dialled}", StringComparison.Ordinal)
+            ? $"{configured}: {error}"
+            : detail;
+
+    // The detail comes from the agent, and contains the service's address and the OS error.
+    private static string ExplainService(string failure, string detail) =>
+        detail.Length > 0 ? $"{failure}: {PrintableText.Of(EventLog.Cut(WithoutRepeatedAddress(detail))).TrimEnd('.')}." : $"{failure}.";
 
     private static bool HasEndedInOrder(TunnelRecord tunnel) =>
         tunnel.Connection.Completion is { IsCompletedSuccessfully: true, Result.Error: TunnelError.None };
@@ -231,12 +266,16 @@ internal sealed class AgentHistory(
     // Records that an agent unregistered an endpoint. If its tunnel then ends, DepartureOfEndpoint may report the tunnel's reason instead.
     private void OnWithdrawn(Upstream upstream)
     {
-        if (upstream is not LocalUpstream { Record: { } tunnel })
+        if (upstream is not LocalUpstream { Record: { } tunnel } local || FindSuccessor(local) is not null)
             return;
-        var reason = tunnel.IsInUse
-            ? "The agent no longer registers the endpoint: a health check failed, or the agent's configuration or permissions changed."
-            : "The agent is disconnecting.";
-        _withdrawals.Set(upstream.EndpointId, new Withdrawal(DepartureOf(tunnel, reason), IsLeaving: !tunnel.IsInUse, _ends.GetOrCreateValue(tunnel)));
+        var departure = (tunnel.IsInUse, local) switch
+        {
+            (false, _) => DepartureOf(tunnel, "The agent is disconnecting."),
+            (_, { IsLeaving: false, UnreachableDetail: [_, ..] detail }) =>
+                DepartureOf(tunnel, ExplainService("The endpoint was withdrawn while its service was failing", detail)) with { IsServiceFailing = true },
+            _ => DepartureOf(tunnel, "The agent no longer registers the endpoint: a health check failed, or the agent's configuration or permissions changed."),
+        };
+        _withdrawals.Set(upstream.EndpointId, new Withdrawal(departure, IsLeaving: !tunnel.IsInUse, _ends.GetOrCreateValue(tunnel)));
     }
 
     private void OnRefused(AgentRefusal refused)

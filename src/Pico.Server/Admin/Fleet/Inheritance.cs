@@ -5,7 +5,10 @@ using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Fleet;
 
-/// <summary>Copies the other nodes' history of lost agents at startup, so that each outage's start and reason survive a rolling restart.</summary>
+/// <summary>
+/// Copies the other nodes' history of lost agents at startup, so that each outage's start and reason survive a rolling restart.
+/// Later it copies the departures of customers, so that those survive a crash of the node that held the tunnel.
+/// </summary>
 internal sealed class Inheritance(
     PeerReports peers, Expectations expectations, AgentHistory history, DeletedClusters deleted, NodeLifecycle lifecycle, OwnWorkloadClusters clusters,
     TimeProvider time)
@@ -14,11 +17,40 @@ internal sealed class Inheritance(
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Queries the other nodes once this node knows the routes. Does nothing if no endpoint or workload cluster is expected.</summary>
+    /// <summary>A stopping agent withdraws its endpoints first, and usually closes its tunnels within this time.</summary>
+    private static readonly TimeSpan TimeToClose = TimeSpan.FromSeconds(2);
+
+    /// <summary>Reports are large, and a large fleet loses customers all the time.</summary>
+    private static readonly TimeSpan CopyPause = TimeSpan.FromSeconds(15);
+
+    /// <summary>Runs from when this node knows the routes until it stops.</summary>
     public async Task RunAsync()
     {
+        var stopped = lifecycle.Stopped;
+        var lost = history.CustomerLost;
         await lifecycle.TakesClients.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         clusters.RecordStart();
+        await InheritAsync();
+        try
+        {
+            while (true)
+            {
+                await lost.WaitAsync(stopped);
+                await Task.Delay(TimeToClose, time, stopped);
+                lost = history.CustomerLost;
+                foreach (var report in (await peers.ReportsAsync(stopped)).Answers)
+                    history.AdoptCustomers(report);
+                await Task.Delay(CopyPause, time, stopped);
+            }
+        }
+        catch (OperationCanceledException) when (stopped.IsCancellationRequested)
+        {
+            // The server stops.
+        }
+    }
+
+    private async Task InheritAsync()
+    {
         if (expectations.Refresh().Count == 0 && !clusters.Exist)
             return;
 

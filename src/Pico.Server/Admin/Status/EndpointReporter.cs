@@ -32,6 +32,7 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
         var hasUsable = false;
         var hasSilent = false;
         var hasFaulty = false;
+        var hasOwnFault = false;
         foreach (var upstream in endpoint.Upstreams)
         {
             // In a roll tunnels close and nodes drain, and nothing fails. A draining node still serves when no other does.
@@ -44,12 +45,13 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
             hasUsable |= isDraining ? !isSilent : !hasFault;
             hasSilent |= isSilent;
             hasFaulty |= hasFault && !isDraining;
+            hasOwnFault |= hasFault && !isDraining && !IsAtLostServer(upstream);
         }
 
         var figures = FiguresOf(endpoint.KnownTraffic);
         // Closed upstreams alone prove nothing: they are about to be removed, or their node's metadata is about to arrive.
         var isUnavailable = !hasUsable && (hasFaulty || hasSilent);
-        var state = isUnavailable ? EndpointState.Unavailable : StateOf(hasFaulty, figures);
+        var state = isUnavailable ? EndpointState.Unavailable : StateOf(hasOwnFault, figures);
         var view = new EndpointView(endpoint.EndpointId, endpoint, endpoint.KnownTraffic, figures, state);
         return cluster is null ? view : Widen(view, cluster);
     }
@@ -122,6 +124,13 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
     /// <summary>True if requests succeed although an old failure stands. Pooled connections can serve them all, so that no new connection ends it.</summary>
     public bool IsServiceErrorRefuted(in EndpointView view) => IsServiceErrorStale(view) && view.RequestsPerSecond > view.ErrorsPerSecond;
 
+    /// <summary>How long ago the service last failed, if that is long and nothing probes it; otherwise null.</summary>
+    public TimeSpan? AgeOfServiceError(in EndpointView view) => IsServiceErrorStale(view) ? time.GetUtcNow() - view.ServiceFailedAt : null;
+
+    // That is the server's problem. It becomes the endpoint's only if requests fail, or no other upstream is left.
+    private static bool IsAtLostServer(Upstream upstream) =>
+        upstream is RemoteUpstream { Peer.Link: { IsBroken: true } or { Current.IsSilent: true } };
+
     private static string? ReasonHere(in EndpointView view)
     {
         var isSilent = view.StateHere == EndpointState.Unavailable;
@@ -146,14 +155,8 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
         return customer is null && IsServiceErrorRefuted(failing) ? widened : failing;
     }
 
-    // The age comes first, because tables cut a long reason.
-    private string? ExplainService(in EndpointView view)
-    {
-        if (!IsServiceErrorStale(view) || time.GetUtcNow() - view.ServiceFailedAt is not { } age)
-            return view.ServiceFailure?.Error;
-        var rounded = age.TotalHours < 2 ? $"{(int)age.TotalMinutes} min" : $"{(int)age.TotalHours} h";
-        return $"As of {rounded} ago: {view.ServiceFailure!.Error}";
-    }
+    private string? ExplainService(in EndpointView view) =>
+        view.ServiceFailure?.Error is { } error ? EndpointHealth.AddAge(error, AgeOfServiceError(view)) : null;
 
     private bool IsServiceErrorStale(in EndpointView view)
     {

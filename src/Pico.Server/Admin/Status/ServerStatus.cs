@@ -22,6 +22,9 @@ public sealed record ServerStatus
     /// <summary>The endpoints that have an upstream, here or at another node: the first page of <c>/status/endpoints</c>.</summary>
     public required IReadOnlyList<EndpointStatus> Endpoints { get; init; }
 
+    /// <summary>How many endpoints pass the filters.</summary>
+    public int? EndpointsMatching { get; init; }
+
     /// <summary>Where <c>/status/endpoints</c> goes on; null if these are all.</summary>
     public string? EndpointsContinue { get; init; }
 
@@ -79,7 +82,7 @@ public sealed record StatusTotals
 /// <param name="Continue">What to give as <c>continue</c> for the next page; null on the last.</param>
 public sealed record StatusPage<T>(IReadOnlyList<T> Items, int Total, string? Continue)
 {
-    /// <summary>How many of them pass the filters; null in every list but those of customers and connections.</summary>
+    /// <summary>How many of them pass the filters; null in a list without pages.</summary>
     public int? Matching { get; init; }
 
     /// <summary>The nodes whose part is missing because they did not answer; null in a list for which no other node was asked.</summary>

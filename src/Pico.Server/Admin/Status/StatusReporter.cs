@@ -48,6 +48,7 @@ internal sealed class StatusReporter(
             },
             Nodes = all,
             Endpoints = endpointPage.Items,
+            EndpointsMatching = endpointPage.Matching,
             EndpointsContinue = endpointPage.Continue,
             Tunnels = tunnelPage.Items,
             TunnelsContinue = tunnelPage.Continue,

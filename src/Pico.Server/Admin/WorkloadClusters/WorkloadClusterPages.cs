@@ -24,7 +24,7 @@ internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)
             throw new QueryException("The continue token is not valid for a list of workload clusters.");
 
         var all = clusters.Assess(view.Others);
-        var matching = all.Where(verdict => HasState(verdict.Health, state) && verdict.Name.Contains(search, StringComparison.OrdinalIgnoreCase)).ToList();
+        var matching = all.Where(verdict => HasState(verdict.Health, state) && HasName(verdict.Name, search)).ToList();
         var selection = new PageSelection<WorkloadClusterVerdict>(query.Limit(), after);
         foreach (var verdict in matching)
             selection.Add(RankOf(verdict), verdict.Name, verdict);
@@ -37,6 +37,10 @@ internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)
             Unanswered = view.Others.Unanswered,
         };
     }
+
+    // "cluster=NAME" selects one cluster, as it does in the lists of agents and tunnels.
+    private static bool HasName(string name, string search) =>
+        name.Contains(search, StringComparison.OrdinalIgnoreCase) || search.Equals($"cluster={name}", StringComparison.OrdinalIgnoreCase);
 
     private static bool HasState(WorkloadClusterHealth health, string? state) =>
         state is null || state == MetricLabel.Of(health.State) || (state == AdminParameter.Unhealthy && health.IsProblem);

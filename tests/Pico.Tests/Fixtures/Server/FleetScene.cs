@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.Logging;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Server.Admin.Customers;
@@ -28,7 +29,7 @@ internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    public static async Task<FleetScene> StartAsync(Action<ServerOptions>? configure = null)
+    public static async Task<FleetScene> StartAsync(Action<ServerOptions>? configure = null, ILoggerFactory? loggers = null, TimeProvider? time = null)
     {
         var scene = new FleetScene();
         scene.Cluster = await TestCluster.StartAsync(2, options =>
@@ -37,7 +38,7 @@ internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
             options.Upstream.Auth.CustomerSource = scene;
             options.Proxy.RestartWait = TimeSpan.Zero;
             configure?.Invoke(options);
-        });
+        }, loggers, time);
         return scene;
     }
 

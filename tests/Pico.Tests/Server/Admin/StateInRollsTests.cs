@@ -48,7 +48,7 @@ public sealed class StateInRollsTests
     }
 
     [Fact]
-    public async Task Endpoint_AlsoAtANodeThatHasNotHeardOfThisOne_IsHealthyUnlessThatLasts()
+    public async Task Endpoint_AlsoAtANodeThatCannotBeReached_IsHealthyWhileAnotherServesIt()
     {
         var time = new TestClock();
         await using var here = new LinkedNode("here", time: time);
@@ -63,7 +63,8 @@ public sealed class StateInRollsTests
 
         Assert.Equal(EndpointState.Healthy, StateAt(here));
         time.Advance(LinkOptions.JoinGracePeriod);
-        Assert.Equal(EndpointState.Degraded, StateAt(here));
+        Assert.Contains(here.Get<PeerDirectory>().All, peer => peer.Link.IsBroken);
+        Assert.Equal(EndpointState.Healthy, StateAt(here));
     }
 
     [Theory]
