@@ -95,7 +95,7 @@ public sealed class StatusPageViewsTests(Browser browser, SharedServer shared)
         Assert.DoesNotContain("orders", await page.Page.ContentAsync(), StringComparison.Ordinal);
         await page.Page.FillAsync("#token", "nonsense");
         await page.Page.Keyboard.PressAsync("Enter");
-        await page.ShowsAsync("#sign-in[open] #sign-in-reason:not(:has-text('pico token mint'))", Patience);
+        await page.ShowsAsync("#sign-in[open] #sign-in-refusal", Patience);
         await page.Page.FillAsync("#token", issuer.Mint(TimeSpan.FromMinutes(5), "*"));
         await page.Page.Keyboard.PressAsync("Enter");
 

@@ -29,6 +29,9 @@ internal sealed class VerdictScene : IAsyncDisposable
 
     public List<ServerProcess> Nodes { get; } = [];
 
+    /// <summary>Further options of both servers.</summary>
+    public string[] ServerOptions { get; init; } = [];
+
     /// <summary>A node's list of revoked clients, which is empty. The nodes' lists of revoked agents differ.</summary>
     public string ClientsRevokedFile(int node) => _folder.File($"clients-{node}");
 
@@ -47,7 +50,7 @@ internal sealed class VerdictScene : IAsyncDisposable
                 "--proxy.service-ports", "20000-20009", "--proxy.restart-wait", "0", "--upstream.auth.jwks-file", keys,
                 "--upstream.auth.revoked-file", _folder.Write($"revoked-{i}", $"known-at-{i}\n"),
                 "--proxy.auth.secret", new('x', 40), "--proxy.open-endpoints", "*", "--proxy.auth.revoked-file", _folder.Write($"clients-{i}", "# nobody\n"),
-                .. i == 1 ? EndingCertificate.Options(_folder, "proxy", days: 10) : [],
+                .. i == 1 ? EndingCertificate.Options(_folder, "proxy", days: 10) : [], .. ServerOptions,
             ];
             Nodes.Add(_parts.Add(ServerProcess.Launch(ServerAddresses.Free(options), i == 1 ? secondNode : Surroundings.Here, options)));
             await Nodes[i].WaitUntilReadyAsync();
@@ -77,15 +80,21 @@ internal sealed class VerdictScene : IAsyncDisposable
     }
 
     /// <summary>Starts an agent with one tunnel, by default to the second node.</summary>
-    public PicoAgent Connect(string name, Uri? server = null, string entry = "web", bool hasService = true, bool byToken = false)
+    public PicoAgent Connect(string name, Uri? server = null, string entry = "web", bool hasService = true, bool byToken = false) =>
+        Connect(name, [server ?? Nodes[1].Upstream], entry, hasService ? _servicePort : Ports.Free(), byToken);
+
+    /// <summary>Starts an agent with a tunnel to each node.</summary>
+    public PicoAgent ConnectToBoth(string name, int port) => Connect(name, [Nodes[0].Upstream, Nodes[1].Upstream], "web", port, byToken: false);
+
+    private PicoAgent Connect(string name, Uri[] servers, string entry, int port, bool byToken)
     {
         var options = new AgentOptions
         {
             Name = "gateway",
             Token = byToken ? _issuer.Mint(TimeSpan.FromHours(1), $"{name}-{entry}") : _secrets[name],
-            Servers = [server ?? Nodes[1].Upstream],
-            Connections = 1,
-            Endpoints = [new EndpointSpec { Id = $"{name}-{entry}", Target = new ServiceTarget("127.0.0.1", hasService ? _servicePort : Ports.Free()) }],
+            Servers = [.. servers],
+            Connections = servers.Length,
+            Endpoints = [new EndpointSpec { Id = $"{name}-{entry}", Target = new ServiceTarget("127.0.0.1", port) }],
             GracePeriod = TimeSpan.Zero,
         };
         var agent = _parts.Add(new PicoAgent(options, NullLoggerFactory.Instance, TimeProvider.System));

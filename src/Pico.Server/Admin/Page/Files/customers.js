@@ -60,7 +60,8 @@ function endpointsOf({ name, state, endpoints }) {
   return endpoints.length > mostEndpoints ? [...chips, `+${endpoints.length - mostEndpoints}`] : chips;
 }
 
-function lastSeen({ state, since, agents }) {
-  const note = agents.length ? `${state === "connected" ? "" : "connected "}for ${age(since)}` : since ? ago(since) : state === "offline" ? "not seen yet" : "";
+function lastSeen({ state, since, lastHeardAt, agents }) {
+  const absence = lastHeardAt ? ago(lastHeardAt) : state === "offline" ? "not seen yet" : "";
+  const note = agents.length ? `${state === "connected" ? "" : "connected "}for ${age(since)}` : absence;
   return [make("div", { class: "line", "data-state": state }, dot(), state[0].toUpperCase() + state.slice(1)), make("div", { class: "sub" }, note)];
 }

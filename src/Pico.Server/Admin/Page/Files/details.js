@@ -28,6 +28,9 @@ export class Details {
         return;
       this.#stop();
       onClosed();
+      // The link that opened the dialog may be gone, and a URL can open it too.
+      if (document.activeElement === document.body || this.#dialog.contains(document.activeElement))
+        find("lists").focus({ preventScroll: true });
     });
   }
 
@@ -62,7 +65,7 @@ export class Details {
   }
 
   // A browser opens six connections to a node, so only the subject itself gets a stream.
-  #follow(path, parts, show, agents, agentQuery, eventQuery) {
+  #follow(path, parts, show, agents, query) {
     const events = new Events(make("ol", { class: "events", "aria-label": "Recent events" }));
     const fail = (problem) => this.#say(problem.detail ?? problem.message);
     const draw = (data) => {
@@ -73,8 +76,8 @@ export class Details {
     };
     return [
       follow(path, { message: (name, data) => (name === "status" ? draw(data) : fail(data)), problem: fail }),
-      poll(`status/agents?${new URLSearchParams({ ...agentQuery, limit: mostRows })}`, (page) => agents.update(page.items)),
-      poll(`status/events?${new URLSearchParams({ ...eventQuery, limit: mostEvents })}`, (page) => events.update(page.items)),
+      poll(`status/agents?${new URLSearchParams({ ...query, limit: mostRows })}`, (page) => agents.update(page.items)),
+      poll(`status/events?${new URLSearchParams({ ...query, limit: mostEvents })}`, (page) => events.update(page.items)),
     ];
   }
 
@@ -94,7 +97,7 @@ export class Details {
     const connections = new CustomerConnections(name);
     const parts = [figures, endpoints.element, agents.element, ...connections.elements];
     return [
-      ...this.#follow(`status/customers?${new URLSearchParams(query)}`, parts, show, agents, query, query),
+      ...this.#follow(`status/customers?${new URLSearchParams(query)}`, parts, show, agents, query),
       poll(connections.path, (page) => connections.update(page)),
     ];
   }
@@ -112,7 +115,7 @@ export class Details {
       upstreams.update(endpoint.upstreams.slice(0, mostRows).map((upstream, place) => ({ ...upstream, place })));
     };
     const parts = [figures, ...[nodes, agents, settings, upstreams].map((table) => table.element)];
-    return this.#follow(this.#pathOf(`status/endpoints/${encodeURIComponent(id)}`), parts, show, agents, { endpoint: id }, { search: id });
+    return this.#follow(this.#pathOf(`status/endpoints/${encodeURIComponent(id)}`), parts, show, agents, { endpoint: id });
   }
 
   #code(name) {
@@ -146,14 +149,14 @@ function setFigures(list, figures) {
   });
 }
 
-const departure = (last) => last && [`${last.agent} (${last.software}) at ${last.address}, `, ago(last.at)];
+const departure = (last) => last && [`${last.agent} (${last.software}) at ${last.address}, `, ago(last.silentSince ?? last.at)];
 
 function customerFigures(customer) {
-  const { since, lastRefusal: refusal, agents } = customer;
+  const { since, lastHeardAt, lastRefusal: refusal, agents } = customer;
   const from = refusal && [`From ${refusal.address}, `, ago(refusal.at)];
   return [
     ["State", headline(customer.state, customer.state)],
-    agents.length ? ["Connected for", age(since)] : ["Last seen", since ? ago(since) : customer.state === "offline" && "not yet"],
+    agents.length ? ["Connected for", age(since)] : ["Last seen", lastHeardAt ? ago(lastHeardAt) : customer.state === "offline" && "not yet"],
     ["Requests/s", rate(customer.requestsPerSecond)], ["Errors", share(customer.errorsPerSecond, customer.requestsPerSecond)],
     ["Secret", customer.expiresAt ? expiry(customer.expiresAt) : "no expiry"],
     ["Received", bytes(customer.bytesReceived ?? 0)], ["Sent", bytes(customer.bytesSent ?? 0)], ["Connections", number(customer.connections ?? 0)],

@@ -47,11 +47,11 @@ export class Endpoints {
   }
 
   update(status, isFiltered) {
-    const { endpoints, totals } = status;
+    const { endpoints, endpointsMatching, totals } = status;
     this.#rows.update(endpoints);
     this.#empty.hidden = endpoints.length > 0;
     setText(this.#empty, isFiltered ? "No matching endpoints." : "No agent has registered an endpoint yet.");
-    this.#pager.update(endpoints.length, pageSize, totals.endpoints, status.endpointsContinue);
+    this.#pager.update(endpoints.length, pageSize, endpointsMatching ?? totals.endpoints, status.endpointsContinue);
   }
 
   #header({ name, sort, isNumber }) {

@@ -23,13 +23,16 @@ export class Problem extends Error {
 const hidden = /(?![\u200c\u200d\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 const parse = (json) => JSON.parse(json, (_, value) => (typeof value === "string" ? value.replace(hidden, "?") : value));
 
+// The server may answer these otherwise the next time.
+const mayRetry = ({ status }) => status >= 500 || status === 408 || status === 429;
+
 /** Gets JSON. Throws Problem. */
 export async function get(path, signal) {
   return parse(await (await request(path, "application/json", signal)).text());
 }
 
 /**
- * Follows a path until the function that it gives is called: `handlers.message(name, data)` for each message, `handlers.connection("live" | "lost")`,
+ * Follows a path until the function that it gives is called: `handlers.message(name, data)` for each message, `handlers.lost()` when it breaks,
  * `handlers.problem(problem)` for what the node refuses. It connects again, for ever, after a growing, random pause, unless the request itself is wrong.
  */
 export function follow(path, handlers) {
@@ -58,20 +61,19 @@ async function run(path, handlers, ended) {
     let watch = setTimeout(stop, silence);
     try {
       const response = await request(path, "text/event-stream", attempt.signal);
-      handlers.connection?.("live");
       for await (const message of read(response.body)) {
         clearTimeout(watch);
         watch = setTimeout(stop, silence);
         failures = 0;
         if (message.data && !ended.aborted)
-          handlers.message(message.name, parse(message.data));
+          deliver(message, handlers);
       }
     } catch (error) {
       if (ended.aborted)
         return;
       if (error instanceof Problem) {
         handlers.problem?.(error);
-        if (error.status < 500)
+        if (!mayRetry(error))
           return;
       }
     } finally {
@@ -81,18 +83,42 @@ async function run(path, handlers, ended) {
 
     if (ended.aborted)
       return;
-    handlers.connection?.("lost");
+    handlers.lost?.();
     await pause(Math.min(500 * 2 ** Math.min(failures, 5), 10_000) * (0.5 + Math.random() / 2), ended);
   }
 }
 
+// Any other exception in a stream passes for a lost connection.
+function deliver({ name, data }, handlers) {
+  try {
+    handlers.message(name, parse(data));
+  } catch (error) {
+    reportError(error);
+    throw new Problem(500, "", `The page cannot show the server's response. Reload it if the server was upgraded. (${error.message})`);
+  }
+}
+
+// A header cannot hold every character, and fetch reports that as it does a lost connection.
+function authorization() {
+  const value = token.get();
+  if (value === "")
+    throw new Problem(401, "", "The token is empty.");
+  if (/[^!-~]/.test(value))
+    throw new Problem(401, "", "The token contains a space, an invisible character or one like “…”. Copy it again, in full.");
+  return `Bearer ${value}`;
+}
+
 async function request(path, accept, signal) {
-  const headers = { accept };
-  if (token.get())
-    headers.authorization = `Bearer ${token.get()}`;
+  const hasToken = token.get() !== null;
+  const headers = hasToken ? { accept, authorization: authorization() } : { accept };
   const response = await fetch(path, { headers, signal, cache: "no-store", credentials: "same-origin" });
-  if (response.ok)
+  const type = response.headers.get("content-type") ?? "no content type";
+  if (response.ok && type.startsWith(accept))
     return response;
+  if (response.ok)
+    throw new Problem(502, "", `The response is not from Pico (${type}). If a proxy asks you to log in, reload the page.`);
+  if (response.status === 431 && hasToken)
+    throw new Problem(401, "", "The token is too long.");
   const problem = await response.json().catch(() => ({}));
   throw new Problem(response.status, problem.code ?? "", problem.detail ?? `The server returned status ${response.status}.`);
 }

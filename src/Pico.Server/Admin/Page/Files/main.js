@@ -5,7 +5,7 @@
 //   /status/events ─▶ events
 //
 // The URL says what is shown: #/customers, #/customers/acme, #/endpoints/acme-db, #/agents, #/tunnels, #/codes/upstream_timeout.
-// #/clusters/store-17 searches for that workload cluster, and #/agents/store-17 for its agents.
+// #/clusters/store-17 shows only that workload cluster, and #/agents/store-17 its agents.
 
 import { agentTable } from "./agents.js";
 import { Cluster } from "./cluster.js";
@@ -14,6 +14,7 @@ import { Details } from "./details.js";
 import { find, setAttribute, setText } from "./dom.js";
 import { Endpoints } from "./endpoints.js";
 import { Events } from "./events.js";
+import { keepFocus } from "./focus.js";
 import { clock, number } from "./format.js";
 import { follow, token } from "./live.js";
 import { shortNames } from "./names.js";
@@ -29,6 +30,7 @@ const patience = 150; // after the last key of a search
 const tabs = ["clusters", "customers", "agents", "endpoints", "tunnels"];
 
 startTheme();
+keepFocus();
 find("customer-cause").append(...causeOptions());
 const problems = new Problems();
 const totals = new Totals();
@@ -48,6 +50,7 @@ let node = ""; // whose own view is shown; empty for the cluster's
 let tab = ""; // empty until the URL or the first status decides
 let followed = ""; // the tab whose list is followed
 let linkedSearch = ""; // what the URL has put into the search field
+let needsToken = false; // from a refusal until a token is entered
 let shownAt = null; // when the last status came
 
 const search = () => find("search").value.trim();
@@ -70,11 +73,12 @@ function followStatus() {
   const query = endpoints.query(search());
   const isFiltered = Boolean(query.search || query.state || query.protocol);
   const fail = (problem) => {
-    showOutdated();
+    showOutdated("No status");
     refuse(problem);
   };
   restart("status", pathOf("status", { ...query, ...scope() }), null, {
-    message: (kind, data) => (kind === "status" ? showStatus(data, isFiltered) : fail({ message: data.detail })), problem: fail, connection: showConnection,
+    message: (kind, data) => (kind === "status" ? showStatus(data, isFiltered) : fail({ message: data.detail })), problem: fail,
+    lost: () => showOutdated("Reconnecting"),
   });
 }
 
@@ -110,7 +114,9 @@ function followAll() {
 
 function showStatus(status, isFiltered) {
   shownAt = new Date();
-  document.body.classList.remove("outdated");
+  document.body.classList.remove("outdated", "signed-out");
+  showConnection("live", "Live");
+  find("sign-out").hidden = !token.get();
   find("details-outdated").hidden = true;
   setClock(status.at);
   loadCodes().catch(() => {}); // until then codes are plain text
@@ -148,7 +154,8 @@ function firstTab(summary) {
 }
 
 // Without a fresh status the page must not say that anything is well. The lists stay, in grey, because they are the last that is known.
-function showOutdated() {
+function showOutdated(connection) {
+  showConnection("lost", connection);
   const headline = "No status from the server";
   const note = shownAt ? `The data below is from ${clock(shownAt)} and may be out of date.` : "";
   document.body.classList.add("outdated");
@@ -168,13 +175,9 @@ function showNodes(status) {
   select.value = node;
 }
 
-function showConnection(state) {
+function showConnection(state, text) {
   setAttribute(find("connection"), "data-state", state);
-  setText(find("connection-text"), state === "live" ? "Live" : "Reconnecting");
-  if (state === "live")
-    find("sign-out").hidden = !token.get();
-  else
-    showOutdated();
+  setText(find("connection-text"), text);
 }
 
 function showProblem(text) {
@@ -183,7 +186,8 @@ function showProblem(text) {
 }
 
 function refuse(problem) {
-  if (problem.status !== 401) {
+  const isOfToken = problem.status === 401 || (problem.status === 403 && token.get() !== null);
+  if (!isOfToken) {
     showProblem(problem.message);
     return;
   }
@@ -191,9 +195,14 @@ function refuse(problem) {
   for (const name of Object.keys(streams))
     restart(name, null);
   details.close();
-  setAttribute(find("connection"), "data-state", "wait");
-  setText(find("connection-text"), "Not signed in");
-  setText(find("sign-in-reason"), token.get() ? problem.message : "Create a token with a key from admin.auth: pico token mint --key KEY --endpoints '*'");
+  needsToken = true;
+  document.body.classList.add("signed-out");
+  document.title = "Pico";
+  showProblem("");
+  showConnection("wait", "Not signed in");
+  setText(find("announcer"), "");
+  setText(find("sign-in-refusal"), problem.message);
+  find("sign-in-refusal").hidden = token.get() === null;
   if (!find("sign-in").open)
     find("sign-in").showModal();
 }
@@ -218,7 +227,7 @@ function showTab(name) {
 // Shows what the URL names. A dialog opens over the tab that is shown already.
 function route() {
   const [, list, name] = location.hash.match(/^#\/([a-z]+)(?:\/([\w.-]+))?$/) ?? [];
-  const searches = name ? { clusters: name, agents: `cluster=${name}` } : {};
+  const searches = name ? { clusters: `cluster=${name}`, agents: `cluster=${name}` } : {};
   if (tabs.includes(list) && (!name || !tab || searches[list])) {
     showTab(list);
     linkSearch(searches[list] ?? "");
@@ -273,16 +282,22 @@ find("node").addEventListener("change", () => {
   offline.disabled = Boolean(node);
   followAll();
 });
-find("sign-in").addEventListener("cancel", (event) => event.preventDefault());
+// A browser lets Escape close any dialog in the end, and this one is the only way on.
+find("sign-in").addEventListener("close", () => needsToken && find("sign-in").showModal());
 find("sign-in-form").addEventListener("submit", () => {
+  needsToken = false;
   token.set(find("token").value.trim());
   find("token").value = "";
   followAll();
 });
 find("sign-out").addEventListener("click", () => {
   token.forget();
-  find("sign-out").hidden = true;
-  followAll();
+  location.reload(); // so that no data stays in the page
+});
+// The URL's fragment holds the chosen tab, so the link must not replace it.
+find("skip").addEventListener("click", (event) => {
+  event.preventDefault();
+  find("lists").focus();
 });
 addEventListener("hashchange", route);
 document.addEventListener("visibilitychange", () => {

@@ -1,5 +1,8 @@
-import { make, setText } from "./dom.js";
+import { make, setAttribute, setText } from "./dom.js";
 import { number } from "./format.js";
+
+// Not by the attribute "disabled", which takes the focus away.
+const disable = (button, isDisabled) => setAttribute(button, "aria-disabled", String(isDisabled));
 
 /** The buttons below a list, and where it is: the cursors of the pages before are kept here, the server keeps nothing. */
 export class Pager {
@@ -7,8 +10,10 @@ export class Pager {
   #next = null;
   #onTurn;
   #text = make("span");
-  #back = make("button", { class: "button", type: "button", text: "Back", click: () => this.#turn(() => this.#cursors.pop()) });
-  #forth = make("button", { class: "button", type: "button", text: "Next", click: () => this.#turn(() => this.#cursors.push(this.#next)) });
+  #back = make("button", { class: "button", type: "button", text: "Back", click: () => this.#turn(this.#back, () => this.#cursors.pop()) });
+  #forth = make("button", {
+    class: "button", type: "button", text: "Next", click: () => this.#turn(this.#forth, () => this.#cursors.push(this.#next)),
+  });
 
   constructor(onTurn) {
     this.#onTurn = onTurn;
@@ -29,15 +34,17 @@ export class Pager {
     this.element.hidden = !next && this.#cursors.length === 0;
     const from = this.#cursors.length * pageSize;
     setText(this.#text, shown === 0 ? "No more items" : `${number(from + 1)} to ${number(from + shown)} of ${number(total)}`);
-    this.#back.disabled = this.#cursors.length === 0;
-    this.#forth.disabled = !next;
+    disable(this.#back, this.#cursors.length === 0);
+    disable(this.#forth, !next);
   }
 
   // Until the page is there nobody turns again: where the next one begins is not known yet.
-  #turn(move) {
+  #turn(button, move) {
+    if (button.ariaDisabled === "true")
+      return;
     move();
-    this.#back.disabled = true;
-    this.#forth.disabled = true;
+    disable(this.#back, true);
+    disable(this.#forth, true);
     this.#onTurn();
   }
 }

@@ -85,7 +85,8 @@ function rowOf() {
     element: make("li", {}, who, state, why),
     update: (problem) => {
       const isGroup = problem.count > 1 || problem.kind.endsWith("s");
-      setChildren(who, headline(problem.state, nameOf(problem), ...(isGroup ? [] : [make("span", { class: "sub", text: problem.kind })])));
+      const kind = problem.kind === "node" ? "server" : problem.kind;
+      setChildren(who, headline(problem.state, nameOf(problem), ...(isGroup ? [] : [make("span", { class: "sub", text: kind })])));
       setChildren(state, [tag(problem.state), problem.since ? ` for ${age(problem.since)}` : ""]);
       setChildren(why, explained(problem.reason ?? ""));
     },
