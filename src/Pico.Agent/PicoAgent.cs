@@ -148,7 +148,7 @@ internal sealed partial class PicoAgent : IAsyncDisposable
             _pod?.RunAsync(_readiness.WhenDraining, stop, over.Token).LogFaultAsync(_logger, "monitoring the pod's termination") ?? Task.CompletedTask,
             _options.Source?.WatchAsync(UpdateEndpoints, leave.Token).LogFaultAsync(_logger, "watching the endpoints' files") ?? Task.CompletedTask,
             _credentials.WatchAsync(leave.Token).LogFaultAsync(_logger, "watching the token"),
-            new FirstContact(_table, _credentials, _time, _logger).RunAsync(leave.Token).LogFaultAsync(_logger, "probing the services"),
+            new ServiceProber(_table, _credentials, _time, _logger).RunAsync(leave.Token).LogFaultAsync(_logger, "probing the services"),
             _health.RunAsync(leave.Token).LogFaultAsync(_logger, "checking the services' health"));
         if (_options.Source is not null)
             UpdateEndpoints(); // it may have changed before anybody followed it

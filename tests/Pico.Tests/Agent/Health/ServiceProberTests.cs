@@ -12,7 +12,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tests.Agent.Health;
 
 /// <summary>What an agent does so that the status of its services is current.</summary>
-public sealed class FirstContactTests : IDisposable
+public sealed class ServiceProberTests : IDisposable
 {
     private readonly TestClock _time = new();
     private readonly RecordingLogger _logger = new();
@@ -21,7 +21,7 @@ public sealed class FirstContactTests : IDisposable
     // A port that is taken, and refuses connections until the test listens.
     private readonly Socket _service = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
 
-    public FirstContactTests() => _service.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+    public ServiceProberTests() => _service.Bind(new IPEndPoint(IPAddress.Loopback, 0));
 
     private EndpointSpec Spec =>
         new() { Id = "acme-db", Protocol = EndpointProtocol.Tcp, Target = new ServiceTarget("127.0.0.1", ((IPEndPoint)_service.LocalEndPoint!).Port) };
@@ -54,9 +54,9 @@ public sealed class FirstContactTests : IDisposable
         using var table = new EndpointTable(_time);
         table.Update([Spec]);
         var running = Start(table, CustomerSecret.Create());
-        Assert.Equal(FirstContact.FirstPause, await _time.WhenTimerAsync(typeof(FirstContact)));
+        Assert.Equal(ServiceProber.FirstPause, await _time.WhenTimerAsync(typeof(ServiceProber)));
         _service.Listen();
-        _time.Advance(FirstContact.FirstPause);
+        _time.Advance(ServiceProber.FirstPause);
         await Eventually.TrueAsync(() => !IsUnreachable(table, "acme-db"));
         var spec = Spec;
         _service.Close();
@@ -84,16 +84,16 @@ public sealed class FirstContactTests : IDisposable
         table.Update([Spec with { Until = DateTimeOffset.MaxValue }]); // the service is the same
         List<double> pauses = [];
         for (var i = 0; i < 7; i++)
-            pauses.Add((await _time.ElapseAsync(typeof(FirstContact))).TotalSeconds);
-        await _time.WhenTimerAsync(typeof(FirstContact));
+            pauses.Add((await _time.ElapseAsync(typeof(ServiceProber))).TotalSeconds);
+        await _time.WhenTimerAsync(typeof(ServiceProber));
         Assert.Equal([1, 1, 2, 4, 8, 15, 15], pauses);
         Assert.True(IsUnreachable(table, "acme-db"));
 
         _service.Listen();
-        await _time.ElapseAsync(typeof(FirstContact));
+        await _time.ElapseAsync(typeof(ServiceProber));
         await _logger.WaitForAsync("is now accepting connections", PacedClock.RealPatience);
         Assert.False(IsUnreachable(table, "acme-db"));
-        Assert.Empty(_time.TimeLeftOf(typeof(FirstContact)));
+        Assert.Empty(_time.TimeLeftOf(typeof(ServiceProber)));
         Assert.False(_service.Poll(0, SelectMode.SelectRead));
         await _soon.CancelAsync();
         await running;
@@ -117,7 +117,7 @@ public sealed class FirstContactTests : IDisposable
     private static bool IsUnreachable(EndpointTable table, string id) => table.Endpoints[id].Outage.Report.Failure is not null;
 
     private Task Start(EndpointTable table, string token) =>
-        new FirstContact(table, new CredentialSource(token, "", _time, _logger), _time, _logger).RunAsync(_soon.Token);
+        new ServiceProber(table, new CredentialSource(token, "", _time, _logger), _time, _logger).RunAsync(_soon.Token);
 
     private AgentOptions Options(TestNode node) => new() { Servers = [node.Url], Endpoints = [Spec], Connections = 1, Token = CustomerSecret.Create() };
 }

@@ -11,7 +11,7 @@ namespace Pico.Agent.Health;
 /// Probes a service until it listens: after a client's connect has failed, and in a customer's agent also at a new address, so that the vendor
 /// sees a wrong one before a client fails. It is disabled on systems where the service would notice the probe (<see cref="SilentProbe"/>).
 /// </summary>
-internal sealed partial class FirstContact(EndpointTable table, ICredentialSource credentials, TimeProvider time, ILogger logger)
+internal sealed partial class ServiceProber(EndpointTable table, ICredentialSource credentials, TimeProvider time, ILogger logger)
 {
     /// <summary>The pause after the first failure. It doubles up to <see cref="LongestPause"/>.</summary>
     public static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
