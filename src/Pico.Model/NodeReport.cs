@@ -37,9 +37,6 @@ public sealed record NodeReport(
     /// <summary>The clients that it has lately refused because their endpoints do not exist.</summary>
     public IReadOnlyList<UnknownEndpointRefusals> UnknownEndpoints { get; init; } = [];
 
-    /// <summary>Always empty, because an empty key stops a server. Readers of version 0.15.0 expect it.</summary>
-    public IReadOnlyList<string> EmptyKeys { get; init; } = [];
-
     /// <summary>Whom it has lately refused because no option admits them; at most one for each option.</summary>
     public IReadOnlyList<RefusedAccess> Refusals { get; init; } = [];
 
