@@ -69,7 +69,7 @@ internal sealed partial class AgentTunnelHandler(
             LogWarned(tunnel.Remote.Name, tunnel.Remote.Id, warning);
         if (refusal is null)
         {
-            if (!tunnel.Remote.IsDry)
+            if (!tunnel.Remote.IsDry && CountRegistrations(tunnel, registration.EndpointId) == 1)
                 LogRegistered(tunnel.Remote.Name, tunnel.Remote.Id, registration.EndpointId, registration.Protocol);
             return;
         }
@@ -217,16 +217,19 @@ internal sealed partial class AgentTunnelHandler(
         return false;
     }
 
-    // An agent that drains, or changes an endpoint, registers it again before it removes the old registration.
     private void LogIfWithdrawn(TunnelConnection tunnel, string endpointId)
     {
-        foreach (var upstream in routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [])
-        {
-            if (upstream is LocalUpstream local && local.Tunnel == tunnel)
-                return;
-        }
+        if (CountRegistrations(tunnel, endpointId) == 0)
+            LogDeregistered(tunnel.Remote.Name, tunnel.Remote.Id, endpointId);
+    }
 
-        LogDeregistered(tunnel.Remote.Name, tunnel.Remote.Id, endpointId);
+    // An agent that drains, changes an endpoint or reports on its service registers it again before it removes the old registration.
+    private int CountRegistrations(TunnelConnection tunnel, string endpointId)
+    {
+        var count = 0;
+        foreach (var upstream in routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [])
+            count += upstream is LocalUpstream local && local.Tunnel == tunnel ? 1 : 0;
+        return count;
     }
 
     private void WithdrawAll()

@@ -79,6 +79,15 @@ internal sealed class EndpointTraffic
     /// <summary>Counts a TCP connection that was refused for its client's sake. It is an error in the rates, but says nothing of the endpoint.</summary>
     public void CountRefused(long now, long frequency) => Interlocked.Increment(ref SlotOf((int)(now / frequency)).Refused);
 
+    /// <summary>Ends a run of requests that could not reach the service. Otherwise only a client could end it.</summary>
+    public void ForgetUnreachable()
+    {
+        if ((ProxyError)(Volatile.Read(ref _lastError) & 0xff) != ProxyError.UpstreamUnreachable)
+            return;
+        Volatile.Write(ref _failingSince, 0);
+        Volatile.Write(ref _errorsInARow, 0);
+    }
+
     /// <summary>The figures at the timestamp <paramref name="now"/>.</summary>
     public TrafficFigures Read(long now, long frequency)
     {
