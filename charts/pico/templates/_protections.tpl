@@ -82,7 +82,8 @@ the network policies of networkPolicy.{{ . }}
 {{- $root := .root }}
 {{- $protections := printf "pico.%sProtections" .kind }}
 {{- $lost := list }}
-{{- range $component, $owner := dict "server" "the servers'" "controller" "the controller's" }}
+{{- range $component := list "server" "controller" }}
+{{- $owner := ternary "the servers'" "the controller's" (eq $component "server") }}
 {{- $name := printf "%s-%s" (include "pico.fullname" $root) $component }}
 {{- $live := lookup "apps/v1" "Deployment" $root.Release.Namespace $name }}
 {{- $rendered := and $live (include (printf "%s/%s/deployment.yaml" $root.Template.BasePath $component) $root | fromYaml) }}

@@ -164,7 +164,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
         Assert.Matches("^WARNING: The proxy port now uses TLS", await NotesAsync(["server.tls.proxySecret=tls"], "--dry-run=server"));
         Assert.Matches("^WARNING: The upstream port now uses TLS, so running sidecars go offline.*needs configmap/pico-ca", await NotesAsync(tls));
         Assert.DoesNotContain("offline", await NotesAsync(tls, "--dry-run=server"), StringComparison.Ordinal);
-        Assert.Matches("^WARNING: This upgrade removes the upstream port's TLS.*no longer uses TLS", await NotesAsync([], "--dry-run=server"));
+        Assert.Matches("^WARNING: The upstream port no longer uses TLS", await NotesAsync(["allowLessProtection=3"], "--dry-run=server"));
         foreach (var change in (string[])["server.tls.upstreamServerName=a.example.com", "injector.agent.serverCa=configmap/other"])
             Assert.Matches("^WARNING: The upstream port has a new TLS name or CA", await NotesAsync([.. tls, change], "--dry-run=server"));
 
