@@ -1,3 +1,4 @@
+using System.Net;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Memory;
@@ -12,7 +13,10 @@ internal sealed class AgentOptions
     /// <summary>The endpoints that this agent serves as long as it runs. <see cref="EndpointSpecParser"/> reads them from text. Default: none.</summary>
     public IReadOnlyList<EndpointSpec> Endpoints { get; set; } = [];
 
-    /// <summary>Says which more endpoints are served, and can change its mind while the agent runs; it stays the owner's. An ID that <see cref="Endpoints"/> has is theirs. Default: none.</summary>
+    /// <summary>
+    /// Says which more endpoints are served, and can change its mind while the agent runs; it stays the owner's.
+    /// An ID that <see cref="Endpoints"/> has is theirs, and it can only narrow their <c>access</c>. Default: none.
+    /// </summary>
     public IEndpointSource? Source { get; set; }
 
     /// <summary>
@@ -99,6 +103,9 @@ internal sealed class AgentOptions
 
     /// <summary>How the pod of an injected sidecar shuts down; null for any other agent.</summary>
     internal SidecarShutdown? Sidecar { get; set; }
+
+    /// <summary>The addresses of an injected agent's pod, at which it reaches the services on <c>localhost</c>. Default: the environment's.</summary>
+    internal IPAddress[] PodAddresses { get; set; } = Options.PodAddresses.Parse(Environment.GetEnvironmentVariable(Options.PodAddresses.Variable));
 
     /// <summary>The file that these options were read from; null if there is none.</summary>
     internal Local.LoadedConfig? Config { get; set; }

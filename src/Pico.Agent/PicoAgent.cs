@@ -6,6 +6,7 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
 using Pico.Agent.Local;
 using Pico.Agent.Memory;
+using Pico.Agent.Net;
 using Pico.Agent.Proxying;
 using Pico.Agent.Serving;
 using Pico.Agent.Sockets;
@@ -77,7 +78,7 @@ internal sealed partial class PicoAgent : IAsyncDisposable
         _table = new EndpointTable(time, _logger) { GracePeriod = options.GracePeriod };
         UpdateEndpoints();
 
-        _pod = options.Sidecar is { } shutdown ? new PodTermination(shutdown, _traffic, time) : null;
+        _pod = options.Sidecar is { } shutdown ? new PodTermination(shutdown, options.PodAddresses, _traffic, time) : null;
         var splicer = new SocketSplicer(new ReceiveBuffers(options.Memory.Reads), time, _traffic, maxBandwidth: options.MaxBandwidth)
         {
             Application = _pod?.Application,
@@ -189,6 +190,14 @@ internal sealed partial class PicoAgent : IAsyncDisposable
     /// <param name="isWithheld">True while the application behind the endpoints must get no new requests.</param>
     public void Withhold(bool isWithheld) => _table.Withhold(isWithheld);
 
+    /// <summary>Makes the agent ready as soon as it has a tunnel, without a registration. Its pod's readiness gates may be waiting for that.</summary>
+    public void BecomeReadyWhenConnected()
+    {
+        _tunnels.Changed -= SetReadyIfConnected;
+        _tunnels.Changed += SetReadyIfConnected;
+        SetReadyIfConnected();
+    }
+
     /// <summary>Makes the coming stop withdraw the endpoints even if no other agent takes over. Call it before <see cref="RunAsync"/> is cancelled.</summary>
     internal void ExpectNoRestart() => _tunnels.IsStoppingForGood = true;
 
@@ -227,11 +236,23 @@ internal sealed partial class PicoAgent : IAsyncDisposable
         return _connections?.DisposeAsync() ?? ValueTask.CompletedTask;
     }
 
-    // What comes first holds.
+    // What comes first holds, but a later definition of the same ID still restricts its clients.
+    private static EndpointSpec Combine(EndpointSpec first, EndpointSpec later) =>
+        first with { Policy = first.Policy.Under(new() { Access = later.Policy.Access }) };
+
     private void UpdateEndpoints()
     {
         lock (_updating) // a source may tell of two changes at once: the later one is to stay
-            _table.Update(_options.Endpoints.Concat(_options.Source?.Endpoints ?? []).DistinctBy(e => e.Id));
+        {
+            var specs = _options.Endpoints.Concat(_options.Source?.Endpoints ?? []).GroupBy(e => e.Id).Select(same => same.Aggregate(Combine));
+            _table.Update(specs.Select(spec => PodConnector.InPod(spec, _options.PodAddresses)));
+        }
+    }
+
+    private void SetReadyIfConnected()
+    {
+        if (_tunnels.Connected.Length > 0)
+            _readiness.SetReady();
     }
 
     // Neither sign is enough alone: one node may reject a token that others take, and in an outage no token has a tunnel.

@@ -83,7 +83,8 @@ internal static class AgentVerb
             agent.HaltAsync(timeout.Token).Wait();
             loggers.Dispose(); // which writes its last lines
         });
-        using var gate = PodGate.Watch(settings.PodLabelsFile, agent.Withhold, TimeProvider.System, loggers.CreateLogger("Pico.Agent"));
+        using var gate = PodGate.Watch(
+            settings.PodLabelsFile, agent.Withhold, agent.BecomeReadyWhenConnected, TimeProvider.System, loggers.CreateLogger("Pico.Agent"));
         await using (IdleMemory.Watch(TimeProvider.System))
         await using (agent)
             await agent.RunAsync(context.Stopping);

@@ -17,10 +17,8 @@ spec:
       containers:
         - name: postgres
           image: docker.io/library/postgres:17
-          # The agent connects from localhost, which the public image would trust without a password.
           env:
             - {name: POSTGRES_PASSWORD, value: example}
-            - {name: POSTGRES_INITDB_ARGS, value: --auth-host=scram-sha-256}
           readinessProbe:
             tcpSocket: {port: 5432}
             periodSeconds: 2

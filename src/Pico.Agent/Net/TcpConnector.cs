@@ -15,9 +15,13 @@ internal static class TcpConnector
     /// <summary>How long an address may be silent before the next one is dialled too.</summary>
     public static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>This machine's loopback addresses.</summary>
+    public static readonly IPAddress[] Loopbacks = Socket.OSSupportsIPv6 ? [IPAddress.Loopback, IPAddress.IPv6Loopback] : [IPAddress.Loopback];
+
     private const string Localhost = "localhost";
 
-    private static readonly IPAddress[] Loopbacks = Socket.OSSupportsIPv6 ? [IPAddress.Loopback, IPAddress.IPv6Loopback] : [IPAddress.Loopback];
+    /// <summary>True for each spelling of the name <c>localhost</c>.</summary>
+    public static bool IsLocalhost(string host) => host.TrimEnd('.').Equals(Localhost, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The addresses of a host name, at least one; a literal address is itself, and <c>localhost</c> both loopbacks unless this machine says something else. Throws <see cref="SocketException"/>.</summary>
     public static async ValueTask<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken)
@@ -25,7 +29,7 @@ internal static class TcpConnector
         ArgumentNullException.ThrowIfNull(host);
         if (IPAddress.TryParse(host, out var literal))
             return [literal];
-        if (host.TrimEnd('.').Equals(Localhost, StringComparison.OrdinalIgnoreCase))
+        if (IsLocalhost(host))
             return await ResolveLocalhostAsync(cancellationToken);
         var addresses = await LookUpAsync(HostName.ToAscii(host), Dns.GetHostAddresses).WaitAsync(cancellationToken);
         return addresses.Length > 0 ? addresses : throw new SocketException((int)SocketError.HostNotFound);

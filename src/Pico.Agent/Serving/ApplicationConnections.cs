@@ -9,7 +9,7 @@ using Pico.Tunnel.Splicing;
 namespace Pico.Agent.Serving;
 
 /// <summary>A sidecar's connections to the application in its pod. Thread-safe, but only one caller may use <see cref="TakeSenders"/>.</summary>
-internal sealed class ApplicationConnections
+internal sealed class ApplicationConnections(IPAddress[] podAddresses)
 {
     private readonly ConcurrentDictionary<ServiceConnection, Transfer> _transfers = new();
 
@@ -30,11 +30,11 @@ internal sealed class ApplicationConnections
         }
     }
 
-    /// <summary>Includes <paramref name="connection"/>, whose counters are <paramref name="bytes"/>, if it leads to loopback.</summary>
+    /// <summary>Includes <paramref name="connection"/>, whose counters are <paramref name="bytes"/>, if it leads into the pod.</summary>
     public void Add(EndpointTarget target, ServiceConnection connection, SpliceBytes bytes)
     {
         var address = connection.RemoteAddress as IPEndPoint;
-        if (target.Match(_ => address, _ => address, static _ => null) is { } remote && IPAddress.IsLoopback(remote.Address))
+        if (target.Match(_ => address, _ => address, static _ => null) is { } remote && IsInPod(remote.Address))
             _transfers[connection] = new(remote, bytes);
     }
 
@@ -65,6 +65,8 @@ internal sealed class ApplicationConnections
 
         return senders;
     }
+
+    private bool IsInPod(IPAddress address) => IPAddress.IsLoopback(address) || podAddresses.Contains(address);
 
     private static IEnumerable<IPEndPoint> ListOpenSockets()
     {

@@ -19,6 +19,7 @@ internal sealed class ServiceConnector(ServiceTarget service, EndpointSpec spec,
 
     private readonly ResolvedName _name = new(service.Host, CacheLifetime, time);
     private readonly AddressPreference _preference = new(time, logger ?? NullLogger.Instance);
+    private readonly PodConnector? _pod = service.PodAddresses.Length > 0 ? new(service, time, logger ?? NullLogger.Instance) : null;
 
     /// <summary>Where it connects to.</summary>
     public ServiceTarget Service => service;
@@ -32,7 +33,7 @@ internal sealed class ServiceConnector(ServiceTarget service, EndpointSpec spec,
     /// <param name="cancellationToken">Must fire with <paramref name="deadline"/>.</param>
     public async ValueTask EnsureResolvedAsync(CancellationTokenSource deadline, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (_name.HasAddress)
+        if (_pod is not null || _name.HasAddress)
             return;
         var began = time.GetTimestamp();
         deadline.CancelAfter(ResolvedName.LookUpTimeout(timeout));
@@ -107,6 +108,8 @@ internal sealed class ServiceConnector(ServiceTarget service, EndpointSpec spec,
 
     private async ValueTask<Socket> ConnectAsync(TimeSpan timeout, Action<Socket>? prepare, CancellationToken cancellationToken)
     {
+        if (_pod is not null)
+            return await _pod.ConnectAsync(timeout, prepare, cancellationToken);
         var addresses = await _name.GetAsync(timeout, cancellationToken);
         return await _preference.ConnectAsync(addresses, service.Port, timeout, prepare, cancellationToken);
     }

@@ -11,7 +11,7 @@ namespace Pico.Agent.Tunnels;
 /// </code>
 /// Step 2 is the moment at which any other agent cuts its streams.
 /// </summary>
-internal sealed class PodTermination(SidecarShutdown shutdown, ForwardingStatistics traffic, TimeProvider time) : IDisposable
+internal sealed class PodTermination(SidecarShutdown shutdown, IPAddress[] podAddresses, ForwardingStatistics traffic, TimeProvider time) : IDisposable
 {
     /// <summary>How long streams to a service that still runs, in the pod or on another host, continue after the application has exited.</summary>
     private static readonly TimeSpan FlushTime = TimeSpan.FromSeconds(1);
@@ -30,7 +30,7 @@ internal sealed class PodTermination(SidecarShutdown shutdown, ForwardingStatist
     /// A plain container is not told when the application exits, so it waits until the application has closed these.
     /// Otherwise a client that does not read or close would hold the pod for its whole grace period.
     /// </summary>
-    public ApplicationConnections Application { get; } = new();
+    public ApplicationConnections Application { get; } = new(podAddresses);
 
     /// <summary>Completes when the preStop hooks must return.</summary>
     public Task Released => _released.Task;

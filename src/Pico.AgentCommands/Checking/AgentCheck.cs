@@ -22,7 +22,7 @@ internal static class AgentCheck
     {
         var options = settings.Agent;
         using var table = new EndpointTable(time);
-        table.Update(AllEndpoints.Read(settings));
+        table.Update(AllEndpoints.Read(settings).Select(spec => PodConnector.InPod(spec, options.PodAddresses)));
         Endpoint[] endpoints = [.. table.Endpoints.Values];
 
         var report = new CheckReport(output);
@@ -70,7 +70,7 @@ internal static class AgentCheck
                 Report(some[i].Spec, failures[i], report, time.GetUtcNow());
                 if (AddressNotice.For(some[i].Spec) is { } doubt)
                     report.Warn(CheckStep.Service, doubt);
-                if (LoopbackNotice.For(some[i].Spec, addresses[i]) is { } notice)
+                if (some[i].Spec.Service is not { PodAddresses.Length: > 0 } && LoopbackNotice.For(some[i].Spec, addresses[i]) is { } notice)
                     report.Note(CheckStep.Service, notice);
             }
         }

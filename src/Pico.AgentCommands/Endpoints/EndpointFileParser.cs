@@ -38,6 +38,9 @@ internal static class EndpointFileParser
         TextReader yaml, string file, IReadOnlyDictionary<string, string> labels, ICollection<string> errors) =>
         Read(yaml.ReadToEnd(), file, labels, errors)?.Specs;
 
+    /// <summary>All entries of a file that several pods share, as they were written, whichever pods they select.</summary>
+    public static List<WrittenEndpoint> ParseSharedEntries(string text) => Read(text, "", PodLabels.Parse(""), [])?.Written ?? [];
+
     /// <summary>The entries of a file that has mistakes, as they were written. Null if it is no YAML, or has no list.</summary>
     public static List<WrittenEndpoint>? ParseEntries(string text) => Read(text, "", null, [])?.Written;
 

@@ -13,7 +13,8 @@ namespace Pico.AgentCommands.Endpoints;
 /// file is unreadable, the previous endpoints stay, and if it is missing, they stay for 25 s.
 /// If it has a mistake, only what narrows access applies (<see cref="FaultyEndpointsFile"/>).
 /// Both are logged, and shown in the status. With a pod labels file, several pods share the endpoints file:
-/// selectors must match the labels, flags take precedence, and an invalid endpoint does not affect the others.
+/// selectors must match the labels, and an invalid endpoint does not affect the others. Flags take precedence, but each entry
+/// with a flag's ID narrows its <c>access</c>, whichever pods it selects.
 /// </summary>
 /// <param name="path">The endpoints file.</param>
 /// <param name="labelsPath">The file of the pod's labels (<see cref="PodLabels"/>); empty: there is none.</param>
@@ -214,9 +215,14 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
 
         if (specs is null)
             return;
-        _endpoints = specs;
+        _endpoints = labelsPath.Length > 0 ? [.. specs, .. Restrictions(content)] : specs;
         LogRead(path, specs.Count, specs.Count == 1 ? "endpoint" : "endpoints");
     }
+
+    /// <summary>A flag's endpoint for each entry that restricts its ID, with that entry's rule. The agent combines them with the flag's own.</summary>
+    private IEnumerable<EndpointSpec> Restrictions(string content) => fromFlags.Count == 0 ? [] : EndpointFileParser.ParseSharedEntries(content)
+        .Where(entry => entry.Access.Restricts)
+        .Join(fromFlags, entry => entry.Id, flag => flag.Id, (entry, flag) => flag with { Policy = new() { Access = entry.Access } });
 
     /// <summary>Takes every ID once; what comes first holds.</summary>
     private List<EndpointSpec> Distinct(IReadOnlyList<EndpointSpec> specs, List<string> errors)
@@ -228,7 +234,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
             if (taken.Add(spec.Id))
                 distinct.Add(spec);
             else
-                errors.Add($"Endpoint \"{spec.Id}\" is already defined elsewhere, so its definition in {path} is ignored: IDs must be unique per agent.");
+                errors.Add($"Endpoint \"{spec.Id}\" is already defined elsewhere, so only its access rule in {path} applies: IDs must be unique per agent.");
         }
 
         return distinct;

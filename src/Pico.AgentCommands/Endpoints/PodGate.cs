@@ -19,15 +19,17 @@ internal sealed partial class PodGate : IDisposable
     private readonly Lock _lock = new();
     private readonly string _labelsPath;
     private readonly Action<bool> _withhold;
+    private readonly Action _onGated;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly long _start;
     private readonly FileWatcher _watcher;
     private State _state = State.Unknown;
 
-    private PodGate(string labelsPath, Action<bool> withhold, TimeProvider time, ILogger logger)
+    private PodGate(string labelsPath, Action<bool> withhold, Action onGated, TimeProvider time, ILogger logger)
     {
         (_labelsPath, _withhold, _time, _logger, _start) = (labelsPath, withhold, time, logger, time.GetTimestamp());
+        _onGated = onGated;
         withhold(true);
         _watcher = new(PollInterval, time, Poll);
         _watcher.WatchFolderOf(labelsPath); // EndpointsFile watches the same folder, and reports if that fails
@@ -39,6 +41,7 @@ internal sealed partial class PodGate : IDisposable
         Unknown,
         Ready,
         NotReady,
+        Gated,
         NoVerdict,
         Copy,
     }
@@ -46,10 +49,11 @@ internal sealed partial class PodGate : IDisposable
     /// <summary>Starts to watch the pod's readiness. Returns null if the agent is not an injected sidecar.</summary>
     /// <param name="labelsPath">The file with the pod's labels; empty if there is none.</param>
     /// <param name="withhold">Called with whether to withhold the endpoints, once before this method returns and then at each change.</param>
+    /// <param name="onGated">Called when the pod waits only for its readiness gates. A load balancer's gate in turn waits for the agent's container.</param>
     /// <param name="time">The clock.</param>
     /// <param name="logger">Logs each change.</param>
-    public static PodGate? Watch(string labelsPath, Action<bool> withhold, TimeProvider time, ILogger logger) =>
-        labelsPath.Length > 0 && File.Exists(ReadyPath(labelsPath)) ? new(labelsPath, withhold, time, logger) : null;
+    public static PodGate? Watch(string labelsPath, Action<bool> withhold, Action onGated, TimeProvider time, ILogger logger) =>
+        labelsPath.Length > 0 && File.Exists(ReadyPath(labelsPath)) ? new(labelsPath, withhold, onGated, time, logger) : null;
 
     /// <inheritdoc/>
     public void Dispose() => _watcher.Dispose();
@@ -68,6 +72,8 @@ internal sealed partial class PodGate : IDisposable
                 return;
             _state = state;
             _withhold(state is not (State.Ready or State.NoVerdict));
+            if (state == State.Gated)
+                _onGated();
             Report(state);
         }
     }
@@ -83,6 +89,7 @@ internal sealed partial class PodGate : IDisposable
             {
                 "true" => State.Ready,
                 "false" => State.NotReady,
+                "gated" => State.Gated,
                 _ when _time.GetElapsedTime(_start) >= VerdictTimeout - FileWatcher.SettleTime => State.NoVerdict,
                 _ => _state,
             };
@@ -99,6 +106,8 @@ internal sealed partial class PodGate : IDisposable
             LogReady(_logger);
         else if (state == State.NotReady)
             LogNotReady(_logger);
+        else if (state == State.Gated)
+            LogGated(_logger);
         else if (state == State.NoVerdict)
             LogNoVerdict(_logger);
         else if (state == State.Copy)
@@ -110,6 +119,9 @@ internal sealed partial class PodGate : IDisposable
 
     [LoggerMessage(3152, LogLevel.Information, "Another container in the pod is not ready; endpoints stay unregistered until it is")]
     private static partial void LogNotReady(ILogger logger);
+
+    [LoggerMessage(3155, LogLevel.Information, "The pod has not passed its readiness gates; endpoints stay unregistered until it has")]
+    private static partial void LogGated(ILogger logger);
 
     [LoggerMessage(3153, LogLevel.Warning, "Pico's controller has not reported whether the pod is ready; registering endpoints anyway")]
     private static partial void LogNoVerdict(ILogger logger);

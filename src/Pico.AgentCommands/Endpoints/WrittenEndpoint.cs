@@ -20,6 +20,11 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
     /// <summary>Its ID; null if it has none that is valid.</summary>
     public string? Id { get; } = values.Where(v => v.Key == "id").Select(v => EndpointId.TryNormalize(v.Value, out var id) ? id : null).FirstOrDefault();
 
+    /// <summary>Its <c>access</c>. A rule that cannot be read admits nobody.</summary>
+    public AccessRule Access => values.Where(v => v.Key == "access")
+        .Select(v => AccessRule.TryParse(v.Value, out var rule) ? rule : AccessRule.Nobody)
+        .DefaultIfEmpty(AccessRule.OfPort).Aggregate((all, rule) => all.And(rule));
+
     /// <summary>Parses <c>ID/ADDRESS?SETTINGS</c> without validation.</summary>
     public static WrittenEndpoint OfText(string text)
     {

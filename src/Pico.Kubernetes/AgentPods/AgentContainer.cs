@@ -1,5 +1,6 @@
 using System.Globalization;
 using k8s.Models;
+using Pico.Options;
 
 namespace Pico.Kubernetes.AgentPods;
 
@@ -16,10 +17,18 @@ internal static class AgentContainer
         var name = AgentOptionRules.Variable("name");
         if (!agent.Env.Any(variable => variable.Name == name))
             agent.Env.Add(new V1EnvVar { Name = name, ValueFrom = new() { FieldRef = new() { FieldPath = "metadata.name" } } });
+        agent.Env.Add(new V1EnvVar { Name = PodAddresses.Variable, ValueFrom = new() { FieldRef = new() { FieldPath = "status.podIPs" } } });
         agent.Args = ["agent"];
         agent.Ports = [new V1ContainerPort { Name = PortName, ContainerPort = settings.Port, Protocol = "TCP" }];
         AgentProbes.ByHttp(agent, settings.Port);
         return agent;
+    }
+
+    /// <summary>The value that the pod's agent has for an option; empty if it has none.</summary>
+    public static string OptionOf(V1Pod pod, string name)
+    {
+        var variable = AgentOptionRules.Variable(name);
+        return SidecarLayout.Agent.Find(pod.Spec)?.Env?.FirstOrDefault(each => each.Name == variable)?.Value ?? "";
     }
 
     /// <summary>The volumes that every agent has: its credential, and whom it trusts.</summary>

@@ -61,9 +61,45 @@ public sealed class InjectedAgentTests : IDisposable
         Assert.Equal(staysClosed, _isWithheld);
     }
 
+    [Fact(Timeout = 60_000)]
+    public async Task Agent_OfAPodThatWaitsForItsGates_TurnsReadyWithoutRegistering_ButNotWhileAContainerIsUnready()
+    {
+        await using var node = new TestNode();
+        var options = new AgentOptions { Servers = [node.Url], Connections = 1, Endpoints = [_service.Spec()] };
+        await using var agent = new PicoAgent(options, NullLoggerFactory.Instance, _clock);
+        _folder.Write("pico-ready", "false");
+        using var gate = PodGate.Watch(_folder.Write("labels", Labels), agent.Withhold, agent.BecomeReadyWhenConnected, _clock, NullLogger.Instance);
+        using var stop = new CancellationTokenSource();
+        var run = agent.RunAsync(stop.Token);
+        var (_, handler) = await node.NextTunnelAsync(TestContext.Current.CancellationToken);
+        await Eventually.TrueAsync(() => agent.Tunnels.Sessions is [{ Registrar.FirstPass.IsCompleted: true }]);
+        Assert.False(agent.WhenReady.IsCompleted);
+
+        _folder.Write("pico-ready", "gated");
+        _clock.Advance(Poll);
+        await agent.WhenReady.WaitAsync(Cancellation);
+        Assert.Equal(0, agent.Tunnels.Sessions[0].Registrar.Count);
+        _folder.Write("pico-ready", "true");
+        _clock.Advance(Poll);
+
+        Assert.Equal("echo", (await handler.Registered.Reader.ReadAsync(Cancellation)).EndpointId);
+        await stop.CancelAsync();
+        await _clock.RunUntilAsync(run);
+    }
+
+    [Fact]
+    public void Gate_OfAPodThatWaitsForItsGates_StaysClosedForEver()
+    {
+        using var gate = Watch(Labels, "gated");
+
+        _clock.Advance(TimeSpan.FromHours(1));
+
+        Assert.True(_isWithheld);
+    }
+
     [Fact]
     public void Agent_WithLabelsThatNoInjectorGaveIt_HasNoGate() =>
-        Assert.Null(PodGate.Watch(_folder.Write("labels", ""), _ => { }, _clock, NullLogger.Instance));
+        Assert.Null(PodGate.Watch(_folder.Write("labels", ""), _ => { }, () => { }, _clock, NullLogger.Instance));
 
     [Fact(Timeout = 60_000)]
     public async Task Endpoints_ThatAreWithheld_AreWithdrawn_WhileTheirStreamsGoOn()
@@ -199,7 +235,7 @@ public sealed class InjectedAgentTests : IDisposable
     private PodGate? Watch(string labels, string verdict)
     {
         _folder.Write("pico-ready", verdict);
-        return PodGate.Watch(_folder.Write("labels", labels), isWithheld => _isWithheld = isWithheld, _clock, NullLogger.Instance);
+        return PodGate.Watch(_folder.Write("labels", labels), isWithheld => _isWithheld = isWithheld, () => { }, _clock, NullLogger.Instance);
     }
 
     private RunningAgent Start(TestNode node) => new(
