@@ -44,7 +44,10 @@ internal static class AgentProbes
     }
 
     /// <summary>The agent sidecar's preStop hook. It uses HTTP, so that it reaches the agent as quickly as <see cref="ContainerHook"/> does.</summary>
-    public static V1LifecycleHandler AgentHook(int port, string key) => new() { HttpGet = new() { Path = $"/drain/{key}?for=agent", Port = port } };
+    public static V1LifecycleHandler AgentHook(int port, string key) => new() { HttpGet = new() { Path = FinalDrainPath(key), Port = port } };
+
+    /// <summary>The request that drains a sidecar for good. The agent then waits for SIGTERM, so the kubelet does not restart it.</summary>
+    public static string FinalDrainPath(string key) => $"/drain/{key}?for=agent";
 
     /// <summary>
     /// The preStop hook for the application's containers, which waits while the agent drains. It starts no drain, since a failed liveness probe also runs it.

@@ -1,4 +1,5 @@
 using Pico.Kubernetes.Cache;
+using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.Endpoints;
@@ -13,7 +14,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     /// <summary>The reason until the first agent has been asked.</summary>
     public const string Checking = "Checking";
 
-    /// <summary>The reason while an agent waits for another container of its pod.</summary>
+    /// <summary>The reason while an agent waits for another container of its pod, or for a readiness gate.</summary>
     public const string PodNotReady = "PodNotReady";
 
     private const string AgentsNotReady = "AgentsNotReady";
@@ -46,9 +47,11 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         var failing = awaited ?? FindFailing(agents);
         var why = failing is null ? "" : $" Pod {failing.Pod.Key.Name}: {failing.Fault!.Text}.";
         if (awaited is not null)
-            why = $" The rollout is waiting for pod {awaited.Pod.Key.Name}: {awaited.Fault!.Text}. Old agents keep their previous settings.";
+            why = $" The rollout is waiting for pod {awaited.Pod.Key.Name}: {awaited.Fault!.Text}. Old agents serve in the meantime.";
         else if (endpoint.IsForService && view.GatewayOf(endpoint)?.Trouble is { Length: > 0 } refusal)
             why += $" The agents' Deployment cannot create pods: {refusal.TrimEnd('.')}.";
+        if (FindUnrestricted(agents, endpoint, view) is { } open)
+            why += $" Pod {open.Key.Name} still admits clients that spec.access excludes: delete it if this persists.";
 
         var (reason, summary, doubt) = Summarize(serving, agents.Count, failing);
         return new(reason, summary + why + doubt, serving.Count, agents.Count) { BlockedRollout = IsBlocked(awaited, view) ? why.TrimStart() : null };
@@ -70,6 +73,25 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
 
         return ("NotVerified", count, $" Pod {serving[0].Pod.Key.Name}: {serving[0].Doubt}.");
     }
+
+    // Servers enforce their own cluster's resources themselves.
+    private static AgentPod? FindUnrestricted(List<Judged> agents, PicoEndpoint endpoint, ClusterView view)
+    {
+        if (view.Remote.HasServers && endpoint.Spec.Server is null)
+            return null;
+        return agents.Select(agent => agent.Pod).FirstOrDefault(pod => pod.Access is { } access && LacksRestriction(access));
+
+        bool LacksRestriction(GatewayAccess access) =>
+            access.IsLooserThan(endpoint.Spec) && access.Restriction != AgentConfigWriter.RestrictionFor(access, endpoint.Spec);
+    }
+
+    private static string? FindObstacle(AgentPod pod) => pod switch
+    {
+        { Address: null } => null,
+        { ReadyMark: "false", UnreadyContainer: { } container } => $"its container {container} is not ready",
+        { ReadyMark: "gated", UnmetGate: { } gate } => $"it has not passed its readiness gate {gate}",
+        _ => null,
+    };
 
     // After a change of the ID, the old agents work, but have never loaded the new one.
     // Of several new pods, one that has only not started yet says the least.
@@ -96,8 +118,8 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     {
         var endpointId = endpoint.Spec.EndpointId!;
         var fault = pod.UnpulledImage.Length > 0 ? new(ImageNotPulled, $"the agent image {pod.UnpulledImage} cannot be pulled") : report?.FaultOf(endpointId);
-        if (pod is { ReadyMark: "false", UnreadyContainer: { } container, Address: not null } && fault?.Reason is not (Fault.NotConnected or Fault.Refused))
-            fault = new(PodNotReady, $"its container {container} is not ready");
+        if (FindObstacle(pod) is { } obstacle && fault?.Reason is not (Fault.NotConnected or Fault.Refused))
+            fault = new(PodNotReady, obstacle);
         var unmountedCa = pod.Trouble == ContainerCreating ? endpoint.Spec.ServiceCa : null;
         if (!pod.IsReady)
             fault ??= new(AgentsNotReady, unmountedCa is null ? pod.Trouble : AgentAdvice.ForUnmountedCa(unmountedCa));

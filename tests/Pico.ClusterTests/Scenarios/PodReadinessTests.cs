@@ -56,6 +56,36 @@ public sealed class PodReadinessTests(PicoRelease pico)
         await scene.UntilAllServeAsync(id, Patience);
     }
 
+    /// <summary>A load balancer's gate passes only once all containers are ready, so no agent may wait for it to become ready itself.</summary>
+    [Fact]
+    public async Task Pods_WithAReadinessGate_GetReadyContainers_ButRequestsOnlyOnceItHasPassed()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        (string Name, string Annotation)[] pods =
+            [("gated", ""), ("strict", ", pico.dev/strict-readiness: 'true'"), ("released", $", pico.dev/image: '{Images.ReleasedAgent}'")];
+        await scene.ApplyAsync(string.Join("\n---\n", pods.Select(pod => $$"""
+            apiVersion: v1
+            kind: Pod
+            metadata: {name: {{pod.Name}}, annotations: {pico.dev/endpoints: {{scene.Endpoint(pod.Name)}}/8080{{pod.Annotation}} } }
+            spec:
+              readinessGates: [{conditionType: example.com/warm}]
+              {{Manifests.Container.ReplaceLineEndings("\n  ")}}
+            """)));
+        await scene.Kubectl.UntilAsync("all containers are ready", scene.Name, "pods", Patience, all => all.All(p => Conditions.IsTrue(p, "ContainersReady")));
+        await scene.UntilAllServeAsync(scene.Endpoint("strict"), Patience);
+        foreach (var server in await pico.ServersAsync())
+            Assert.Equal(HttpStatusCode.BadGateway, (await server.GetAsync(scene.Endpoint("gated"))).Status);
+
+        foreach (var (name, _) in pods)
+        {
+            const string Passed = """{"status": {"conditions": [{"type": "example.com/warm", "status": "True"}]}}""";
+            await scene.Kubectl.RunAsync("patch", "pod", name, "--subresource=status", "--patch", Passed, "--namespace", scene.Name);
+            var start = TimeProvider.System.GetTimestamp();
+            await scene.UntilAllServeAsync(scene.Endpoint(name), Patience);
+            TestNamespace.Report($"{name} is served", start);
+        }
+    }
+
     [Fact]
     public async Task Pod_WhoseUpdatesAPolicyRefuses_GetsAnEventWithTheReason_AndItsReadinessOnceThePolicyIsGone()
     {

@@ -77,7 +77,7 @@ internal sealed partial class GatewayReconciler(
     /// <c>access</c> than the spec.
     /// </summary>
     public bool CanKeep(PicoEndpoint endpoint) => view.GatewayOf(endpoint)?.OwnerUid == endpoint.Metadata.Uid
-        && !Array.Exists(view.Pods.In(endpoint.Key.Namespace), pod => pod.IsLive && pod.Serves(endpoint) && GatewayAccess.IsLooser(pod, endpoint.Spec));
+        && !Array.Exists(view.Pods.In(endpoint.Key.Namespace), pod => pod.IsLive && pod.Serves(endpoint) && pod.Access!.IsLooserThan(endpoint.Spec));
 
     /// <summary>Removes what the resource no longer wants.</summary>
     public async Task RemoveAsync(PicoEndpoint endpoint, CancellationToken stop)

@@ -9,7 +9,7 @@ using Pico.Kubernetes.Watching;
 
 namespace Pico.Kubernetes.Endpoints.Sidecars;
 
-/// <summary>Writes the controller's annotations on pods with a sidecar. A changed annotation makes the kubelet refresh the pod's volumes at once.</summary>
+/// <summary>Writes the controller's annotations on pods with an agent. A changed annotation makes the kubelet refresh the pod's volumes at once.</summary>
 /// <remarks>
 /// A new agent registers anyway if its readiness annotation is not set within 30 s.
 /// A copy made by <c>kubectl debug</c> gets requests only if it keeps the pod's labels.
@@ -28,18 +28,28 @@ internal sealed partial class PodAnnotator(
     public Task RunAsync(CancellationToken stop) => new Workers<Annotation>(_retries, RetryAsync, static (_, _, _) => { }, time, logger).RunAsync(1, stop);
 
     /// <summary>
-    /// Tells the pod's agent whether the other containers are ready. The agent cannot run their probes, and the pod's own condition includes the agent.
+    /// Tells the pod's agent whether the other containers and the readiness gates are ready. The pod's own condition would include the agent.
     /// A terminating pod's annotation is left unchanged, because its agent keeps serving until another pod's agent takes over.
     /// </summary>
     public async Task WriteReadinessAsync(ObjectKey key, CancellationToken cancellationToken)
     {
         if (view.Pods.Get(key) is not { IsLive: true, ReadyMark: { } written } pod || !view.Releases.Serves(key.Namespace))
             return;
-        var verdict = pod.UnreadyContainer is null ? "true" : "false";
-        if (verdict == written)
-            Withdraw(pod, PicoNames.Ready);
-        else
-            await SetAsync(pod, PicoNames.Ready, verdict, cancellationToken);
+        var verdict = pod switch
+        {
+            { UnreadyContainer: not null } => "false",
+            { UnmetGate: not null } => "gated",
+            _ => "true",
+        };
+        await UpdateAsync(pod, PicoNames.Ready, written, verdict, cancellationToken);
+    }
+
+    /// <summary>Narrows the <c>access</c> of a running agent of a <c>serviceRef</c> to its resource's. A wider rule needs the rollout.</summary>
+    public async Task WriteRestrictionAsync(ObjectKey key, CancellationToken cancellationToken)
+    {
+        if (view.Pods.Get(key) is not { IsLive: true, Access: { Restriction: { } written } access } pod || FindEndpoint(pod) is not { } endpoint)
+            return;
+        await UpdateAsync(pod, GatewayAccess.Annotation, written, AgentConfigWriter.RestrictionFor(access, endpoint.Spec), cancellationToken);
     }
 
     /// <summary>
@@ -65,7 +75,7 @@ internal sealed partial class PodAnnotator(
             if (FindPod(annotation) is null)
                 return false;
             if (earlier is null)
-                LogNotAnnotated(pod.Key, e.Message);
+                LogNotAnnotated(pod.Key, EffectOn(pod), e.Message);
             var reason = earlier?.Reason ?? FirstReason(annotation) ?? e.Message;
             var write = new RefusedWrite(value, pod.Version, reason, Refusals: (earlier?.Refusals ?? 0) + 1);
             _refused[annotation] = write;
@@ -80,6 +90,18 @@ internal sealed partial class PodAnnotator(
 
     /// <inheritdoc/>
     public void Dispose() => _retries.Dispose();
+
+    private async Task UpdateAsync(AgentPod pod, string name, string written, string wanted, CancellationToken cancellationToken)
+    {
+        if (wanted == written)
+            Withdraw(pod, name);
+        else
+            await SetAsync(pod, name, wanted, cancellationToken);
+    }
+
+    /// <summary>The resource that the pod's agent runs for; null unless it is this release's, and is to be served.</summary>
+    private PicoEndpoint? FindEndpoint(AgentPod pod) =>
+        Array.Find(view.EndpointPods.EndpointsOf(pod), e => pod.Serves(e) && view.IsOurs(e) && Verdict.Of(e, view.Claims).IsServed);
 
     private async Task<TimeSpan?> RetryAsync(Annotation annotation, CancellationToken stop)
     {
@@ -112,7 +134,7 @@ internal sealed partial class PodAnnotator(
         {
             // A hand-written Role may deliberately lack this permission, which must not raise an alert.
             var wentWell = isWritten || isForbidden;
-            metrics.Reconciled(annotation.Name == PicoNames.Ready ? WorkKind.Pod : WorkKind.Namespace, wentWell, time.GetElapsedTime(start));
+            metrics.Reconciled(annotation.Name == PicoNames.ConfigHash ? WorkKind.Namespace : WorkKind.Pod, wentWell, time.GetElapsedTime(start));
             if (!isWritten)
                 await Task.Delay(BetweenRetries, time, stop);
         }
@@ -140,10 +162,15 @@ internal sealed partial class PodAnnotator(
     private AgentPod? FindPod(Annotation annotation)
     {
         var @namespace = annotation.Pod.Namespace;
-        var isOurs = annotation.Name == PicoNames.Ready ? view.Releases.Serves(@namespace) : view.OwnerOfConfigMap(@namespace) == view.Releases.Own;
-        if (!isOurs || view.Pods.Get(annotation.Pod) is not { IsLive: true } pod)
+        if (view.Pods.Get(annotation.Pod) is not { IsLive: true } pod || pod.Uid != annotation.Uid)
             return null;
-        return pod.Uid == annotation.Uid ? pod : null;
+        var isOurs = annotation.Name switch
+        {
+            PicoNames.Ready => view.Releases.Serves(@namespace),
+            GatewayAccess.Annotation => FindEndpoint(pod) is not null,
+            _ => view.OwnerOfConfigMap(@namespace) == view.Releases.Own,
+        };
+        return isOurs ? pod : null;
     }
 
     private string? FirstReason(Annotation annotation)
@@ -152,14 +179,17 @@ internal sealed partial class PodAnnotator(
         return _refused.GetValueOrDefault(other)?.Reason;
     }
 
+    private static string EffectOn(AgentPod pod) => pod.Agent == PicoNames.Gateway
+        ? "its agent does not follow changes of spec.access"
+        : "its agent does not follow the pod's readiness, and can take up to two minutes to see changes";
+
     private void Warn(AgentPod pod, RefusedWrite write) => events.Warning(
         EventTarget.Of(pod), "AnnotationRefused",
-        "The controller cannot annotate the pod, so its agent does not follow the pod's readiness, and can take up to two minutes to see changes. "
+        $"The controller cannot annotate the pod, so {EffectOn(pod)}. "
         + $"Recreate the pod so that it meets the admission policies, or allow the controller to patch it. Error: {write.Reason}");
 
-    [LoggerMessage(6513, LogLevel.Warning,
-        "Cannot annotate pod {Pod}, so its agent does not follow the pod's readiness, and can take up to two minutes to see changes: {Reason}")]
-    private partial void LogNotAnnotated(ObjectKey pod, string reason);
+    [LoggerMessage(6513, LogLevel.Warning, "Cannot annotate pod {Pod}, so {Effect}: {Reason}")]
+    private partial void LogNotAnnotated(ObjectKey pod, string effect, string reason);
 
     private sealed record Annotation(ObjectKey Pod, string Uid, string Name)
     {

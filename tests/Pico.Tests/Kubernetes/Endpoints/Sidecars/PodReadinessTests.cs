@@ -6,7 +6,7 @@ using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Endpoints.Sidecars;
 
-/// <summary>The controller tells each sidecar whether the other containers of its pod are ready.</summary>
+/// <summary>The controller tells each sidecar whether the other containers and the readiness gates of its pod are ready.</summary>
 public sealed class PodReadinessTests
 {
     private const string Pods = "/api/v1/namespaces/shop/pods/";
@@ -44,6 +44,41 @@ public sealed class PodReadinessTests
         Assert.Equal(0, api.Count($"PATCH {Pods}older"));
     }
 
+    [Theory]
+    [InlineData("app shipper", null, "", "", "gated")]
+    [InlineData("app shipper", "False", "", "off", "gated")]
+    [InlineData("app shipper", "True", "", "", "true")]
+    [InlineData("shipper", null, "", "", "false")]
+    [InlineData("app shipper", "False", "pico.dev/follow-readiness: 'false'", "", "true")]
+    [InlineData("app shipper", "False", "", "yes", "true")]
+    public async Task Verdict_CountsReadinessGates_UnlessTheAgentIsReadyOnlyOnceRegistered(
+        string ready, string? gate, string annotations, string strictReadiness, string verdict)
+    {
+        using var api = new FakeApiServer();
+        var pod = Gated(Pod(ready, annotations), gate);
+        pod["spec"]!["initContainers"]![2]!["env"] = new JsonArray(new JsonObject { ["name"] = "PICO_STRICT_READINESS", ["value"] = strictReadiness });
+        api.Put(Pods + "web", pod);
+        await using var leader = new RunningLeader(api, new() { CheckAgents = false });
+
+        await api.WaitAsync(_ => VerdictOf(api, "web") is not null, "the pod has a verdict");
+
+        Assert.Equal(verdict, VerdictOf(api, "web"));
+    }
+
+    [Fact]
+    public async Task Endpoint_WhosePodWaitsForAGate_NamesIt_UntilItHasPassed()
+    {
+        using var api = new FakeApiServer();
+        api.Put(Pods + "web", Gated(Pod("app shipper"), "False"));
+        api.Put(RunningLeader.Orders, Manifests.ForPods("orders", "orders"));
+        await using var leader = new RunningLeader(api, new() { CheckAgents = false });
+
+        Assert.EndsWith("its readiness gate example.com/warm.", await leader.ReadyAsync("False", "PodNotReady"), StringComparison.Ordinal);
+        api.Put(Pods + "web", Gated(Pod("app shipper", "pico.dev/ready: gated"), "True"));
+
+        await api.WaitAsync(_ => VerdictOf(api, "web") == "true", "the pod is ready");
+    }
+
     [Fact]
     public async Task Verdict_WhileAllOtherWorkHangs_IsWritten()
     {
@@ -78,6 +113,14 @@ public sealed class PodReadinessTests
           initContainerStatuses: [{name: pico-agent, state: {running: {} } }, {name: shipper, ready: {{{Is(ready, "shipper")}}} }]
           containerStatuses: [{name: app, ready: {{{Is(ready, "app")}}} }]
         """);
+
+    private static JsonObject Gated(JsonObject pod, string? status)
+    {
+        pod["spec"]!["readinessGates"] = new JsonArray(new JsonObject { ["conditionType"] = "example.com/warm" });
+        if (status is not null)
+            pod["status"]!["conditions"] = new JsonArray(new JsonObject { ["type"] = "example.com/warm", ["status"] = status });
+        return pod;
+    }
 
     private static string Is(string ready, string name) => ready.Split(' ').Contains(name) ? "true" : "false";
 }
