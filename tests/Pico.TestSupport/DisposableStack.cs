@@ -1,9 +1,11 @@
+using System.Collections.Concurrent;
+
 namespace Pico.TestSupport;
 
 /// <summary>What a test has started. The last is disposed of first, and one that fails to end does not leave the others running.</summary>
 public sealed class DisposableStack : IAsyncDisposable
 {
-    private readonly Stack<IAsyncDisposable> _parts = [];
+    private readonly ConcurrentStack<IAsyncDisposable> _parts = []; // a test may start several parts at once
 
     /// <summary>What it holds, the last first.</summary>
     public IReadOnlyCollection<IAsyncDisposable> Parts => _parts;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
@@ -31,6 +32,7 @@ public sealed class LeavingClientTests
     public async Task Request_ThatWaitsForItsService_IsDroppedIfItsClientGivesUp_ButNotIfItClosedAtOnce(string way, EndpointProtocol protocol)
     {
         await using var service = await StartServiceAsync(protocol, RecordAsync);
+        await WarmUpAsync(service, protocol);
         await using var scene = await StartAsync(way);
         var agent = await scene.AddAgentAsync(stream => ServeOnceListeningAsync(stream, service.Port), protocol);
         agent.Handler.AutoAccept = false;
@@ -72,6 +74,17 @@ public sealed class LeavingClientTests
 
     private static Task<TestService> StartServiceAsync(EndpointProtocol protocol, RequestDelegate handler) =>
         TestService.StartAsync(protocol == EndpointProtocol.Http ? HttpProtocols.Http1 : HttpProtocols.Http2, handler);
+
+    // Kestrel drops a request at its FIN, which follows after half a second. On a busy machine, compiling its first request takes longer.
+    private async Task WarmUpAsync(TestService service, EndpointProtocol protocol)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = PacedClock.RealPatience };
+        http.DefaultRequestVersion = protocol == EndpointProtocol.Http ? HttpVersion.Version11 : HttpVersion.Version20;
+        http.DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact;
+        using var body = new StringContent(new string('x', Bodies[^1].Length));
+        using var response = await http.PostAsync($"http://127.0.0.1:{service.Port}/", body, Stop);
+        _arrived.Clear();
+    }
 
     // The body follows its head, as most libraries send it.
     private static async Task<(DoorCaller Client, Socket Socket)> PostAsync(ExchangeScene scene, string path, int length, bool closesAtOnce)
