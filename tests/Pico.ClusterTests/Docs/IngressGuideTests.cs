@@ -14,7 +14,7 @@ namespace Pico.ClusterTests.Docs;
 public sealed class IngressGuideTests(PicoRelease pico)
 {
     private const string Guide = "docs/ingress.md";
-    private const string SmallValues = "server.replicas=1,server.drainDelay=0s,controller.replicas=1";
+    private const string SmallValues = "server.replicas=1,controller.replicas=1";
 
     /// <summary>Not the guide's name, because the cluster may have a Traefik of its own.</summary>
     private const string IngressClass = "pico-test-traefik";
