@@ -13,6 +13,7 @@ using Pico.Agent.Sockets;
 using Pico.Agent.Tunnels;
 using Pico.Options;
 using Pico.Options.Addresses;
+using Pico.Options.Tasks;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
@@ -144,13 +145,13 @@ internal sealed partial class PicoAgent : IAsyncDisposable
         using var leave = CancellationTokenSource.CreateLinkedTokenSource(stop, _drain.Token);
         await using var draining = leave.Token.UnsafeRegister(static state => ((PicoAgent)state!).BeginDrain(), this);
         var aside = Task.WhenAll(
-            _local?.RunAsync(over.Token).LogFaultAsync(_logger, "serving the agent's port") ?? Task.CompletedTask,
-            _status?.RunAsync(over.Token).LogFaultAsync(_logger, "serving status requests") ?? Task.CompletedTask,
-            _pod?.RunAsync(_readiness.WhenDraining, stop, over.Token).LogFaultAsync(_logger, "monitoring the pod's termination") ?? Task.CompletedTask,
-            _options.Source?.WatchAsync(UpdateEndpoints, leave.Token).LogFaultAsync(_logger, "watching the endpoints' files") ?? Task.CompletedTask,
-            _credentials.WatchAsync(leave.Token).LogFaultAsync(_logger, "watching the token"),
-            new ServiceProber(_table, _credentials, _time, _logger).RunAsync(leave.Token).LogFaultAsync(_logger, "probing the services"),
-            _health.RunAsync(leave.Token).LogFaultAsync(_logger, "checking the services' health"));
+            _local?.RunAsync(over.Token) ?? Task.CompletedTask,
+            _status?.RunAsync(over.Token) ?? Task.CompletedTask,
+            LoopAsync("monitoring the pod's termination", token => _pod?.RunAsync(_readiness.WhenDraining, stop, token), over.Token),
+            LoopAsync("watching the endpoints' files", token => _options.Source?.WatchAsync(UpdateEndpoints, token), leave.Token),
+            LoopAsync("watching the token", _credentials.WatchAsync, leave.Token),
+            LoopAsync("probing the services", new ServiceProber(_table, _credentials, _time, _logger).RunAsync, leave.Token),
+            LoopAsync("checking the services' health", _health.RunAsync, leave.Token));
         if (_options.Source is not null)
             UpdateEndpoints(); // it may have changed before anybody followed it
         await _tunnels.RunAsync(leave.Token);
@@ -162,6 +163,9 @@ internal sealed partial class PicoAgent : IAsyncDisposable
         await over.CancelAsync();
         await aside;
         LogStopped();
+
+        Task LoopAsync(string job, Func<CancellationToken, Task?> run, CancellationToken token) =>
+            ProcessLoop.RunAsync(job, () => run(token) ?? Task.CompletedTask, _time, token);
     }
 
     /// <summary>

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Gossip.Network;
 using Pico.Gossip.Sealing;
 using Pico.Gossip.Wire;
+using Pico.Options.Tasks;
 
 namespace Pico.Gossip;
 
@@ -117,9 +118,11 @@ public sealed class GossipNode : IAsyncDisposable
         GossipLog.Started(_logger, port.Bound, address, _options.Life);
         var stop = _stopping.Token;
         _running = Task.WhenAll(
-            Task.Run(() => _shell.TickAsync(stop), CancellationToken.None),
-            Task.Run(() => _shell.ReceiveAsync(port, stop), CancellationToken.None),
-            Task.Run(() => _resolver.RunAsync(_shell.Joined, stop), CancellationToken.None));
+            LoopAsync("running the gossip's timers", () => _shell.TickAsync(stop)),
+            LoopAsync("receiving gossip", () => _shell.ReceiveAsync(port, stop)),
+            LoopAsync("resolving the addresses to join", () => _resolver.RunAsync(_shell.Joined, stop)));
+
+        Task LoopAsync(string job, Func<Task> run) => Task.Run(() => ProcessLoop.RunAsync(job, run, _time, stop), CancellationToken.None);
     }
 
     /// <summary>How many values of its own this node has.</summary>

@@ -16,6 +16,7 @@ using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.Watching;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes;
 
@@ -107,18 +108,21 @@ public sealed partial class PicoController : IAsyncDisposable
         LogStarted(_identity, _options.Namespace, _options.WatchNamespaces.Count > 0 ? string.Join(", ", _options.WatchNamespaces) : "all");
         var elector = new LeaderElector(_client, _options.Namespace, _identity, _options.Leadership, _time, _logger);
         _admin.Metrics.IsLeader = () => elector.IsLeader;
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var running = new List<Task> { _version.RunAsync(over.Token), _releases.RunAsync(over.Token) };
+        var running = new List<Task> { LoopAsync("reading the API server's version", _version.RunAsync), _releases.RunAsync(stop) };
         if (_webhook is not null)
         {
             await _webhook.StartAsync(stop); // 2.
-            running.Add(FollowCertificateAsync(over.Token));
+            running.Add(LoopAsync("following the webhook's certificate", FollowCertificateAsync));
         }
 
-        running.Add(elector.RunAsync( // 3.
-            lost => new LeaderTerm(_client, _options, _identity, _version, _admin.Metrics, _time, _logger).RunAsync(_releases, lost), over.Token));
-        await EndAsync(Loops.WhenAllAsync(over, running), stop);
+        running.Add(LoopAsync("electing the leader", token => elector.RunAsync(LeadAsync, token))); // 3.
+        await EndAsync(Task.WhenAll(running), stop);
         LogStopped();
+
+        Task LoopAsync(string job, Func<CancellationToken, Task> run) => ProcessLoop.RunAsync(job, () => run(stop), _time, stop);
+
+        Task LeadAsync(CancellationToken lost) =>
+            new LeaderTerm(_client, _options, _identity, _version, _admin.Metrics, _time, _logger).RunAsync(_releases, lost);
     }
 
     /// <inheritdoc/>
@@ -173,7 +177,7 @@ public sealed partial class PicoController : IAsyncDisposable
         };
         var following = new Informer<V1Secret, V1Secret>(
             _client, ResourceTypes.Secrets, ListQuery.ForName(_options.Namespace, _options.Webhook.SecretName), static s => s, secrets, _time, _logger).RunAsync(stop);
-        await PrepareAgainAsync(keeper, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ProcessLoop.RunAsync("preparing the webhook's certificate", () => PrepareAgainAsync(keeper, stop), _time, stop);
         await following;
     }
 

@@ -18,36 +18,21 @@ internal static partial class TunnelLog
     [LoggerMessage(1003, LogLevel.Debug, "Tunnel with {Peer} ({Address}): stream {Stream} exceeded its window and was reset")]
     public static partial void WindowExceeded(ILogger logger, string peer, string address, uint stream);
 
-    /// <summary>Logs a tunnel's end, as a warning if nothing else explains it. A lack of memory only costs the line.</summary>
+    /// <summary>Logs a tunnel's end, as a warning if nothing else explains it.</summary>
     public static void ReportEnd(ILogger logger, string peer, string address, TunnelEnd end, bool isOrderly)
     {
         var isDismissed = end.Error.IsRejection() || end.Error == TunnelError.TooManyTunnels; // the owner logs why
-        try
-        {
-            if (isOrderly || isDismissed || end.Error == TunnelError.TransportLost)
-                TunnelEnded(logger, peer, address, end.Error, end.Message);
-            else
-                TunnelBroken(logger, peer, address, end.Error, end.Message);
-        }
-        catch (OutOfMemoryException)
-        {
-            // The tunnel's streams must still end, since that frees memory.
-        }
+        if (isOrderly || isDismissed || end.Error == TunnelError.TransportLost)
+            TunnelEnded(logger, peer, address, end.Error, end.Message);
+        else
+            TunnelBroken(logger, peer, address, end.Error, end.Message);
     }
 
-    /// <summary>Logs <paramref name="failure"/> if it is exhausted memory, which would otherwise pass for a broken connection. Never throws.</summary>
+    /// <summary>Logs <paramref name="failure"/> if it is exhausted memory, which would otherwise pass for a broken connection.</summary>
     public static void ReportIfOutOfMemory(ILogger logger, string peer, string address, Exception? failure)
     {
-        if (failure?.GetBaseException() is not OutOfMemoryException)
-            return;
-        try
-        {
+        if (failure?.GetBaseException() is OutOfMemoryException)
             InsufficientMemory(logger, peer, address);
-        }
-        catch (OutOfMemoryException)
-        {
-            // The tunnel must still end, since that frees memory.
-        }
     }
 
     [LoggerMessage(1004, LogLevel.Error,

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Pico.Options.Tasks;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Transports;
@@ -82,6 +83,9 @@ public abstract class TunnelTransport : IAsyncDisposable
 
     /// <summary>Ends the connection at once; pending calls fail. Safe to call at any time, from any thread, repeatedly.</summary>
     public abstract void Abort();
+
+    /// <summary>Aborts the transport if <paramref name="task"/> fails. See <see cref="BackgroundTask"/>.</summary>
+    public void Own(Task task, string job) => BackgroundTask.Own(task, job, this, static transport => transport.Abort());
 
     /// <inheritdoc/>
     public abstract ValueTask DisposeAsync();

@@ -4,26 +4,12 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
-using Pico.Tunnel;
 
 namespace Pico.Tests;
 
 /// <summary>An exception in work that nobody awaits is logged, and costs no withdrawal.</summary>
 public sealed class BackgroundFaultTests
 {
-    [Fact]
-    public async Task Task_ThatFails_IsLogged_ButNotOneThatIsCancelled()
-    {
-        using var log = new RecordingLogger();
-
-        await Task.FromCanceled(new(canceled: true)).LogFaultAsync(log, "waiting");
-        await Task.FromException(new InvalidOperationException()).LogFaultAsync(log, "accepting");
-
-        var (level, message) = Assert.Single(log.Messages);
-        Assert.Equal(LogLevel.Error, level);
-        Assert.Contains("while accepting; this background task has stopped", message, StringComparison.Ordinal);
-    }
-
     [Fact(Timeout = 60_000)]
     public async Task Loop_ThatFails_EndsTheOthers_AndItsExceptionIsThrown()
     {

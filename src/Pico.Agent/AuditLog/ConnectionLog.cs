@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
 using Pico.Options;
 using Pico.Options.Files;
+using Pico.Options.Tasks;
 
 namespace Pico.Agent.AuditLog;
 
@@ -59,7 +60,7 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
             throw new AgentConfigurationException([$"The connection log {output} cannot be written: {failure}."]);
         }
 
-        _writing = WriteAllAsync();
+        _writing = WriteUntilClosedAsync();
     }
 
     /// <summary>The number of queued lines, including the line being written.</summary>
@@ -227,15 +228,20 @@ internal sealed partial class ConnectionLog : IAsyncDisposable
         _abandoned.Dispose();
     }
 
-    private async Task WriteAllAsync()
+    private async Task WriteUntilClosedAsync()
     {
-        using var output = _output;
         var abandoned = _abandoned.Token;
+        using (_output)
+            await ProcessLoop.RunAsync("writing the connection log", () => WriteAllAsync(abandoned), _time, abandoned);
+    }
+
+    private async Task WriteAllAsync(CancellationToken abandoned)
+    {
         while (await _lines.Reader.WaitToReadAsync(abandoned))
         {
             // A line stays in the queue until it is out, so that it counts as unwritten.
             _lines.Reader.TryPeek(out var line);
-            while ((_failure = TryWrite(output.HasCutLine ? [] : line.Text)) is { } failure)
+            while ((_failure = TryWrite(_output.HasCutLine ? [] : line.Text)) is { } failure)
             {
                 if (_complaint.ShouldSay(""))
                     LogUnwritable(failure, MaxWaiting);

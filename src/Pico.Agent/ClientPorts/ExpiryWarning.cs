@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Options;
+using Pico.Options.Tasks;
 using Pico.Tunnel;
 
 namespace Pico.Agent.ClientPorts;
@@ -25,7 +26,7 @@ internal sealed partial class ExpiryWarning(Func<Task<Credential?>> read, Func<i
     public void Watch(Credential credential, CancellationToken over)
     {
         if (credential.Expires is not null && credential != _warned && Interlocked.Exchange(ref _isWatching, 1) == 0)
-            _ = WatchAsync(credential, over).LogFaultAsync(logger, "watching the token's expiry");
+            ProcessLoop.Start("watching the token's expiry", () => WatchAsync(credential, over), time, over);
     }
 
     private async Task WatchAsync(Credential credential, CancellationToken over)

@@ -55,7 +55,7 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
             oldest = [.. _tunnels.SkipLast(unmoved).Select(static known => known.Tunnel)];
         }
 
-        _ = KeepAsync(former); // 1
+        former.Tunnel.Own(KeepAsync(former), "keeping a tunnel with an old token"); // 1
         foreach (var session in sessions.All.Where(session => oldest.Contains(session.Tunnel)))
             session.Legs.OfferMove(isUrgent: isShort || oldest.Count > unmoved); // 2
         if (idlest is not null)
@@ -74,7 +74,7 @@ internal sealed partial class FormerTunnels(FormerTunnelMemory memory, SessionKe
         if (_warning.ShouldSay(""))
             LogClosed(memory.Count, tunnel.StreamCount);
         // TooManyTunnels does not end sessions, so those still on this tunnel can resume on the newest tunnel.
-        _ = tunnel.CloseAsync(TunnelError.TooManyTunnels, "the forwarder has no memory left for tunnels that use old tokens").AsTask();
+        tunnel.BeginClose(TunnelError.TooManyTunnels, "the forwarder has no memory left for tunnels that use old tokens");
     }
 
     [LoggerMessage(3670, LogLevel.Warning,

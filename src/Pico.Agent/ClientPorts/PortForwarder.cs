@@ -12,6 +12,7 @@ using Pico.Agent.Serving;
 using Pico.Agent.Sockets;
 using Pico.Options;
 using Pico.Options.Addresses;
+using Pico.Options.Tasks;
 using Pico.Tunnel;
 using Pico.Tunnel.Ends;
 using Pico.Tunnel.Relaying;
@@ -141,7 +142,7 @@ internal sealed partial class PortForwarder : IAsyncDisposable
         void Accept(ListeningPort port)
         {
             foreach (var listener in port.Sockets)
-                _ = AcceptAsync(port, listener, room, stop).LogFaultAsync(_logger, "accepting clients");
+                ProcessLoop.Start("accepting clients", () => AcceptAsync(port, listener, room, stop), _time, stop);
         }
     }
 
@@ -185,13 +186,16 @@ internal sealed partial class PortForwarder : IAsyncDisposable
                 // Only now, so that a listener without a client takes no connection's place.
                 await room.WaitAsync(stop);
                 _running.Begin();
-                _ = ForwardAsync(port, waiting, room, stop);
+                BackgroundTask.Own(ForwardAsync(port, waiting, room, stop), "forwarding a connection", waiting, static client => client.Close(timeout: 0));
                 waiting = null;
             }
         }
         catch (Exception e) when (e is ObjectDisposedException or OperationCanceledException)
         {
             // The address was deleted, or the forwarder stops.
+        }
+        finally
+        {
             waiting?.Close(timeout: 0);
         }
     }

@@ -32,7 +32,7 @@ internal sealed class SidecarPages(ForwardTunnel tunnel, RunningStreams running,
         switch (request)
         {
             case { Path: "/health" }:
-                return LocalServer.Text(200, "ok");
+                return LocalServer.Health();
             case { Path: "/ready" }:
                 var finding = () => FindTroubleAsync(cancellationToken);
                 return await (request.Query == "for=kubelet" ? _report.AskAsync(finding) : finding()) is { } trouble

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Options.Files;
+using Pico.Options.Tasks;
 using Pico.Tunnel;
 
 namespace Pico.Agent.Dialing;
@@ -80,7 +81,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
             if (Examiner is { } examiner && CredentialPolicy.MayKeep(former, time.GetUtcNow()) && _trial is not { HasPassed: true })
             {
                 if (_trial is null)
-                    _ = FollowAsync(_trial = new TokenTrial(changed, file, examiner, time, logger)).LogFaultAsync(logger, "trying a new token");
+                    BackgroundTask.Watch(FollowAsync(_trial = new TokenTrial(changed, file, examiner, time, logger)), TokenTrial.Job);
                 return former;
             }
 

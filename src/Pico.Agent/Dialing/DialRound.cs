@@ -118,7 +118,8 @@ internal sealed class DialRound(int ways, DialMode mode, TimeSpan connectTimeout
         {
             var attempt = new Attempt(_tried, count, isBesideAnother: race.Count > 0, time);
             _progressAt = time.GetTimestamp();
-            _running.Add(race.Start(token => dial(attempt, token)), attempt);
+            race.Start(token => dial(attempt, token));
+            _running.Add(race.Latest, attempt);
         }
     }
 

@@ -24,7 +24,7 @@ internal static class PacketProbe
         if (probe.IsCompleted || cancellationToken.IsCancellationRequested)
             return true; // if the tunnel has ended, opening its first stream reports why
 
-        _ = tunnel.CloseAsync(TunnelError.None, "large packets are being dropped").AsTask();
+        tunnel.BeginClose(TunnelError.None, "large packets are being dropped");
         segments.Reduce();
         return false;
     }

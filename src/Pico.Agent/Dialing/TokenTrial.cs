@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Options.Tasks;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
@@ -21,6 +22,9 @@ namespace Pico.Agent.Dialing;
 /// <param name="logger">Where refusals are logged.</param>
 internal sealed partial class TokenTrial(Credential candidate, string file, TokenExaminer examiner, TimeProvider time, ILogger logger)
 {
+    /// <summary>What the log calls a trial.</summary>
+    public const string Job = "trying a new token";
+
     /// <summary>The advice appended to messages about an unusable new token.</summary>
     public const string Advice = "The agent keeps using the previous token, but only until it restarts. Correct the file";
 
@@ -43,10 +47,10 @@ internal sealed partial class TokenTrial(Credential candidate, string file, Toke
     public async Task RunAsync(CancellationToken stop)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var trying = TryUntilPassedAsync(over.Token);
+        var trying = ProcessLoop.RunAsync(Job, () => TryUntilPassedAsync(over.Token), time, over.Token);
         await Task.WhenAny(trying, _ended.Task);
         await over.CancelAsync();
-        await trying.LogFaultAsync(logger, "trying a new token");
+        await trying;
     }
 
     /// <summary>Cancels the trial. Idempotent.</summary>

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
+using Pico.Options.Tasks;
 using Pico.Tunnel;
 
 namespace Pico.Agent.Health;
@@ -23,7 +24,7 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
                 var endpoints = table.Endpoints;
                 foreach (var gone in watched.Keys.Where(e => endpoints.GetValueOrDefault(e.Spec.Id) != e).ToArray())
                 {
-                    await watched[gone].CancelAsync();
+                    await EndAsync(watched[gone]);
                     watched.Remove(gone);
                 }
 
@@ -31,7 +32,8 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
                 {
                     var gone = CancellationTokenSource.CreateLinkedTokenSource(stop);
                     watched.Add(endpoint, gone);
-                    _ = WatchAsync(endpoint, endpoint.Spec.Health!, gone).LogFaultAsync(logger, "checking a service's health");
+                    var token = gone.Token;
+                    ProcessLoop.Start("checking a service's health", () => WatchAsync(endpoint, endpoint.Spec.Health!, token), time, token);
                 }
 
                 await changed.WaitAsync(stop);
@@ -39,14 +41,24 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
         }
         catch (OperationCanceledException)
         {
-            // Asked for; the watches end by the same token.
+            // Asked for.
+        }
+        finally
+        {
+            // After a failure, the next run starts its own watches.
+            await Task.WhenAll(watched.Values.Select(EndAsync));
         }
     }
 
-    /// <summary>Owns <paramref name="gone"/>.</summary>
-    private async Task WatchAsync(Endpoint endpoint, HealthCheckSettings settings, CancellationTokenSource gone)
+    private static async Task EndAsync(CancellationTokenSource watch)
     {
-        using var owned = gone;
+        using (watch)
+            await watch.CancelAsync();
+    }
+
+    /// <summary>Owns <paramref name="gone"/>.</summary>
+    private async Task WatchAsync(Endpoint endpoint, HealthCheckSettings settings, CancellationToken gone)
+    {
         using var timer = new PeriodicTimer(settings.Interval, time);
         int good = 0, bad = 0;
         var isKnown = false;
@@ -56,7 +68,7 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
         {
             do
             {
-                var failure = await HealthCheck.FindFailureAsync(endpoint, settings, time, gone.Token, handshakes);
+                var failure = await HealthCheck.FindFailureAsync(endpoint, settings, time, gone, handshakes);
                 (good, bad) = failure is null ? (good + 1, 0) : (0, bad + 1);
                 if (failure is null)
                     endpoint.Outage.RecordSuccess();
@@ -69,7 +81,7 @@ internal sealed partial class HealthMonitor(EndpointTable table, TimeProvider ti
                 previous = failure;
                 isKnown = true;
             }
-            while (await timer.WaitForNextTickAsync(gone.Token));
+            while (await timer.WaitForNextTickAsync(gone));
         }
         catch (OperationCanceledException)
         {

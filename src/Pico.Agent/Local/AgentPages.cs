@@ -104,7 +104,7 @@ internal sealed class AgentPages(
 
     private LocalResponse? Answer(string path) => path switch
     {
-        "/health" => LocalServer.Text(200, "ok"),
+        "/health" => LocalServer.Health(),
         "/ready" => Ready ? LocalServer.Text(200, "ready") : LocalServer.Text(503, readiness.IsDraining ? "draining" : "not registered"),
         "/metrics" => new LocalResponse(200, "text/plain; version=0.0.4; charset=utf-8", _metrics.Write()),
         _ => null,

@@ -6,6 +6,7 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Net;
 using Pico.Options;
+using Pico.Options.Tasks;
 
 namespace Pico.Agent.Local;
 
@@ -24,6 +25,8 @@ internal readonly record struct LocalResponse(int Status, string ContentType, st
 /// </summary>
 internal sealed partial class LocalServer : IDisposable
 {
+    private const string Answering = "answering a status request";
+
     private const int UsualRequestHead = 1024;
     private const int MaxRequestHead = 8 * 1024;
     private const int MaxDiscarded = 1024 * 1024;
@@ -73,16 +76,14 @@ internal sealed partial class LocalServer : IDisposable
     public async Task RunAsync(CancellationToken stop)
     {
         using var connections = new SemaphoreSlim(MaxConnections);
-        try
-        {
-            if (OperatingSystem.IsWindows() && Pipe is not null)
-                await Pipe.AcceptAsync(client => ServeAsync(client, stop), _time, stop);
-            await Task.WhenAll(_listeners.Select(listener => AcceptAsync(listener, connections, stop)));
-        }
-        catch (OperationCanceledException)
-        {
-            // Asked for.
-        }
+        await RepeatAsync(AcceptPipesAsync);
+        await Task.WhenAll(_listeners.Select(listener => RepeatAsync(() => AcceptAsync(listener, connections, stop))));
+
+        Task RepeatAsync(Func<Task> accept) => ProcessLoop.RunAsync("accepting status requests", accept, _time, stop);
+
+        Task AcceptPipesAsync() => OperatingSystem.IsWindows() && Pipe is not null
+            ? Pipe.AcceptAsync(client => BackgroundTask.Watch(ServeAsync(client, stop), Answering), _time, stop)
+            : Task.CompletedTask;
     }
 
     /// <inheritdoc/>
@@ -105,7 +106,7 @@ internal sealed partial class LocalServer : IDisposable
             }
 
             var socket = await ListeningSocket.AcceptAsync(listener, _time, stop);
-            _ = ServeAsync(socket, connections, stop);
+            BackgroundTask.Watch(ServeAsync(socket, connections, stop), Answering);
         }
     }
 
@@ -222,6 +223,9 @@ internal sealed partial class LocalServer : IDisposable
     private static bool HasField(string head, string name) => head.Contains($"\r\n{name}:", StringComparison.OrdinalIgnoreCase);
 
     internal static LocalResponse Text(int status, string body) => new(status, "text/plain; charset=utf-8", body + "\n");
+
+    /// <summary>The response of <c>/health</c>.</summary>
+    internal static LocalResponse Health() => ProcessLoop.FindProblem() is { } problem ? Text(503, problem) : Text(200, "ok");
 
     private byte[] Write(LocalResponse response)
     {

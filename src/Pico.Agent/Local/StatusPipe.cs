@@ -41,7 +41,7 @@ internal sealed class StatusPipe : IDisposable
     }
 
     /// <summary>Gives each client to <paramref name="serve"/>, which owns it and must not throw, until <paramref name="stop"/> cancels it.</summary>
-    public async Task AcceptAsync(Func<Stream, Task> serve, TimeProvider time, CancellationToken stop)
+    public async Task AcceptAsync(Action<Stream> serve, TimeProvider time, CancellationToken stop)
     {
         while (true)
         {
@@ -51,7 +51,7 @@ internal sealed class StatusPipe : IDisposable
             // Create the next pipe instance before serving this one. Without an instance, another process could take the name.
             var client = _waiting;
             _waiting = await CreateNextAsync(time, stop);
-            _ = serve(client);
+            serve(client);
         }
     }
 

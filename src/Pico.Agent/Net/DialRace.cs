@@ -16,12 +16,11 @@ internal sealed class DialRace<T>(Func<T, ValueTask> discard, TimeProvider time,
     /// <summary>How many dials <see cref="NextAsync"/> has not returned yet.</summary>
     public int Count => _running.Count;
 
-    /// <summary>Starts a dial in parallel with the running dials, and returns its task.</summary>
-    public Task<T> Start(Func<CancellationToken, Task<T>> dial)
-    {
-        _running.Add(dial(_over.Token));
-        return _running[^1];
-    }
+    /// <summary>The dial that was started last.</summary>
+    public Task<T> Latest => _running[^1];
+
+    /// <summary>Starts a dial in parallel with the running dials.</summary>
+    public void Start(Func<CancellationToken, Task<T>> dial) => _running.Add(dial(_over.Token));
 
     /// <summary>Returns the next completed dial, which the caller then owns, or null if none completes within <paramref name="timeout"/>.</summary>
     public async Task<Task<T>?> NextAsync(TimeSpan timeout)

@@ -75,7 +75,7 @@ internal static class TcpConnector
             if (next < endPoints.Length)
             {
                 var index = next++;
-                _ = race.Start(token => DialAsync(index, token));
+                race.Start(token => DialAsync(index, token));
             }
 
             if (await race.NextAsync(next < endPoints.Length ? delay : Timeout.InfiniteTimeSpan) is not { } ended)

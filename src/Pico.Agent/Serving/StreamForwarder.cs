@@ -55,7 +55,7 @@ internal sealed partial class StreamForwarder(
         var isTcp = open.Protocol == EndpointProtocol.Tcp;
         var kind = new StreamKind(open.RegistrationId, IsLong: open.ClientAddress is not null || isTcp, isTcp);
         var counted = new RunningStream(running, kind);
-        stream.Tunnel.RunWhenCaughtUp(() => _ = ForwardAsync(stream, open, endpoint, counted));
+        stream.Tunnel.RunWhenCaughtUp(() => stream.Own(ForwardAsync(stream, open, endpoint, counted), "forwarding a stream"));
     }
 
     private async Task ForwardAsync(TunnelStream stream, StreamOpen open, Endpoint endpoint, RunningStream running)

@@ -72,7 +72,7 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
             if (!tunnel.Remote.TakesRenewals || _dryRun?.Token == candidate.Token || _rejectedOffers == MaxRejectedOffers)
                 return;
             _rejectedOffers++;
-            _ = OfferAsync(candidate, isValid: false);
+            tunnel.Own(OfferAsync(candidate, isValid: false), "offering a new token");
         }
     }
 

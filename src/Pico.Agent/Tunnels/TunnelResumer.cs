@@ -27,6 +27,8 @@ namespace Pico.Agent.Tunnels;
 /// <param name="logger">Where breaks are logged.</param>
 internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDialer dialer, DialWay way, Succession succession, TimeProvider time, ILogger logger)
 {
+    private const string Job = "resuming a tunnel";
+
     /// <summary>Shorter connection losses are not reported as outages. This is also how long a stopping agent waits for a dial.</summary>
     private static readonly TimeSpan BriefBreak = TimeSpan.FromSeconds(5);
 
@@ -98,7 +100,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
     {
         dialer.Restart();
         if (Interlocked.Increment(ref _requests) == 1)
-            _ = RunAsync().LogFaultAsync(logger, "resuming a tunnel");
+            tunnel.Own(RunAsync(), Job);
     }
 
     private async Task RunAsync()
@@ -109,7 +111,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             using var over = new CancellationTokenSource();
             var resuming = ResumeAsync(over.Token);
             if (await Task.WhenAny(resuming, tunnel.Completion) == resuming)
-                await resuming.LogFaultAsync(logger, "resuming a tunnel");
+                tunnel.Own(resuming, Job);
             await over.CancelAsync();
             await resuming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -196,7 +198,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
 
             _isRelayed = answer.Resumption!.IsRelayed;
             if (_isRelayed)
-                _ = DisplaceAsync(tries.ReplaceAfter(time.GetElapsedTime(brokeAt))); // 2
+                tunnel.Own(DisplaceAsync(tries.ReplaceAfter(time.GetElapsedTime(brokeAt))), Job); // 2
             else
                 _home = dialed.Way; // 1
             return null;

@@ -8,7 +8,8 @@ namespace Pico.AgentCommands.Logs;
 
 /// <summary>
 /// Writes log lines in the background, so that a slow reader blocks no caller. Queues at most <see cref="Capacity"/> lines, drops the rest and
-/// reports their number later. Replaces Microsoft.Extensions.Logging.Console, whose dependencies cost an agent 5 MB of memory.
+/// reports their number later. Logging never throws.
+/// Replaces Microsoft.Extensions.Logging.Console, whose dependencies cost an agent 5 MB of memory.
 /// </summary>
 internal sealed class ConsoleLog : ILoggerFactory
 {
@@ -109,9 +110,9 @@ internal sealed class ConsoleLog : ILoggerFactory
                 if (_dropped > 0)
                     await _output.WriteAsync(FormatDropped(Interlocked.Exchange(ref _dropped, 0)));
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception)
             {
-                // The output is closed, so the failure cannot be reported.
+                // The output is closed or memory is short, so the failure cannot be reported.
             }
         }
     }
@@ -137,8 +138,18 @@ internal sealed class ConsoleLog : ILoggerFactory
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (IsEnabled(logLevel))
-                _log.Write(new(_log._time.GetUtcNow(), logLevel, _category, eventId.Id, formatter(state, exception), exception, state as IReadOnlyList<KeyValuePair<string, object?>>));
+            if (!IsEnabled(logLevel))
+                return;
+            try
+            {
+                var fields = state as IReadOnlyList<KeyValuePair<string, object?>>;
+                _log.Write(new(_log._time.GetUtcNow(), logLevel, _category, eventId.Id, formatter(state, exception), exception, fields));
+            }
+            catch (Exception)
+            {
+                // The caller may be about to free memory, or to end a wait.
+                Interlocked.Increment(ref _log._dropped);
+            }
         }
     }
 }

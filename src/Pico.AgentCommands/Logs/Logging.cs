@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
 using Pico.Options.Files;
+using Pico.Options.Tasks;
 
 namespace Pico.AgentCommands.Logs;
 
@@ -21,6 +22,7 @@ internal static partial class Logging
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(context);
         var log = new ConsoleLog(levels, options.Format, StandardStreams.OpenError(), TimeProvider.System) { IsForJournal = Journal.TakesStandardError() };
+        TaskLog.Use(log.CreateLogger("Pico.Tasks"));
         var logger = log.CreateLogger("Pico.Configuration");
         log.Companion = new FileWatcher(Timeout.InfiniteTimeSpan, TimeProvider.System, () => ReadingFiles(logger));
         context.OnTerminalClosed(() => TerminalClosed(logger));

@@ -3,6 +3,8 @@ using Pico.Agent;
 using Pico.Agent.Local;
 using Pico.Agent.Tunnels;
 using Pico.AspNetCore.Configuration;
+using Pico.AspNetCore.Observing;
+using Pico.Options.Tasks;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.AspNetCore.Hosting;
@@ -25,7 +27,9 @@ internal sealed class HostedAgent
     /// <param name="onChanged">Called when the state may have changed. It must return at once.</param>
     public HostedAgent(ListenedEndpoint[] endpoints, TimeSpan gracePeriod, ILoggerFactory loggers, Action onChanged)
     {
+        loggers = new GuardedLoggers(loggers);
         var logger = loggers.CreateLogger(Log.Category);
+        TaskLog.Use(logger);
         var options = endpoints[0].ToAgentOptions();
         options.Endpoints = Array.ConvertAll(endpoints, endpoint => endpoint.Spec);
         options.GracePeriod = gracePeriod;

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip.Core;
 using Pico.Gossip.Sealing;
+using Pico.Options.Tasks;
 
 namespace Pico.Gossip.Network;
 
@@ -22,7 +23,7 @@ internal sealed class Synchronizer(CoreShell shell, Func<KeyRing> ring, TimeProv
     /// <summary>Begins an exchange with a member; the core hears of its end in any case. Called under the core's gate.</summary>
     public void Call(IPEndPoint to, ulong tag)
     {
-        var call = Task.Run(() => CallAsync(to, tag));
+        Task call = Task.Run(() => BackgroundTask.TryAwaitAsync(CallAsync(to, tag), "exchanging state with another server"));
         _calls = _calls.IsCompleted ? call : Task.WhenAll(_calls, call);
     }
 
@@ -89,9 +90,11 @@ internal sealed class Synchronizer(CoreShell shell, Func<KeyRing> ring, TimeProv
         {
             Failed(to, exception);
         }
-
-        await shell.InputAsync(complete, static (shell, complete) => shell.Core.SyncEnded(shell.Now, complete), CancellationToken.None);
-        shell.Wake();
+        finally
+        {
+            await shell.InputAsync(complete, static (shell, complete) => shell.Core.SyncEnded(shell.Now, complete), CancellationToken.None);
+            shell.Wake();
+        }
     }
 
     private async Task<bool> ConverseAsync(SyncStream stream, bool isCaller, EndPoint remote, Deadline deadline, CancellationToken stop)

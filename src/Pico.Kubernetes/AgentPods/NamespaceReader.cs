@@ -3,6 +3,7 @@ using k8s.Models;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.AgentPods;
 
@@ -43,7 +44,8 @@ internal sealed partial class NamespaceReader(KubeClient client, TimeProvider ti
             _newest[@namespace] = read;
         }
 
-        _ = RunAsync(@namespace, read, previous?.Facts.Task ?? Task.CompletedTask);
+        var reading = RunAsync(@namespace, read, previous?.Facts.Task ?? Task.CompletedTask);
+        BackgroundTask.Own(reading, "reading a namespace", read.Facts, static facts => facts.TrySetCanceled());
         return read.Facts.Task.WaitAsync(cancellationToken);
     }
 

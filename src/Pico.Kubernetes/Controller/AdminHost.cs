@@ -8,6 +8,7 @@ using Microsoft.Extensions.Logging;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using Pico.Kubernetes.Observing;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Controller;
 
@@ -30,6 +31,7 @@ internal sealed class AdminHost : IAsyncDisposable
         _app.UseOpenTelemetryPrometheusScrapingEndpoint("/metrics");
         _app.Run(context => context.Request.Path.Value switch
         {
+            "/health" when ProcessLoop.FindProblem() is { } problem => SayAsync(context, StatusCodes.Status503ServiceUnavailable, problem),
             "/health" => SayAsync(context, StatusCodes.Status200OK, "alive"),
             "/ready" when notReady() is { } reason => SayAsync(context, StatusCodes.Status503ServiceUnavailable, reason),
             "/ready" => SayAsync(context, StatusCodes.Status200OK, "ready"),

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
 using Pico.Model.Customers;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 
@@ -37,8 +38,9 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
         {
             Guard = access.Guard,
         };
-        var watching = informer.RunAsync(stop);
-        try
+        await Task.WhenAll(informer.RunAsync(stop), ProcessLoop.RunAsync("applying PicoCustomers", ApplyAsync, time, stop));
+
+        async Task ApplyAsync()
         {
             await informer.Synced.WaitAsync(stop);
             while (true)
@@ -46,10 +48,6 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
                 apply([.. store.All().Select(customer => customer.Record)]);
                 await changes.Reader.ReadAsync(stop);
             }
-        }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
-        {
-            await watching;
         }
     }
 

@@ -4,6 +4,7 @@ using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 using Pico.Options.Endpoints;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 
@@ -164,7 +165,7 @@ public sealed partial class EndpointClaims
             if (policy != EndpointPolicy.None)
                 _policies[endpointId] = policy;
             else if (keepsAccess && isUnclaimed && PolicyOf(endpointId).Access is { Restricts: true } access)
-                _ = ForgetLaterAsync(endpointId, _policies[endpointId] = new() { Access = access });
+                BackgroundTask.Watch(ForgetLaterAsync(endpointId, _policies[endpointId] = new() { Access = access }), "forgetting an access rule");
             else
                 _policies.TryRemove(endpointId, out _);
         }
@@ -189,7 +190,7 @@ public sealed partial class EndpointClaims
     {
         _lastFailure = failure.Message;
         if (isOfHome && failure is KubeApiException { IsForbidden: true } && !WasDeniedRemotes)
-            _ = GiveUpOnHomeLaterAsync();
+            ProcessLoop.Start("waiting for a permission", GiveUpOnHomeLaterAsync, _time, CancellationToken.None);
         if (failure is not KubeApiException { IsNotFound: true })
             Volatile.Write(ref _refusals, 0);
         else if (!Array.Exists(_informers, static i => i.Synced.IsCompleted) && Interlocked.Increment(ref _refusals) >= RefusalsToBelieve * _informers.Length && _noResource.TrySetResult())

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 
@@ -103,7 +104,8 @@ public sealed partial class IdRecorder
     /// <summary>Records an ID that an agent already serves, as soon as that is possible.</summary>
     public void RecordAdmitted(string endpointId, string @namespace) => Add(endpointId, @namespace, isAdmitted: true);
 
-    internal Task RunAsync(CancellationToken stop) => Task.WhenAll(_informer.RunAsync(stop), KeepWritingAsync(stop));
+    internal Task RunAsync(CancellationToken stop) =>
+        Task.WhenAll(_informer.RunAsync(stop), ProcessLoop.RunAsync("recording endpoint IDs", () => KeepWritingAsync(stop), _time, stop));
 
     private IdRequest? Add(string endpointId, string @namespace, bool isAdmitted)
     {

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 
@@ -95,7 +96,7 @@ public sealed class KubeAccess : IDisposable
         {
             Guard = Guard,
         };
-        _ = informer.RunAsync(_disposed.Token);
+        BackgroundTask.Watch(informer.RunAsync(_disposed.Token), "watching a ConfigMap");
     }
 
     /// <summary>For a server that begins to linger. Completes with the reason when a watch that withdraws access has failed for two minutes.</summary>

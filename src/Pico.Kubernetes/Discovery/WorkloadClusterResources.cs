@@ -5,6 +5,7 @@ using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 using Pico.Model;
 using Pico.Model.WorkloadClusters;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 
@@ -56,8 +57,9 @@ public sealed class WorkloadClusterResources
             if (!ReferenceEquals(before?.Resource, after?.Resource))
                 changes.Writer.TryWrite(true);
         };
-        var watching = _informer.RunAsync(stop);
-        try
+        await Task.WhenAll(_informer.RunAsync(stop), ProcessLoop.RunAsync("applying PicoWorkloadClusters", ApplyAsync, _time, stop));
+
+        async Task ApplyAsync()
         {
             await _informer.Synced.WaitAsync(stop);
             while (true)
@@ -65,10 +67,6 @@ public sealed class WorkloadClusterResources
                 apply([.. _store.In(_home).Select(static entry => entry.Resource)]);
                 await changes.Reader.ReadAsync(stop);
             }
-        }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
-        {
-            await watching;
         }
     }
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources.Client;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Watching;
 
@@ -17,17 +18,12 @@ internal sealed partial class Workers<TKey>(
     public Task RunAsync(int count, CancellationToken stop) =>
         Task.WhenAll(Enumerable.Range(0, count * queue.Lanes).Select(n => Task.Run(() => LoopAsync(n % queue.Lanes, stop), CancellationToken.None)));
 
-    private async Task LoopAsync(int lane, CancellationToken stop)
+    private Task LoopAsync(int lane, CancellationToken stop) => ProcessLoop.RunAsync("reconciling", () => WorkAllAsync(lane, stop), time, stop);
+
+    private async Task WorkAllAsync(int lane, CancellationToken stop)
     {
-        try
-        {
-            while (true)
-                await WorkAsync(await queue.TakeAsync(lane, stop), stop);
-        }
-        catch (OperationCanceledException)
-        {
-            // Asked for.
-        }
+        while (true)
+            await WorkAsync(await queue.TakeAsync(lane, stop), stop);
     }
 
     private async Task WorkAsync(TKey key, CancellationToken stop)

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry.Metrics;
+using Pico.Options.Tasks;
 using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Events;
@@ -111,7 +112,7 @@ internal static class AdminServices
             .Use(admin.ApplicationServices.GetRequiredService<MetricsEndpoint>().AnswerAsync)
             .UseOpenTelemetryPrometheusScrapingEndpoint(static _ => true));
         admin.RunPaths(paths => paths
-            .Get("/health", context => Say(context, "alive"))
+            .Get("/health", Health)
             .Get("/ready", Ready)
             .GetPage()
             .GetResources(admin.ApplicationServices.GetRequiredService<AdminResources>())
@@ -161,6 +162,10 @@ internal static class AdminServices
 
         await next(context);
     }
+
+    private static Task Health(HttpContext context) => ProcessLoop.FindProblem() is { } problem
+        ? Problem.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, "not_healthy", problem)
+        : Say(context, "alive");
 
     private static Task Ready(HttpContext context)
     {

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Options.Tasks;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Errors;
@@ -68,7 +69,7 @@ internal sealed partial class FirstNode(
                 _address, guard.Scope == JoinScope.ThisMachine
                     ? "from this host only, or from any host if all servers share a gossip key (cluster.key-files)"
                     : "start them with --cluster.join and this host's name or address");
-            _waiting = WaitAsync(door, _address);
+            _waiting = BackgroundTask.TryAwaitAsync(WaitAsync(door, _address), "waiting for other servers");
         }
         catch (SocketException exception)
         {
@@ -80,7 +81,7 @@ internal sealed partial class FirstNode(
         }
 
         if (options.HasKey && _address is not null)
-            _ = WaitForFormerClusterAsync(_stop.Token);
+            BackgroundTask.Own(WaitForFormerClusterAsync(_stop.Token), "waiting for the former cluster", lifecycle, static server => server.EndJoining());
         else
             lifecycle.EndJoining();
         return Task.CompletedTask;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Options.Tasks;
 using Pico.Server.Cluster.Balancing;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Node;
@@ -23,8 +24,8 @@ internal sealed partial class Joining(
     public void Watch(GossipNode gossip)
     {
         discovery.Start(gossip);
-        _ = WatchJoiningAsync(gossip).LogFaultAsync(logger, "joining the cluster");
-        _ = WatchLifeAsync(gossip).LogFaultAsync(logger, "watching this server's membership");
+        ProcessLoop.Start("joining the cluster", () => WatchJoiningAsync(gossip), time, _over.Token);
+        ProcessLoop.Start("watching this server's membership", () => WatchLifeAsync(gossip), time, _over.Token);
     }
 
     /// <inheritdoc cref="MissingServers.Find"/>

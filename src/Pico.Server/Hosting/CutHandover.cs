@@ -21,7 +21,7 @@ internal sealed class CutHandover
     public CutHandover(TcpOutcomes outcomes, OpenConnections open, ICluster cluster, TimeProvider time, ILogger<CutHandover> logger)
     {
         (_outcomes, _open, _cluster, _time) = (outcomes, open, cluster, time);
-        _notices = new CutNotices(FindHeir, time, logger);
+        _notices = new CutNotices(FindHeir, time);
         outcomes.Heir = TryTell;
     }
 

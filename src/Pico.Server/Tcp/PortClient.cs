@@ -123,7 +123,7 @@ internal sealed class PortClient
     {
         if (_socket.HasTls)
         {
-            _ = new ClientTail(_connection, _options.IdleTimeout, _time).WatchCloseAsync();
+            new ClientTail(_connection, _options.IdleTimeout, _time).WatchClose();
             await _socket.Closing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 

@@ -10,7 +10,7 @@ internal sealed partial class AgentTunnelHandler
     public void OnConnectionLost(TunnelConnection tunnel, string reason, TimeSpan patience)
     {
         admission.BeginWait(_tunnel!);
-        _ = _tunnel!.Moves.RecordLossAsync(tunnel, time);
+        tunnel.Own(_tunnel!.Moves.RecordLossAsync(tunnel, time), "waiting for a tunnel to resume");
         PublishSilence();
         LogConnectionLost(tunnel.Remote.Name, tunnel.Remote.Id, reason, Math.Round(patience.TotalSeconds, 1));
     }

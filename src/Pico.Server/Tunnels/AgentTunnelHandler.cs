@@ -32,7 +32,7 @@ internal sealed partial class AgentTunnelHandler(
         _tunnel = tunnel;
         _access = access;
         if (tunnel.Connection.Remote.IsDry)
-            _ = EndCheckAsync(tunnel);
+            tunnel.Connection.Own(EndCheckAsync(tunnel), "limiting a check's time");
     }
 
     /// <inheritdoc/>
@@ -46,7 +46,7 @@ internal sealed partial class AgentTunnelHandler(
         var mayRecord = _tunnel is not null && EndpointId.IsValid(endpointId) && JudgeByGossip(endpointId) is null;
         var recording = mayRecord ? admission.RecordAsync(_tunnel!, endpointId, registration.Protocol) : null;
         if (recording is { IsCompletedSuccessfully: false })
-            (_deferred ??= new(logger)).Add(registration.Id, recording, refusal => Answer(tunnel, registration, refusal));
+            (_deferred ??= new(tunnel)).Add(registration.Id, recording, refusal => Answer(tunnel, registration, refusal));
         else
             Answer(tunnel, registration, recording?.Result);
     }
@@ -59,7 +59,7 @@ internal sealed partial class AgentTunnelHandler(
         {
             tunnel.AnswerRegistration(registration.Id, refusal);
             if (refusal is null)
-                _ = EndWhenReplacedAsync(_tunnel!, registration.Id);
+                tunnel.Own(EndWhenReplacedAsync(_tunnel!, registration.Id), "waiting for an agent's successor");
             return;
         }
 
@@ -91,7 +91,7 @@ internal sealed partial class AgentTunnelHandler(
     }
 
     /// <inheritdoc/>
-    public void OnRenew(TunnelConnection tunnel, Renewal renewal) => _ = _access!.RenewAsync(renewal, MayServe);
+    public void OnRenew(TunnelConnection tunnel, Renewal renewal) => tunnel.Own(_access!.RenewAsync(renewal, MayServe), "renewing a tunnel's token");
 
     /// <inheritdoc/>
     public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)

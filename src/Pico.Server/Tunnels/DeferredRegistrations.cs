@@ -1,21 +1,20 @@
-using Microsoft.Extensions.Logging;
 using Pico.Tunnel;
 
 namespace Pico.Server.Tunnels;
 
 /// <summary>One tunnel's registrations whose answers wait until their IDs are recorded, while its reader goes on. Thread-safe.</summary>
-internal sealed class DeferredRegistrations(ILogger logger)
+internal sealed class DeferredRegistrations(TunnelConnection tunnel)
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<uint, Deferred> _waiting = [];
+    private readonly Dictionary<uint, Action<string?>> _waiting = [];
 
     /// <summary>Calls <paramref name="answer"/> once: with the refusal or null that <paramref name="recording"/> gives, or with that of a cancellation.</summary>
     public void Add(uint registrationId, Task<string?> recording, Action<string?> answer)
     {
         lock (_lock)
         {
-            var deferred = _waiting[registrationId] = new(answer);
-            deferred.Work = WaitAsync(registrationId, recording).LogFaultAsync(logger, "answering a registration");
+            _waiting[registrationId] = answer;
+            tunnel.Own(WaitAsync(registrationId, recording), "answering a registration");
         }
     }
 
@@ -38,13 +37,8 @@ internal sealed class DeferredRegistrations(ILogger logger)
     {
         lock (_lock)
         {
-            if (_waiting.Remove(registrationId, out var deferred))
-                deferred.Answer(refusal);
+            if (_waiting.Remove(registrationId, out var answer))
+                answer(refusal);
         }
-    }
-
-    private sealed record Deferred(Action<string?> Answer)
-    {
-        public Task? Work { get; set; }
     }
 }

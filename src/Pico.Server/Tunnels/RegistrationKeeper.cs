@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Pico.Options.Tasks;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Customers;
@@ -36,13 +37,15 @@ internal sealed partial class RegistrationKeeper(
         gates.Entries.Changed += Note;
         Customers.UnknownIdsChanged += NoteAllOf;
         Clusters.RulesChanged += NoteMatching;
-        _ = KeepAsync().LogFaultAsync(logger, "enforcing endpoint ownership");
+        var stop = _stop.Token;
+        var ids = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        ProcessLoop.Start("enforcing endpoint ownership", () => KeepAsync(ids), time, stop);
         if (options.Claims is { } claims)
         {
             claims.Changed += Note;
             claims.Record?.Changed += Note;
             claims.Record?.UseRoutes(endpointId => routes.TryGet(endpointId, out _));
-            _ = RunAsync(claims);
+            ProcessLoop.Start("watching PicoEndpoints", () => claims.RunAsync(stop), time, stop);
         }
 
         var (claimsKnown, customersKnown) = (options.Claims?.Known ?? Task.CompletedTask, Customers.IsEnabled ? Customers.Known : Task.CompletedTask);
@@ -95,25 +98,12 @@ internal sealed partial class RegistrationKeeper(
         }
     }
 
-    private async Task RunAsync(IEndpointClaims claims)
+    // The IDs outlast a failure of this loop, so that its next run still applies their changes.
+    private async Task KeepAsync(HashSet<string> ids)
     {
-        try
-        {
-            await claims.RunAsync(_stop.Token);
-        }
-        catch (Exception exception)
-        {
-            LogFailed(exception);
-        }
-    }
-
-    private async Task KeepAsync()
-    {
-        var ids = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
-        while (await _changed.Reader.WaitToReadAsync())
+        while (ids.Count > 0 || await _changed.Reader.WaitToReadAsync())
         {
             // Many at once, such as after an outage, are one look at the registrations.
-            ids.Clear();
             while (_changed.Reader.TryRead(out var id))
                 ids.Add(id);
             foreach (var id in ids)
@@ -121,6 +111,7 @@ internal sealed partial class RegistrationKeeper(
             foreach (var tunnel in ids.SelectMany(TunnelsOf).Distinct())
                 TryJudge(tunnel, ids);
             TryApply(ids.Count == 1 ? ids.First() : $"{ids.Count} endpoints", () => streams.Review(ids));
+            ids.Clear();
         }
     }
 
@@ -194,9 +185,6 @@ internal sealed partial class RegistrationKeeper(
         "Cannot read PicoWorkloadClusters yet, so ServiceAccount clients, and agents whose tokens are signed with an unknown key, get HTTP 503; "
         + "will keep trying.")]
     private partial void LogClustersNotKnown();
-
-    [LoggerMessage(2323, LogLevel.Error, "Watching PicoEndpoints failed and has stopped; endpoint ownership is no longer updated.")]
-    private partial void LogFailed(Exception exception);
 
     [LoggerMessage(2327, LogLevel.Error, "Internal error while applying a change to {Endpoints}; it may remain partially applied until the next change.")]
     private partial void LogNotApplied(Exception exception, string endpoints);

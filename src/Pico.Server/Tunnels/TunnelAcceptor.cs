@@ -78,9 +78,9 @@ internal sealed partial class TunnelAcceptor(
             var handler = newHandler();
             var hello = admission.Node.Hello() with { IsAlone = isAlone, NotResumed = notResumed, TakesRenewals = admission.TakesRenewals(agent) };
             var tunnel = await TunnelConnection.AdmitAsync(handshake, agent, hello, handler, _logger, CancellationToken.None);
-            _ = RunAsync(tunnel, offer, handler, hasBuffer); // 5
+            tunnel.Own(RunAsync(tunnel, offer, handler, hasBuffer), "serving an agent's tunnel"); // 5
             if (isAlone)
-                _ = AnnounceJoinedAsync(tunnel);
+                tunnel.Own(AnnounceJoinedAsync(tunnel), "telling an agent of other servers");
         }
         catch
         {

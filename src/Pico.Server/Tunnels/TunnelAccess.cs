@@ -180,7 +180,7 @@ internal sealed partial class TunnelAccess(
         if (_expires is not { } expires)
             return;
         _expiry = new();
-        _ = ExpireAsync(expires, _expiry.Token);
+        tunnel.Connection.Own(ExpireAsync(expires, _expiry.Token), "closing an expired tunnel");
     }
 
     // Whoever has the removed key can sign any expiry, so the token's own is not enough.
@@ -213,7 +213,7 @@ internal sealed partial class TunnelAccess(
             _isOver = true;
         }
 
-        await TunnelExpiry.CloseAsync(tunnel, grace, time, cancellationToken).LogFaultAsync(logger, "closing an expired tunnel");
+        await TunnelExpiry.CloseAsync(tunnel, grace, time, cancellationToken);
     }
 
     [LoggerMessage(2315, LogLevel.Information, "Agent {Agent} ({AgentId}) renewed its tunnel's credential (old: {Former}, new: {Fingerprint}).")]

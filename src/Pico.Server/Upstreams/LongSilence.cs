@@ -1,4 +1,5 @@
 using Pico.Model;
+using Pico.Options.Tasks;
 
 namespace Pico.Server.Upstreams;
 
@@ -41,7 +42,7 @@ internal sealed class LongSilence
         else if (Interlocked.CompareExchange(ref _silence, silence, null) is null)
         {
             var left = PresentAgent.UnresponsiveAfter - unheardFor;
-            _ = WatchAsync(silence, left > ShortestWait ? left : ShortestWait, time);
+            BackgroundTask.Watch(WatchAsync(silence, left > ShortestWait ? left : ShortestWait, time), "watching a silent agent");
         }
     }
 

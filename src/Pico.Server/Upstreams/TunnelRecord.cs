@@ -72,7 +72,7 @@ internal sealed class TunnelRecord(TunnelConnection connection, VerifiedToken to
     public void End(TunnelError reason, string message)
     {
         withdraw();
-        _ = Connection.CloseAsync(reason, message).AsTask();
+        Connection.BeginClose(reason, message);
     }
 
     /// <summary>

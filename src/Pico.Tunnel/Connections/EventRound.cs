@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Pico.Options.Tasks;
 
 namespace Pico.Tunnel.Connections;
 
@@ -37,7 +38,7 @@ public sealed class EventRound
         for (var i = 0; i < threads && OperatingSystem.IsLinux() && SocketPair(Unix, DatagramsCloseOnExec, 0, pair) == 0; i++)
         {
             var round = new EventRound(Wrap(pair[0]));
-            _ = round.RunAsync(Wrap(pair[1]));
+            BackgroundTask.Watch(round.RunAsync(Wrap(pair[1])), "batching a socket thread's writes");
             round.TryRing();
         }
 

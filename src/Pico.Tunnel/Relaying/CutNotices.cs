@@ -1,4 +1,4 @@
-using Microsoft.Extensions.Logging;
+using Pico.Options.Tasks;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Relaying;
@@ -14,9 +14,10 @@ public delegate ValueTask<TunnelStream> StreamOpener(StreamOpen open, Cancellati
 /// </summary>
 /// <param name="findNode">Returns an opener for a reachable node, or null. It must not block.</param>
 /// <param name="time">The clock.</param>
-/// <param name="logger">Where a fault is logged.</param>
-public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, ILogger logger)
+public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time)
 {
+    private const string Job = "reporting dropped connections to a server";
+
     /// <summary>The most pending pairs of endpoint and cause. Further pairs are dropped.</summary>
     private const int MaxWaiting = 10_000;
 
@@ -40,7 +41,7 @@ public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, 
             _hasWaiting = true;
         }
 
-        _ = SendAsync();
+        BeginSending();
     }
 
     /// <summary>Sends the pending notices. Completes when all are sent or no node is reachable, and never fails.</summary>
@@ -49,8 +50,11 @@ public sealed class CutNotices(Func<StreamOpener?> findNode, TimeProvider time, 
         if (!_hasWaiting)
             return Task.CompletedTask;
         lock (_lock)
-            return _sending ??= Task.Run(SendAllAsync).LogFaultAsync(logger, "reporting dropped connections to a server");
+            return _sending ??= Task.Run(() => ProcessLoop.RunAsync(Job, SendAllAsync, time, CancellationToken.None));
     }
+
+    /// <summary>As <see cref="SendAsync"/>, for a caller that does not wait.</summary>
+    public void BeginSending() => BackgroundTask.Watch(SendAsync(), Job);
 
     private async Task SendAllAsync()
     {

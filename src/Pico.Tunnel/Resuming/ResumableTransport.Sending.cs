@@ -197,7 +197,7 @@ internal sealed partial class ResumableTransport
         }
 
         if (isUnused)
-            _ = ReleaseAsync(connection);
+            Release(connection);
     }
 
     /// <summary>Trims the replay log, starts <c>PumpAsync</c> if needed, and wakes waiters. Call it under the lock after each state change.</summary>
@@ -210,7 +210,7 @@ internal sealed partial class ResumableTransport
         if (NeedsPump && !_isPumping)
         {
             _isPumping = true;
-            ThreadPool.UnsafeQueueUserWorkItem(static transport => _ = transport.PumpAsync(), this, preferLocal: false);
+            ThreadPool.UnsafeQueueUserWorkItem(static transport => transport.StartPump(), this, preferLocal: false);
         }
 
         if (_waitingSender is { } sender && !EventRound.TryJoin(sender))
@@ -233,8 +233,10 @@ internal sealed partial class ResumableTransport
         }
 
         if (pumpsHere)
-            _ = PumpAsync();
+            StartPump();
     }
+
+    private void StartPump() => Own(PumpAsync(), "sending a tunnel's data again");
 
     private async Task PumpAsync() // 2
     {

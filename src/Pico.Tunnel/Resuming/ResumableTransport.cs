@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Pico.Options.Tasks;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
 
@@ -148,7 +149,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
         }
 
         if (isUnused)
-            _ = ReleaseAsync(connection);
+            Release(connection);
         if (!mayResume)
             Abort(); // without a reader, the sender would wait for acknowledgements in vain
         return mayResume;
@@ -245,20 +246,27 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
             _log.Trim(long.MaxValue);
         }
 
-        await ReleaseAsync(connection);
+        if (connection is not null)
+            await ReleaseAsync(connection);
     }
 
     private static void Abandon(TunnelTransport? connection, bool isUnused)
     {
         connection?.Abort(); // its reader and its writer fail, and let go of it
         if (isUnused)
-            _ = ReleaseAsync(connection);
+            Release(connection);
     }
 
-    private static async Task ReleaseAsync(TunnelTransport? connection)
+    private static void Release(TunnelTransport? connection)
     {
         if (connection is not null)
-            await connection.DisposeAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            BackgroundTask.Watch(ReleaseAsync(connection), "closing a tunnel's connection");
+    }
+
+    private static async Task ReleaseAsync(TunnelTransport connection)
+    {
+        // A broken connection can fail to close.
+        await connection.DisposeAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void Drop(TunnelTransport? connection, Exception? sendFailure = null)

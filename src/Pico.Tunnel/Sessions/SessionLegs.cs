@@ -270,7 +270,7 @@ public sealed class SessionLegs
 
         // The peer may still be replaying duplicates, and needs credit to finish. So keep reading and discarding.
         var draining = leg.DiscardAsync();
-        await _replay;
+        await _replay.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         leg.CompleteOutput();
         await draining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
@@ -303,7 +303,7 @@ public sealed class SessionLegs
         EndWait();
         Tell();
         if (_sender.RecordLeg())
-            _replay = Task.Run(new SessionReplay(leg, this, _sender, _lock).RunAsync);
+            _replay = new SessionReplay(leg, this, _sender, _lock).Start();
         return former;
     }
 

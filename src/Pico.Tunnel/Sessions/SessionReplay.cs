@@ -1,3 +1,4 @@
+using Pico.Options.Tasks;
 using Pico.Tunnel.Buffers;
 
 namespace Pico.Tunnel.Sessions;
@@ -9,8 +10,16 @@ namespace Pico.Tunnel.Sessions;
 /// <param name="sessionLock">Guards <paramref name="legs"/> and <paramref name="sender"/>.</param>
 internal sealed class SessionReplay(TunnelStream leg, SessionLegs legs, SessionSender sender, Lock sessionLock)
 {
-    /// <summary>Runs until the replay is complete, or the leg breaks or is replaced. The caller does not hold the lock.</summary>
-    public async Task RunAsync()
+    /// <summary>Starts the replay. The task ends when the replay is complete, or the leg breaks or is replaced.</summary>
+    public Task Start()
+    {
+        var replay = Task.Run(RunAsync);
+        // Later writes wait for this replay, and the leg looks healthy, so nothing else would end the session.
+        BackgroundTask.Own(replay, "sending a session's data again", legs, static legs => legs.GiveUp("its data could not be sent again"));
+        return replay;
+    }
+
+    private async Task RunAsync()
     {
         // Prefer a small block, because thousands of sessions may replay at once, most with only a few bytes.
         long left;
@@ -25,11 +34,6 @@ internal sealed class SessionReplay(TunnelStream leg, SessionLegs legs, SessionS
         catch (StreamException)
         {
             legs.OnLegBroken(leg);
-        }
-        catch (OutOfMemoryException)
-        {
-            // Later writes wait for this replay, and the leg looks healthy, so nothing else would end the session.
-            legs.GiveUp("there is insufficient memory to send its data again");
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Pico.Options.Tasks;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Streams;
@@ -230,8 +231,11 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
         else if (isAbortedHere || error == StreamError.TunnelLost)
             Fail(StreamError.ServiceReset, client);
         else
-            _ = ResetAfterLastBytesAsync(); // 7
+            Own(ResetAfterLastBytesAsync()); // 7
     }
+
+    // Without the task, neither end might ever learn that the other has broken.
+    private void Own(Task task) => BackgroundTask.Own(task, "ending a connection", this, static pair => pair.AbortBoth(StreamError.Internal));
 
     private async Task ResetAfterLastBytesAsync()
     {
@@ -272,7 +276,7 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     private void OnServiceBroken()
     {
         if (HasLastWords)
-            _ = EndStandstillAsync(); // 3
+            Own(EndStandstillAsync()); // 3
         else
             Fail(OfBreak(ErrorOf(service)), service);
     }

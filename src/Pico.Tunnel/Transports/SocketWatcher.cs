@@ -1,3 +1,5 @@
+using Pico.Options.Tasks;
+
 namespace Pico.Tunnel.Transports;
 
 /// <summary>Polls the <see cref="SocketWatch"/> of each connection that is in use, with one timer. While all are idle, it has no timer.</summary>
@@ -26,7 +28,8 @@ public sealed class SocketWatcher(TimeProvider time)
             _isPolling = true;
         }
 
-        _ = PollAsync();
+        var start = time.GetTimestamp();
+        ProcessLoop.Start("looking for dead connections", () => PollAsync(start), time, CancellationToken.None);
     }
 
     internal void Remove(SocketWatch watch)
@@ -35,9 +38,8 @@ public sealed class SocketWatcher(TimeProvider time)
             _watches.Remove(watch);
     }
 
-    private async Task PollAsync()
+    private async Task PollAsync(long start)
     {
-        var start = time.GetTimestamp();
         do
         {
             await Task.Delay(Interval, time);
@@ -48,17 +50,10 @@ public sealed class SocketWatcher(TimeProvider time)
 
     private void PollAll(long start)
     {
-        try
+        foreach (var watch in ListWatches())
         {
-            foreach (var watch in ListWatches())
-            {
-                if (!watch.Poll(time.GetElapsedTime(start)))
-                    RemoveIfIdle(watch);
-            }
-        }
-        catch (OutOfMemoryException)
-        {
-            // Ending dead connections frees memory, so the next poll tries again.
+            if (!watch.Poll(time.GetElapsedTime(start)))
+                RemoveIfIdle(watch);
         }
     }
 

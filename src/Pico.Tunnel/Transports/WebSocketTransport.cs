@@ -228,7 +228,7 @@ public sealed class WebSocketTransport(Stream stream, bool isClient, string remo
         if (frame.Opcode == WebSocketOpcode.Close)
             TakeClose(payload);
         else if (frame.Opcode == WebSocketOpcode.Ping && Interlocked.Exchange(ref _answering, 1) == 0)
-            _ = AnswerAsync(payload.ToArray());
+            Own(AnswerAsync(payload.ToArray()), "answering a WebSocket's ping");
         return true;
     }
 

@@ -8,7 +8,7 @@ public sealed partial class ArrowsTests
 {
     private static readonly Dictionary<string, string[]> Allowed = new()
     {
-        ["Pico.Tunnel"] = [],
+        ["Pico.Tunnel"] = ["Pico.Options"],
         ["Pico.Gossip"] = ["Pico.Options"],
         ["Pico.Options"] = [],
         ["Pico.Configuration"] = ["Pico.Options"],

@@ -36,13 +36,14 @@ public sealed class ClosingFaultTests
     public async Task Tunnel_WhoseConnectionThrowsWhileItCloses_Ends_AndLogsAnError(string method, bool isDisposed)
     {
         using var log = new RecordingLogger();
-        var transport = new FailingTransport(new ScriptedTransport(Frames.Hello("agent"), piece: 1024), method, new InsufficientMemoryException());
+        var failure = new InsufficientMemoryException();
+        var transport = new FailingTransport(new ScriptedTransport(Frames.Hello("agent"), piece: 1024), method, failure);
         var tunnel = await AcceptAsync(transport, log);
 
         await tunnel.Completion.WaitAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal(isDisposed, transport.IsDisposed);
-        await log.WaitForAsync("Internal error while closing a tunnel", TimeSpan.FromSeconds(30));
+        Assert.Contains("Internal error while closing a tunnel", await TaskFailures.WhenLoggedAsync(failure), StringComparison.Ordinal);
     }
 
     private static async Task<TunnelConnection> AcceptAsync(TunnelTransport transport, ILogger log)

@@ -32,9 +32,9 @@ internal sealed partial class ForwardSessions : IDisposable
         _lost = new RepeatedMessage(time);
         _keeper = new SessionKeeper(tunnel.Options, time) { Unprotected = new UnprotectedReport(time, logger).Record };
         _expiry = new ExpiryWarning(TryReadCredentialAsync, () => _keeper.Count, time, logger);
-        _cuts = new CutNotices(() => tunnel.Current is { } current ? current.OpenAsync : null, time, logger);
+        _cuts = new CutNotices(() => tunnel.Current is { } current ? current.OpenAsync : null, time);
         tunnel.FellSilent += OnSilent;
-        tunnel.Connected += () => _ = _cuts.SendAsync();
+        tunnel.Connected += _cuts.BeginSending;
         tunnel.Connected += () => WarnOfOtherSubject(tunnel.Credential);
     }
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Options;
+using Pico.Options.Tasks;
 using Pico.Tunnel;
 using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
@@ -63,7 +64,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
     public void Request()
     {
         if (Interlocked.Increment(ref _requests) == 1)
-            _ = Task.Run(RunAsync).LogFaultAsync(logger, "resuming a session");
+            BackgroundTask.Own(Task.Run(RunAsync), "resuming a session", _legs, static legs => legs.GiveUp("an internal error prevented its resumption"));
     }
 
     private async Task RunAsync()
@@ -76,6 +77,8 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
                 await Task.WhenAny(resuming, changed);
             // Let a pending attempt finish. The agent may have accepted its leg, and can then learn of a reset only on that leg.
             await resuming.WaitAsync(SessionWait.ForEnd, sessions.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (resuming.IsFaulted)
+                await resuming;
             await over.CancelAsync();
             await resuming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             session.NoWaySince = null;

@@ -23,7 +23,7 @@ internal sealed class OpenApiDocument(AdminResources resources, NodeIdentity nod
         var paths = new JsonObject();
         foreach (var resource in resources)
             paths[resource.Path] = new JsonObject { ["get"] = Operation(resource, schemas) };
-        paths["/health"] = Text("Reports that the process is alive.", "alive");
+        paths["/health"] = Text("Reports whether the process is alive: 503 if one of its loops has kept failing for five minutes.", "alive", "503");
         paths["/ready"] = Text("Reports whether the server is ready: 503 while it is starting, joining its cluster or draining.", "ready", "503");
         paths["/metrics"] = Text("Prometheus metrics.", "metrics");
         paths["/openapi.json"] = Text("This document.", "describe");

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Options.Tasks;
 using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
@@ -39,8 +39,7 @@ internal sealed class EventSources(EventLog log)
         var outcomes = services.GetRequiredService<TcpOutcomes>();
         services.GetRequiredService<CustomerBook>().Recreating += outcomes.Forget;
         services.GetRequiredService<ClientAccess>().RequestNotPermitted += (id, token) => outcomes.RecordOpen(id, ProxyError.EndpointNotPermitted, token);
-        var logger = services.GetRequiredService<ILogger<Inheritance>>();
-        _ = services.GetRequiredService<Inheritance>().RunAsync().LogFaultAsync(logger, "fetching history from other servers");
+        BackgroundTask.Watch(services.GetRequiredService<Inheritance>().RunAsync(), "fetching history from other servers");
         Listen(services.GetRequiredService<AgentTunnels>());
         Listen(services.GetRequiredService<RouteTable>());
         new UpstreamEvents(log, services.GetRequiredService<AgentHistory>(), services.GetRequiredService<TimeProvider>())

@@ -1,4 +1,4 @@
-using Microsoft.Extensions.Logging;
+using Pico.Options.Tasks;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
@@ -13,8 +13,7 @@ namespace Pico.Server.Admin.Metrics;
 /// A server asks for them only while a service fails through one of its own tunnels, and no scrape waits for the answer: the next one uses it.
 /// </summary>
 internal sealed class FailingServices(
-    EndpointEntries entries, AgentHistory history, RouteTable routes, ClusterViews views, EndpointReporter endpoints, TimeProvider time,
-    ILogger<FailingServices> logger)
+    EndpointEntries entries, AgentHistory history, RouteTable routes, ClusterViews views, EndpointReporter endpoints, TimeProvider time)
 {
     /// <summary>How long a verdict is used while its endpoints keep their agents. Reports are large, and a large fleet always has a failing service.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
@@ -43,7 +42,7 @@ internal sealed class FailingServices(
         else if (isDue && _confirming.IsCompleted)
         {
             _askedAt = time.GetTimestamp();
-            _confirming = Task.Run(() => ConfirmAsync(suspects)).LogFaultAsync(logger, "asking other servers about failing services");
+            _confirming = BackgroundTask.TryAwaitAsync(Task.Run(() => ConfirmAsync(suspects)), "asking other servers about failing services");
         }
 
         return [.. suspects.Select(static suspect => suspect.EndpointId).Where(confirmed.Contains)];

@@ -4,6 +4,7 @@ using Pico.Model.Customers;
 using Pico.Options;
 using Pico.Options.Customers;
 using Pico.Options.Files;
+using Pico.Options.Tasks;
 using Pico.Server.Auth.Claims;
 using Pico.Tunnel;
 
@@ -77,8 +78,9 @@ internal sealed partial class CustomerBook : IDisposable
     public void Start()
     {
         _file?.Start();
-        if (_source is not null)
-            _ = FollowAsync(_source);
+        var stop = _stop.Token;
+        if (_source is { } source)
+            ProcessLoop.Start("watching PicoCustomers", () => source.RunAsync(records => Apply(new(records)), stop), _time, stop);
     }
 
     /// <summary>Verifies an agent's credential that starts with <c>CustomerSecret.Prefix</c>. Returns its customer's token, or the refusal.</summary>
@@ -170,23 +172,6 @@ internal sealed partial class CustomerBook : IDisposable
         TokenResult Refuse(TokenFailure failure, string reason) => TokenResult.Refused(failure, reason) with { Holder = TokenOf(record, hash) };
     }
 
-    private async Task FollowAsync(ICustomerSource source)
-    {
-        var stop = _stop.Token;
-        try
-        {
-            await source.RunAsync(records => Apply(new(records)), stop);
-        }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
-        {
-            // The server has stopped.
-        }
-        catch (Exception exception)
-        {
-            LogFailed(_logger, exception);
-        }
-    }
-
     private string? ApplyFile(IReadOnlyList<YamlDocument> documents)
     {
         var file = CustomerDocuments.Read(documents, _list);
@@ -271,7 +256,8 @@ internal sealed partial class CustomerBook : IDisposable
             _expiries?.Cancel();
             _expiries?.Dispose();
             _expiries = new();
-            _ = AnnounceExpiriesAsync(list, coming, _expiries.Token).LogFaultAsync(_logger, "expiring customers' secrets");
+            var replaced = _expiries.Token;
+            ProcessLoop.Start("expiring customers' secrets", () => AnnounceExpiriesAsync(list, coming, replaced), _time, replaced);
         }
     }
 
@@ -299,6 +285,4 @@ internal sealed partial class CustomerBook : IDisposable
     [LoggerMessage(2770, LogLevel.Error, "Internal error after a change to the PicoCustomers; the new versions are in effect.")]
     private static partial void LogNotApplied(ILogger logger, Exception exception);
 
-    [LoggerMessage(2764, LogLevel.Error, "Watching PicoCustomers failed and has stopped; the last known versions remain in effect.")]
-    private static partial void LogFailed(ILogger logger, Exception exception);
 }

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Pico.Model;
 using Pico.Model.WorkloadClusters;
+using Pico.Options.Tasks;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Keys;
 using Pico.Tunnel;
@@ -112,9 +113,10 @@ internal sealed partial class WorkloadClusterBook : IAsyncDisposable
             return;
         foreach (var issuer in _port.Issuers)
             issuer.Keys.StatusChanged += Publish;
-        _ = ReportAsync().LogFaultAsync(_logger, "reporting on workload clusters");
+        var stop = _stop.Token;
+        ProcessLoop.Start("reporting on workload clusters", ReportAsync, _time, stop);
         if (_source is not null)
-            _following = _source.RunAsync(resources => TryRun(() => Apply(resources)), _stop.Token).LogFaultAsync(_logger, "watching PicoWorkloadClusters");
+            _following = ProcessLoop.RunAsync("watching PicoWorkloadClusters", () => _source.RunAsync(Apply, stop), _time, stop);
     }
 
     /// <summary>Why the tunnels of <paramref name="token"/> must close; null if they may stay, or it is no workload cluster's.</summary>

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Options.Tasks;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 using Pico.Tunnel;
@@ -44,7 +45,7 @@ internal sealed partial class NodeEvictor(
         peers.Went += (peer, reason) =>
         {
             if (reason == MemberDownReason.Failed && peer.Facts is { Place.Length: > 0 } facts)
-                _ = LookAfterAsync(discovery, peer, facts.Place, stop).LogFaultAsync(logger, "evicting the pod of an unreachable server");
+                ProcessLoop.Start("evicting the pod of an unreachable server", () => LookAfterAsync(discovery, peer, facts.Place, stop), time, stop);
         };
     }
 

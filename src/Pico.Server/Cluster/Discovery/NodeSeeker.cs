@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Options.Tasks;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Node;
@@ -12,7 +13,7 @@ namespace Pico.Server.Cluster.Discovery;
 /// </summary>
 internal sealed partial class NodeSeeker(
     ClusterOptions options, NodeIdentity node, DiscoveredNodes nodes, LifeRegistry lives, PeerDirectory peers, NodeAnnouncer announcer, RemoteRoutes routes,
-    NodeLifecycle lifecycle, ILogger<NodeSeeker> logger)
+    NodeLifecycle lifecycle, TimeProvider time, ILogger<NodeSeeker> logger)
     : INodeObserver, IDisposable
 {
     private readonly CancellationTokenSource _stop = new();
@@ -28,7 +29,8 @@ internal sealed partial class NodeSeeker(
         lives.Over = gossip.DeclareDead;
         if (discovery.Instance.Length == 0)
             LogNoInstance();
-        _ = RunAsync(discovery);
+        var stop = _stop.Token;
+        ProcessLoop.Start("discovering other servers", () => RunAsync(discovery, stop), time, stop);
     }
 
     /// <inheritdoc/>
@@ -68,16 +70,16 @@ internal sealed partial class NodeSeeker(
         _stop.Dispose();
     }
 
-    private async Task RunAsync(INodeDiscovery discovery)
+    private async Task RunAsync(INodeDiscovery discovery, CancellationToken stop)
     {
         try
         {
-            await discovery.RunAsync(this, _stop.Token);
+            await discovery.RunAsync(this, stop);
         }
-        catch (Exception exception)
+        catch (Exception)
         {
-            LogFailed(exception);
             nodes.NoteFailure();
+            throw;
         }
     }
 
@@ -121,6 +123,4 @@ internal sealed partial class NodeSeeker(
     [LoggerMessage(2623, LogLevel.Information, "This server's pod is being deleted; draining will finish by its deadline, {Deadline:u}.")]
     private partial void LogDeadline(DateTime deadline);
 
-    [LoggerMessage(2616, LogLevel.Error, "Server discovery failed and has stopped; gossip continues.")]
-    private partial void LogFailed(Exception exception);
 }

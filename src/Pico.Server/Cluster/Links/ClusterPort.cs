@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Options.Tasks;
 using Pico.Tunnel;
 using Pico.Tunnel.Transports;
 
@@ -45,7 +46,8 @@ internal sealed partial class ClusterPort(LinkAcceptor links, JoinGuard guard, C
     public void Start(GossipNode gossip)
     {
         metrics.Watch(gossip);
-        _ = AcceptAsync(_listener!, gossip, _closed.Token).LogFaultAsync(logger, "accepting connections from other servers");
+        var closed = _closed.Token;
+        ProcessLoop.Start("accepting connections from other servers", () => AcceptAsync(_listener!, gossip, closed), time, closed);
     }
 
     /// <summary>Accepts nothing more; links live on. Idempotent.</summary>
@@ -73,7 +75,8 @@ internal sealed partial class ClusterPort(LinkAcceptor links, JoinGuard guard, C
                     continue;
                 }
 
-                _ = Task.Run(() => ServeAsync(socket, gossip, closed), CancellationToken.None); // a handshake takes its time
+                var serving = Task.Run(() => ServeAsync(socket, gossip, closed), CancellationToken.None); // a handshake takes its time
+                BackgroundTask.Own(serving, "serving another server", socket, static socket => socket.Dispose());
             }
             catch (SocketException exception) when (!closed.IsCancellationRequested)
             {

@@ -60,7 +60,7 @@ internal sealed partial class LinkAcceptor(
                 continue;
             // It hears of no changed rule any more, so it must not bring further clients.
             link.GoAway(TunnelError.None, "the peer considers this server down");
-            _ = FinishAsync(link, CancellationToken.None);
+            link.Own(FinishAsync(link, CancellationToken.None), "draining a peer link");
         }
     }
 

@@ -34,7 +34,7 @@ internal sealed class LinkDialer(NodeIdentity node, LinkIdentity identity, TimeP
                 var link = await TunnelConnection.ConnectAsync(transport, node.Hello(), handler, LinkOptions.Tunnel, time, logger, either);
                 if (link.Remote.Id == nodeId)
                 {
-                    _ = TrackAsync(link);
+                    link.Own(TrackAsync(link), "watching a peer link");
                     return link;
                 }
 
@@ -48,7 +48,7 @@ internal sealed class LinkDialer(NodeIdentity node, LinkIdentity identity, TimeP
     public void AbortAll()
     {
         foreach (var (link, _) in _links)
-            _ = link.DisposeAsync().AsTask();
+            link.BeginClose(TunnelError.None, "closed");
     }
 
     private async Task TrackAsync(TunnelConnection link)

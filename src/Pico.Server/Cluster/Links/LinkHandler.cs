@@ -31,12 +31,7 @@ internal sealed partial class LinkHandler(
     private int _questions;
 
     /// <inheritdoc/>
-    public void OnOpen(TunnelStream stream, StreamOpen open) => _ = open.EndpointId switch
-    {
-        ResumeEndpointId => ResumeAsync(stream, open.ClientAddress?.ToString() ?? stream.Tunnel.RemoteAddress),
-        RuleNotices.EndpointId => notices.ReceiveAsync(stream),
-        _ => ServeAsync(stream, open),
-    };
+    public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Own(DispatchAsync(stream, open), "serving another server's stream");
 
     /// <inheritdoc/>
     public void OnRegister(TunnelConnection tunnel, Registration registration) =>
@@ -53,6 +48,13 @@ internal sealed partial class LinkHandler(
     {
         // The other node is replacing its link. Open streams continue.
     }
+
+    private Task DispatchAsync(TunnelStream stream, StreamOpen open) => open.EndpointId switch
+    {
+        ResumeEndpointId => ResumeAsync(stream, open.ClientAddress?.ToString() ?? stream.Tunnel.RemoteAddress),
+        RuleNotices.EndpointId => notices.ReceiveAsync(stream),
+        _ => ServeAsync(stream, open),
+    };
 
     private async Task ServeAsync(TunnelStream asked, StreamOpen open)
     {

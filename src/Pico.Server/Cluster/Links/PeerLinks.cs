@@ -1,3 +1,4 @@
+using Pico.Options.Tasks;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
 
@@ -24,7 +25,7 @@ internal sealed class PeerLinks(
         port.Dispose();
         Leave();
         dialer.AbortAll();
-        _ = acceptor.CloseAsync(new CancellationToken(canceled: true));
+        BackgroundTask.Watch(acceptor.CloseAsync(new CancellationToken(canceled: true)), "closing peer links");
     }
 
     private void Leave()

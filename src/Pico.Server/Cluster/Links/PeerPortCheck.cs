@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Options.Tasks;
 using Pico.Server.Cluster.Members;
 using Pico.Tunnel;
 
@@ -51,7 +52,7 @@ internal sealed partial class PeerPortCheck(PeerDirectory peers, TimeProvider ti
     private void Begin(PeerNode peer, GossipNode gossip)
     {
         if (_probed.TryAdd(peer, null))
-            _ = CheckAsync(peer, gossip).LogFaultAsync(logger, "checking another server's gossip port");
+            BackgroundTask.Watch(CheckAsync(peer, gossip), "checking another server's gossip port");
     }
 
     private async Task CheckAsync(PeerNode peer, GossipNode gossip)

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Options.Tasks;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Upstreams.Access;
@@ -42,7 +43,11 @@ internal sealed partial class RuleNotices
     public RuleNotices(OpenStreams streams, PeerDirectory peers, TimeProvider time, ILogger<RuleNotices> logger)
     {
         (_streams, _peers, _time, _logger) = (streams, peers, time, logger);
-        streams.Reviewed += (ids, narrowed) => _ = SendAsync([.. ids], narrowed).LogFaultAsync(logger, "sending changed access rules to other servers");
+        streams.Reviewed += (ids, narrowed) =>
+        {
+            string[] changed = [.. ids];
+            ProcessLoop.Start("sending changed access rules to other servers", () => SendAsync(changed, narrowed), time, CancellationToken.None);
+        };
     }
 
     /// <summary>Applies the changed access rules that another node sends on <paramref name="stream"/>.</summary>

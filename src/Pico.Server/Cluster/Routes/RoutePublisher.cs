@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Model;
+using Pico.Options.Tasks;
 using Pico.Server.Limits;
 using Pico.Server.Limits.Sites;
 using Pico.Server.Upstreams;
@@ -77,7 +78,7 @@ internal sealed partial class RoutePublisher
             _isRetryDue = true;
         }
 
-        _ = RetryAsync().LogFaultAsync(_logger, "announcing routes");
+        ProcessLoop.Start("announcing routes", RetryAsync, _time, CancellationToken.None);
     }
 
     private async Task RetryAsync()

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
+using Pico.Options.Tasks;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
@@ -55,7 +56,7 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
 
     private IEnumerable<EndpointPort> All => _byEndpoint.Values.SelectMany(static ports => ports);
 
-    /// <summary>Follows the routes. Until <see cref="EndStartAsync"/> completes every port listens, since the node may not know its agents yet.</summary>
+    /// <summary>Follows the routes. Until <see cref="EndStart"/> takes effect, every port listens, since the node may not know its agents yet.</summary>
     public void Start()
     {
         routes.Appeared += OnRoute;
@@ -64,7 +65,9 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
     }
 
     /// <summary>Waits until the node has learned its routes. From then on ports without an agent refuse.</summary>
-    public async Task EndStartAsync()
+    public void EndStart() => ProcessLoop.Start("opening the endpoints' ports", EndStartAsync, time, lifecycle.Stopped);
+
+    private async Task EndStartAsync()
     {
         await lifecycle.TakesClients;
         lock (_lock)
@@ -97,7 +100,7 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
     {
         lock (_lock)
         {
-            _ = port.EndConnectionsAsync(Task.Delay(LastWork, time, lifecycle.Stopped));
+            EndConnections(port, Task.Delay(LastWork, time, lifecycle.Stopped));
             if (_isClosed)
                 return;
             if (port.State is PortState.Listening or PortState.Refusing)
@@ -164,10 +167,13 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
             foreach (var port in All)
             {
                 Close(port);
-                _ = port.EndConnectionsAsync(Task.CompletedTask);
+                EndConnections(port, Task.CompletedTask);
             }
         }
     }
+
+    private static void EndConnections(EndpointPort port, Task patience) =>
+        BackgroundTask.Watch(port.EndConnectionsAsync(patience), "ending a port's connections");
 
     private static void Close(EndpointPort port)
     {

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
+using Pico.Options.Tasks;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
 using Pico.Tunnel;
@@ -50,9 +51,9 @@ internal sealed class PortSockets(PortAdmission admission, TimeProvider time, IL
         var listener = new PortListener(socket, ServerPort.Endpoint, _connections.Value, admission, time) { Owner = port };
 
         // The caller may be an agent's tunnel, whose context must not live as long as the port.
-        var logger = loggers.CreateLogger<PortSockets>();
         ThreadPool.UnsafeQueueUserWorkItem(
-            state => _ = AcceptAsync(listener, state).LogFaultAsync(logger, "accepting clients on an endpoint's port"), port, preferLocal: false);
+            state => ProcessLoop.Start("accepting clients on an endpoint's port", () => AcceptAsync(listener, state), time, CancellationToken.None),
+            port, preferLocal: false);
         return listener;
     }
 

@@ -48,7 +48,7 @@ internal sealed class PortSources(EndpointPorts ports, PortsFile file, EndpointE
         }
 
         _isStarted = true;
-        _ = ports.EndStartAsync();
+        ports.EndStart();
     }
 
     /// <inheritdoc/>

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Pico.Options.Tasks;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Connections;
@@ -32,7 +33,10 @@ internal sealed class ClientTail(ConnectionContext connection, TimeSpan idleTime
     }
 
     /// <summary>Sees to it that the connection ends: the transport would wait without end for a client that takes no more.</summary>
-    public async Task WatchCloseAsync()
+    public void WatchClose() => BackgroundTask.Own(WatchCloseAsync(), "closing a client's connection", connection, static client => client.Abort());
+
+    /// <summary>The task of <see cref="WatchClose"/>.</summary>
+    internal async Task WatchCloseAsync()
     {
         if (!await WaitAsync(TcpState.IsOver))
             connection.Abort(new ConnectionAbortedException("The client did not read the end of the response."));

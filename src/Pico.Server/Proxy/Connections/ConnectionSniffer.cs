@@ -68,7 +68,7 @@ internal sealed partial class ConnectionSniffer(
                     if (door is { IsOpen: true })
                         TakeWsTargets(halfOpen);
                     await next(halfOpen);
-                    _ = tail.WatchCloseAsync();
+                    tail.WatchClose();
                 }
 
                 break;
@@ -97,7 +97,7 @@ internal sealed partial class ConnectionSniffer(
         if (output is not null)
             connection.Transport = new DuplexPipe(connection.Transport.Input, output.Writer);
         await http2.RunAsync(connection);
-        _ = new ClientTail(connection, options.IdleTimeout, time).WatchCloseAsync(); // it also limits the next wait
+        new ClientTail(connection, options.IdleTimeout, time).WatchClose(); // it also limits the next wait
         if (output is not null)
             await output.CompleteAsync();
     }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Pico.Options.Tasks;
 using Pico.Server.Cluster.Relaying;
 using Pico.Server.Errors;
 using Pico.Server.Node;
@@ -95,7 +96,7 @@ internal sealed class CarriedLegs
     {
         var lost = _legs.Keys.Where(leg => leg.Passes(nodeId)).ToArray();
         if (lost.Length > 0)
-            _ = Task.Run(() => Lose(lost, EndCause.None));
+            BackgroundTask.Watch(Task.Run(() => Lose(lost, EndCause.None)), "moving sessions away from a lost server");
     }
 
     private static Func<Action>? WithShare(Func<Action>? countIn, TokenShare? share)

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Options;
+using Pico.Options.Tasks;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Observing;
@@ -102,8 +103,8 @@ internal sealed partial class HttpEntrance(
             if (permission?.Follow(endpoint.EndpointId) == false)
                 return;
             using var listed = open.Add(endpoint.EndpointId, caller, countBytes!);
-            _ = CloseBeforeExpiryAsync(connection, pass, over.Token);
-            _ = CloseWhenUnservedAsync(connection, endpoint, over.Token);
+            BackgroundTask.Own(CloseBeforeExpiryAsync(connection, pass, over.Token), "watching a login's expiry", connection, static client => client.Abort());
+            BackgroundTask.Own(CloseWhenUnservedAsync(connection, endpoint, over.Token), "watching an endpoint", connection, static client => client.Abort());
             first = new(outcomes.IsHttpInDoubt(endpoint.EndpointId) ? () => outcomes.RecordNotHttp(endpoint.EndpointId) : null, time);
             connection.Features.Set(first);
             await next(connection); // 4

@@ -31,7 +31,8 @@ internal sealed partial class ForwardTunnelHandler(
     public TunnelConnection? WithSessions => _withSessions;
 
     /// <inheritdoc/>
-    public void OnOpen(TunnelStream stream, StreamOpen open) => stream.Tunnel.RunWhenCaughtUp(() => _ = ServeAsync(stream, open));
+    public void OnOpen(TunnelStream stream, StreamOpen open) =>
+        stream.Tunnel.RunWhenCaughtUp(() => stream.Own(ServeAsync(stream, open), "serving a forwarded connection"));
 
     /// <inheritdoc/>
     public void OnRegister(TunnelConnection tunnel, Registration registration) =>

@@ -1,3 +1,4 @@
+using Pico.Options.Tasks;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 
@@ -131,7 +132,8 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
         if (date is null)
             return;
         _cutOffWait = new();
-        _ = streams.ReviewAtAsync(this, date.Value, _cutOffWait.Token);
+        var reviewing = streams.ReviewAtAsync(this, date.Value, _cutOffWait.Token);
+        BackgroundTask.Own(reviewing, "watching when a client's access ends", end, static end => end(EndCause.AccessWithdrawn));
     }
 
     private Withdrawal? EndIfWithdrawn()

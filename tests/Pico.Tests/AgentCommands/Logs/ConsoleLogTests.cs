@@ -44,6 +44,21 @@ public sealed partial class ConsoleLogTests
         Assert.Contains(expected, await WriteAsync(LogFormat.Json, logger => Met(logger, who, 7)), StringComparison.Ordinal);
 
     [Fact]
+    public async Task Message_ThatCannotBeFormatted_ThrowsNothing_AndIsCounted()
+    {
+        var text = await WriteAsync(
+            LogFormat.Text,
+            logger =>
+            {
+                logger.Log(LogLevel.Error, default, 0, null, static (_, _) => throw new InsufficientMemoryException());
+                Met(logger, "a", 7);
+            },
+            lines: 2);
+
+        Assert.Contains("1 messages were not logged", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Message_BelowTheLevel_IsNotWritten() => Assert.Equal("", await WriteAsync(LogFormat.Text, logger => Whispered(logger), lines: 0));
 
     [Fact]

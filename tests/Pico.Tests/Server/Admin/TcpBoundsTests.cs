@@ -80,7 +80,7 @@ public sealed class TcpBoundsTests
     public async Task Cuts_WhileNoNodeCanBeTold_Wait_AndAreToldOnce_UnlessTheyAreOld()
     {
         var (told, hasNode, clock) = (new List<CutNotice?>(), false, new TestClock());
-        var notices = new CutNotices(() => hasNode ? Refuse : null, clock, NullLogger.Instance);
+        var notices = new CutNotices(() => hasNode ? Refuse : null, clock);
         notices.Add(new("db", CutCause.AgentLost, 5));
         notices.Add(new("old", CutCause.AgentLost, 1));
         clock.Advance(TimeSpan.FromMinutes(10));

@@ -277,11 +277,11 @@ public sealed class StreamEndTests
     public async Task Tunnel_WhoseStreamIdsRunOut_AsksToBeReplacedAndThenOpensNothing()
     {
         await using var pair = await TunnelPair.CreateAsync();
-        NextId(pair.Server.Streams) = int.MaxValue - 1 - (1 << 20);
+        NextId(ref Ids(pair.Server.Streams)) = int.MaxValue - 1 - (1 << 20);
         await pair.OpenAsync(Deadline);
         Assert.Equal(TunnelError.None, (await pair.ClientHandler.GoneAway.Task.WaitAsync(Deadline)).Reason);
         Assert.True(pair.Server.IsOpen);
-        NextId(pair.Server.Streams) = int.MaxValue - 1;
+        NextId(ref Ids(pair.Server.Streams)) = int.MaxValue - 1;
         var (server, client) = await pair.OpenAsync(Deadline);
         Assert.False(pair.Server.IsOpen);
         await Assert.ThrowsAsync<StreamException>(() => pair.Server.OpenAsync(TunnelPair.Tcp, Deadline).AsTask());
@@ -315,7 +315,10 @@ public sealed class StreamEndTests
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_nextId")]
-    private static extern ref uint NextId(Pico.Tunnel.Streams.StreamTable streams);
+    private static extern ref uint NextId(ref Pico.Tunnel.Streams.StreamIds ids);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_ids")]
+    private static extern ref Pico.Tunnel.Streams.StreamIds Ids(Pico.Tunnel.Streams.StreamTable streams);
 
     private static async Task<StreamError> BreakOf(TunnelStream stream)
     {

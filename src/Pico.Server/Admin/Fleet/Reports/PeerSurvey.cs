@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Pico.Options.Tasks;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Asking;
 
@@ -74,7 +75,7 @@ internal sealed class PeerSurvey(ICluster cluster, FleetChanges changes, TimePro
         {
             question.Changes = changes.Count;
             (question.BeganAt, question.Asking) = (time.GetTimestamp(), Task.Run(() => AskAsync(question, ask)));
-            _ = ForgetAsync(topic, question, question.Asking);
+            BackgroundTask.Watch(ForgetAsync(topic, question, question.Asking), "forgetting another server's answer");
         }
 
         return question;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Pico.Options.Tasks;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Opening;
@@ -59,7 +60,7 @@ internal sealed class FurtherConnections(Upstream upstream, ServerMetrics metric
             throw NotOpened();
         var attempt = new Attempt(time.GetTimestamp(), OpenAsync(trace));
         Volatile.Write(ref _attempts[lane], attempt);
-        _ = CloseIfUnusedAsync(lane, attempt);
+        BackgroundTask.Watch(CloseIfUnusedAsync(lane, attempt), "closing an unused HTTP/2 connection");
         return attempt;
     }
 

@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Connections;
-using Microsoft.Extensions.Logging;
+using Pico.Options.Tasks;
 using Pico.Server.Node;
 using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
@@ -10,7 +10,7 @@ namespace Pico.Server.Proxy.General.Uploads;
 /// Carries out what <see cref="StallRules"/> decide. Kestrel has no event for a closed window, so this polls the HTTP/2 connections
 /// that may hold bytes for a service. While none does, it has no timer.
 /// </summary>
-internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILogger<UploadWatcher> logger)
+internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time)
 {
     private const string ForMemory =
         "An upload was reset: the service did not keep up with it, and unread uploads are using too much of this server's memory.";
@@ -52,7 +52,7 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
             _isPolling = true;
         }
 
-        _ = PollAsync().LogFaultAsync(logger, "watching uploads");
+        ProcessLoop.Start("watching uploads", PollAsync, time, CancellationToken.None);
     }
 
     // Connections pause for a poll after a burst. On a busy node, they could otherwise fill the heap before the timer's poll runs.
@@ -63,7 +63,7 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time, ILo
         lock (_lock)
         {
             if (_earlyPoll.IsCompleted)
-                _earlyPoll = PollEarlyAsync();
+                _earlyPoll = BackgroundTask.TryAwaitAsync(PollEarlyAsync(), "watching uploads");
             return _earlyPoll;
         }
     }

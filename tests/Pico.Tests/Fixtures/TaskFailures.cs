@@ -1,0 +1,61 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Microsoft.Extensions.Logging;
+using Pico.Options.Tasks;
+
+[assembly: AssemblyFixture(typeof(TaskFailures))]
+
+namespace Pico.Tests.Fixtures;
+
+/// <summary>
+/// Fails the test run if one of Pico's background tasks or loops has failed, or if nobody has observed the exception of one of its tasks.
+/// A test that makes a task fail throws <see cref="InsufficientMemoryException"/>, which Pico takes for a lack of memory, and the runtime never throws.
+/// </summary>
+public sealed class TaskFailures : ILogger, IDisposable
+{
+    private static readonly ConcurrentQueue<(Exception? Failure, string Message)> Logged = [];
+
+    public TaskFailures()
+    {
+        TaskLog.Use(this);
+        TaskScheduler.UnobservedTaskException += RecordUnobserved;
+    }
+
+    /// <summary>Waits until <paramref name="failure"/> is in the process's log, and returns that line.</summary>
+    public static async Task<string> WhenLoggedAsync(Exception failure)
+    {
+        await Eventually.TrueAsync(() => CountOf(failure) > 0);
+        return Logged.First(entry => entry.Failure == failure).Message;
+    }
+
+    /// <summary>How often <paramref name="failure"/> is in the process's log.</summary>
+    public static int CountOf(Exception failure) => Logged.Count(entry => entry.Failure == failure);
+
+    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        Logged.Enqueue((exception, formatter(state, exception)));
+
+    public bool IsEnabled(LogLevel logLevel) => true;
+
+    public IDisposable? BeginScope<TState>(TState state)
+        where TState : notnull => null;
+
+    public void Dispose()
+    {
+        // A task reports an unobserved exception when it is finalized.
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        var failures = Logged.Where(entry => entry.Failure is not InsufficientMemoryException).Select(entry => $"{entry.Message} {entry.Failure}");
+        if (failures.Distinct().ToArray() is { Length: > 0 } unplanned)
+            Assert.Fail($"Background tasks have failed:\n{string.Join("\n\n", unplanned)}");
+    }
+
+    private static void RecordUnobserved(object? sender, UnobservedTaskExceptionEventArgs unobserved)
+    {
+        foreach (var failure in unobserved.Exception.InnerExceptions.Where(HasLeftAMethodOfPico))
+            Logged.Enqueue((failure, "Nobody has observed this:"));
+    }
+
+    // The last frame is the method whose task has ended with the exception.
+    private static bool HasLeftAMethodOfPico(Exception failure) =>
+        new StackTrace(failure).GetFrames().LastOrDefault()?.GetMethod()?.Module.Assembly is { } assembly && ProductAssemblies.All.Contains(assembly);
+}
