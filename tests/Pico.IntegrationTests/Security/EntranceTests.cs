@@ -30,6 +30,15 @@ public sealed class EntranceTests
         new("behind an untrusted HTTP balancer, relayed", 9300, Far, "source 10.1.0.8", IsHttp: true),
     ];
 
+    // The door needs keys, and a server with keys admits only listed servers.
+    private static readonly Way[] WaysToKeyed =
+    [
+        new("directly", Keyed, Keyed, ""),
+        new("behind a trusted TCP balancer", 9400, Keyed, $"source {Trusted} send-proxy-v2"),
+        new("behind an untrusted TCP balancer", 9500, Keyed, "source 10.1.0.8"),
+        new("behind an untrusted HTTP balancer", 9600, Keyed, "source 10.1.0.8", IsHttp: true),
+    ];
+
     [Fact(Timeout = 300_000)]
     public async Task EachEntrance_ServesAPublicAddress_OnlyWhatWasPublished()
     {
@@ -41,10 +50,11 @@ public sealed class EntranceTests
         await network.WaitUntilKnownAsync(near);
         await using var far = Launch(network, Far, Published(Far, "proxy-protocol=false", "--cluster.join", $"127.0.0.1:{Near + Gossip}"));
         await using var keyed = Launch(
-            network, Keyed, "--proxy.auth.public-key-files", folder.Write("key.pem", TokenIssuer.Pem(issuer)), "--cluster.join", $"127.0.0.1:{Near + Gossip}");
+            network, Keyed, "--proxy.auth.public-key-files", folder.Write("key.pem", TokenIssuer.Pem(issuer)), "--cluster.join", $"127.0.0.1:{Near + Gossip}",
+            "--proxy.trusted-proxies", Trusted, "--proxy.proxy-protocol");
         var endpoints = $"web/{service.Port},db/tcp://127.0.0.1:{service.Port}";
         await using var agent = AgentProcess.Launch(new($"ws://127.0.0.1:{Near + Upstream}"), endpoints, network.Inside);
-        await using var balancer = await HAProxy.StartAsync(string.Concat(Ways.SelectMany(way => way.Sections)), network.Space.Launcher);
+        await using var balancer = await HAProxy.StartAsync(string.Concat(Ways.Concat(WaysToKeyed).SelectMany(way => way.Sections)), network.Space.Launcher);
         foreach (var server in new[] { near, far, keyed })
             await network.WaitUntilKnownAsync(server, "web", "db");
         var token = issuer.Mint(TimeSpan.FromHours(1), "db");
@@ -61,10 +71,18 @@ public sealed class EntranceTests
                     Check($"{entrance}, {way.Name}", isAllowed || isPublished, await tryAsync());
             }
 
-            Check("the door with a token", true, await client.RequestAsync(Keyed + Proxy, "CONNECT db:80", login));
-            Check("the door without a token", false, await client.RequestAsync(Keyed + Proxy, "CONNECT db:80"));
+            foreach (var way in WaysToKeyed)
+            {
+                Check($"the door with a token, {way.Name}", true, await client.RequestAsync(way.First + Proxy, "CONNECT db:80", login));
+                Check($"the door without a token, {way.Name}", false, await client.RequestAsync(way.First + Proxy, "CONNECT db:80"));
+                var isOwnHost = way.First == Keyed && Loopback.Contains(source);
+                if (!way.IsHttp)
+                    Check($"gossip of a server with keys, {way.Name}", isOwnHost, await client.SendClientHelloAsync(way.First + Gossip, "pico"));
+            }
+
             Check("gossip", Loopback.Contains(source) || Private.Contains(source), await client.SendClientHelloAsync(Near + Gossip, "pico"));
-            Check("gossip of a server with keys", Loopback.Contains(source), await client.SendClientHelloAsync(Keyed + Gossip, "pico"));
+            // The gossip port reads no PROXY header, so it serves nobody whom a balancer names.
+            Check("gossip behind a trusted TCP balancer", false, await client.SendClientHelloAsync(Ways[2].First + Gossip, "pico"));
 
             void Check(string what, bool expected, bool isServed)
             {
