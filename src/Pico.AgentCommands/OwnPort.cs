@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Pico.Agent.Dialing;
 using Pico.Agent.Local;
 using Pico.Configuration.Commands;
 using Pico.Options;
@@ -11,9 +12,6 @@ namespace Pico.AgentCommands;
 /// <summary>Sends HTTP requests to the status port or socket of an agent on this host or in this pod.</summary>
 internal static class OwnPort
 {
-    // "HTTP/1.1 200"
-    private const int StatusLineStart = 12;
-
     private const int MaxAnswerLength = 2048;
 
     // This is about twice the status page of an agent whose 1,000 endpoints are refused by two nodes.
@@ -38,11 +36,11 @@ internal static class OwnPort
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.Stopping);
         try
         {
-            var answer = await ExchangeWhenStartedAsync(address, request, startTime, either.Token);
-            var head = answer.Length >= StatusLineStart ? answer[..StatusLineStart] : "nothing";
+            var (status, body) = await ExchangeWhenStartedAsync(address, request, startTime, either.Token);
             // The kubelet makes an Event of what a failed probe prints, so include the reason from the response body.
-            var why = answer.Split("\r\n\r\n", 2) is [_, [_, ..] body] ? $": {PrintableText.Of(body.Trim())}" : "";
-            return head.EndsWith(" 200", StringComparison.Ordinal) ? ExitCode.Clean : context.Fail($"the agent at {address} returned {head}{why}");
+            var why = body.Length > 0 ? $": {PrintableText.Of(body.Trim())}" : "";
+            var answer = status.Length > 0 ? $"HTTP/1.1 {status}{why}" : "no HTTP response";
+            return status == "200" ? ExitCode.Clean : context.Fail($"the agent at {address} returned {answer}");
         }
         catch (Exception e) when (e is SocketException or IOException)
         {
@@ -68,7 +66,7 @@ internal static class OwnPort
     {
         using var timeout = new CancellationTokenSource(PageTimeout, TimeProvider.System);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-        string answer;
+        (string Status, string Body) answer;
         try
         {
             answer = await ExchangeAsync(address, $"GET {path}", MaxPageLength, either.Token);
@@ -83,12 +81,11 @@ internal static class OwnPort
             throw new IOException($"the agent at {address} did not respond within {PageTimeout.TotalSeconds} s", e);
         }
 
-        return answer.StartsWith("HTTP/1.1 200", StringComparison.Ordinal) && answer.Split("\r\n\r\n", 2) is [_, var body]
-            ? body
-            : throw new IOException($"the process at {address} is not a Pico agent");
+        return answer.Status == "200" ? answer.Body : throw new IOException($"the process at {address} is not a Pico agent");
     }
 
-    private static async Task<string> ExchangeWhenStartedAsync(EndPoint address, string request, TimeSpan startTime, CancellationToken cancellationToken)
+    private static async Task<(string Status, string Body)> ExchangeWhenStartedAsync(
+        EndPoint address, string request, TimeSpan startTime, CancellationToken cancellationToken)
     {
         var time = TimeProvider.System;
         var start = time.GetTimestamp();
@@ -106,7 +103,7 @@ internal static class OwnPort
     }
 
     /// <summary>Sends one request, and returns the response, up to <paramref name="maxLength"/> bytes.</summary>
-    private static async Task<string> ExchangeAsync(EndPoint address, string request, int maxLength, CancellationToken cancellationToken)
+    private static async Task<(string Status, string Body)> ExchangeAsync(EndPoint address, string request, int maxLength, CancellationToken cancellationToken)
     {
         await using var stream = await ConnectAsync(address, cancellationToken);
         var host = address is IPEndPoint ? address.ToString() : "localhost";
@@ -116,7 +113,9 @@ internal static class OwnPort
         var length = 0;
         while (length < buffer.Length && await stream.ReadAsync(buffer.AsMemory(length), cancellationToken) is > 0 and var received)
             length += received;
-        return Encoding.UTF8.GetString(buffer, 0, length);
+        return AnswerHead.Find(buffer.AsSpan(0, length), out var end) is { IsHttp: true } answer
+            ? (answer.Status, Encoding.UTF8.GetString(buffer.AsSpan(end..length)))
+            : ("", "");
     }
 
     private static async Task<Stream> ConnectAsync(EndPoint address, CancellationToken cancellationToken)

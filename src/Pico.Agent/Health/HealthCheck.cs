@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Net.Sockets;
 using System.Text;
+using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Agent.Sockets;
@@ -25,9 +26,8 @@ internal sealed record HealthFailure(string Text, TlsFault? Tls = null)
 /// <remarks>Some services, such as nginx, refuse a client certificate only when they get a request. Only a check with a path notices that.</remarks>
 internal static class HealthCheck
 {
-    // "HTTP/1.1 200"
-    private const int StatusLineStart = 12;
-    private const int MaxInterimHeads = 16 * 1024;
+    private const string NoHttp = "the service does not speak HTTP/1.1";
+    private const int MaxHeads = 64 * 1024;
 
     private static readonly TimeSpan AlertWait = TimeSpan.FromSeconds(1);
 
@@ -112,47 +112,33 @@ internal static class HealthCheck
         var authority = spec.PolicyForNodes.Host ?? $"{host}:{target.Port}";
         await service.SendAsync(new(Encoding.ASCII.GetBytes(
             $"GET {path} HTTP/1.1\r\nHost: {authority}\r\nUser-Agent: {UserAgent.Value}\r\nAccept: */*\r\nConnection: close\r\n\r\n")));
-        var buffer = ArrayPool<byte>.Shared.Rent(MaxInterimHeads);
+        var buffer = ArrayPool<byte>.Shared.Rent(MaxHeads);
         try
         {
             for (var length = 0; length < buffer.Length;)
             {
                 var received = await service.ReceiveAsync(buffer.AsMemory(length));
                 if (received == 0)
-                    return "the service closed the connection without responding";
+                    return length == 0 ? "the service closed the connection without responding" : NoHttp;
                 length += received;
-                if (FinalStatusLine(buffer.AsSpan(0, length)) is not { } start)
+                if (AnswerHead.Find(buffer.AsSpan(0, length), out _) is not { } answer)
                     continue;
-                if (!start.StartsWith("HTTP/1.", StringComparison.Ordinal))
-                    return "the service does not speak HTTP/1.1";
-                var advice = start[9..] switch
+                if (!answer.IsHttp)
+                    return NoHttp;
+                var advice = answer.Status switch
                 {
                     ['3', ..] => ": specify the path that it redirects to",
                     "421" when spec.Tls is not null => $": it selects its site by the TLS server name (SNI), so {TlsAdvice.Service.Name}",
                     _ => "",
                 };
-                return start[9] == '2' ? null : $"GET {path} returned {start[9..]}{advice}";
+                return answer.Status[0] == '2' ? null : $"GET {path} returned {answer.Status}{advice}";
             }
 
-            return $"GET {path} returned only informational responses (1xx)";
+            return $"GET {path} returned over {MaxHeads / 1024} KiB of headers";
         }
         finally
         {
             ArrayPool<byte>.Shared.Return(buffer);
         }
-    }
-
-    /// <summary>The start of the first status line that is not interim, as 103 Early Hints is; null if it has not come yet.</summary>
-    private static string? FinalStatusLine(ReadOnlySpan<byte> answer)
-    {
-        while (answer.Length >= StatusLineStart)
-        {
-            if (!answer.StartsWith("HTTP/1.1 1"u8))
-                return Encoding.ASCII.GetString(answer[..StatusLineStart]);
-            var end = answer.IndexOf("\r\n\r\n"u8);
-            answer = end < 0 ? [] : answer[(end + 4)..];
-        }
-
-        return null;
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Pico.Options;
 using Pico.Options.Files;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
@@ -95,7 +96,7 @@ public static partial class YamlDocuments
             }
 
             // YAML reads a no-break space as part of the key. Keep the documents, so that the caller can tell whose record has the mistake.
-            if (PastedYaml.MayHaveSuspects(part.Text) && YamlText.FindMistake(part.Text, isTyped: false) is { } pasted)
+            if (PastedText.ExplainSpace(part.Text) is not null && YamlText.FindMistake(part.Text, isTyped: false) is { } pasted)
                 documents.Insert(0, new(part.LinesBefore + 1, JsonElement.Parse("null"), $"line {part.LinesBefore + pasted.Line}: {pasted.Message}"));
             return documents;
         }

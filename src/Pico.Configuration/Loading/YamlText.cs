@@ -1,3 +1,4 @@
+using Pico.Options;
 using Pico.Options.Files;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
@@ -71,7 +72,6 @@ public static class YamlText
     private static (long Line, string Message)? FindMistakeOfForm(string text, bool isTyped)
     {
         var (line, nodes, outer) = (1L, 0, new Stack<int>());
-        var pasted = PastedYaml.FindSuspects(text);
         try
         {
             var parser = new Parser(new StringReader(text));
@@ -79,8 +79,9 @@ public static class YamlText
             {
                 var current = parser.Current!;
                 line = current.Start.Line;
-                if (current is Scalar { Style: ScalarStyle.Plain, Value: not "" } && pasted.TryGetValue(line, out var character))
-                    return (line, character);
+                // YAML does not indent with these, so such a key would leave its mapping.
+                if (current is Scalar { Style: ScalarStyle.Plain, Value: [var first, ..] } && PastedText.ExplainSpace($"{first}") is { } space)
+                    return (line, space);
                 // The library lets "- : a" pass as a mapping with a value and no key.
                 if (current is MappingEnd && nodes % 2 != 0)
                     return (line, "a key is missing before a colon, on this line or above");
@@ -116,23 +117,7 @@ public static class YamlText
     public static bool LacksSpace(string text) =>
         text.Split(':', 2) is [{ Length: > 0 } key, [not (' ' or '\t'), ..] value] && !value.StartsWith("//", StringComparison.Ordinal) && key.All(c => char.IsAsciiLetter(c) || c is '-' or '.');
 
-    // The library reports where it gave up, or where the mapping began. The cause is between the last thing that it read and there.
-    private static (long Line, string Message) Explain(string text, long lastRead, long reported, string message)
-    {
-        var lines = text.ReplaceLineEndings("\n").Split('\n');
-        var pasted = PastedYaml.FindSuspects(text);
-        var isOfTab = message.Contains("tab", StringComparison.Ordinal);
-        for (var number = Math.Clamp(reported - 1, 1, lastRead); number <= lines.Length && (isOfTab || number <= reported + 1); number++)
-        {
-            if (pasted.TryGetValue(number, out var character))
-                return (number, character);
-            var line = lines[number - 1].TrimStart(' ');
-            if (line.StartsWith('\t') && (isOfTab || line.Trim().Length > 0))
-                return (number, "found a tab; indent with spaces");
-            if (!isOfTab && LacksSpace(line.StartsWith("- id:", StringComparison.Ordinal) ? line[2..] : line))
-                return (number, NoSpace);
-        }
-
-        return (reported, $"invalid YAML: {message.TrimEnd('.')}");
-    }
+    // At a tab, the library reports where the value before it began.
+    private static (long Line, string Message) Explain(string text, long lastRead, long reported, string message) =>
+        InputFile.FindTab(text, lastRead) is { } tab ? (tab, "found a tab; indent with spaces") : (reported, $"invalid YAML: {message.TrimEnd('.')}");
 }

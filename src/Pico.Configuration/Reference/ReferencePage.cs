@@ -23,7 +23,7 @@ public static class ReferencePage
         3. The YAML file that `--config` or `PICO_CONFIG` names. Each dot of the option starts a new level: `proxy: {bind-addr: ":80"}`.
 
         The manual has [complete files for a server and an agent](operations.md#configure-a-server-and-an-agent).
-        A file can be in UTF-8 or UTF-16, and up to 1 MiB in size. Pico does not expand `${VARIABLES}` in it.
+        A file can be in UTF-8, or in UTF-16 with a byte order mark, and up to 1 MiB in size. Pico does not expand `${VARIABLES}` in it.
         YAML's anchors and merge keys work. To define an anchor outside the options, put it under a top-level key that begins with `x-`.
 
         With `--print-config`, a command prints each option's value and where it comes from, and then exits. It hides secrets.

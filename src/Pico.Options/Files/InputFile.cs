@@ -1,8 +1,6 @@
-using System.Text;
-
 namespace Pico.Options.Files;
 
-/// <summary>Reads files as people save them: UTF-8, UTF-16 or UTF-32, with any line ends, and only up to a size.</summary>
+/// <summary>Reads files as people save them: in UTF-8 or the encoding of their byte order mark, with any line ends, and only up to a size.</summary>
 public static class InputFile
 {
     /// <summary>The limit for keys and certificates. All public authorities together have a quarter of a MiB.</summary>
@@ -68,24 +66,11 @@ public static class InputFile
     }
 
     /// <summary>The text of a file. A byte that is no text becomes U+FFFD, which does no harm in a comment.</summary>
-    public static string Decode(byte[] bytes) => Decode(bytes, bytes switch
+    public static string Decode(byte[] bytes)
     {
-        // Without a byte-order mark, UTF-16 shows by the zeros of its first letters.
-        [> 0, 0, > 0, 0, ..] => Encoding.Unicode,
-        [0, > 0, 0, > 0, ..] => Encoding.BigEndianUnicode,
-        _ => Encoding.UTF8,
-    });
-
-    /// <summary>The same, in <paramref name="encoding"/> unless a byte-order mark names another.</summary>
-    public static string Decode(byte[] bytes, Encoding encoding)
-    {
-        using var reader = new StreamReader(new MemoryStream(bytes), encoding);
+        using var reader = new StreamReader(new MemoryStream(bytes));
         return reader.ReadToEnd();
     }
-
-    /// <summary>True if <see cref="Decode(byte[])"/> reads <paramref name="bytes"/> as UTF-16.</summary>
-    public static bool IsUtf16(byte[] bytes) =>
-        bytes is ([0xFF, 0xFE, ..] and not [_, _, 0, 0, ..]) or [0xFE, 0xFF, ..] or [> 0, 0, > 0, 0, ..] or [0, > 0, 0, > 0, ..];
 
     /// <summary>True if <paramref name="text"/> has only white space and comments, which are lines that begin with <c>#</c>.</summary>
     public static bool IsBlank(string text)
@@ -97,6 +82,20 @@ public static class InputFile
         }
 
         return true;
+    }
+
+    /// <summary>The first line from <paramref name="firstLine"/> on that is indented with a tab, which YAML forbids; null if there is none.</summary>
+    public static long? FindTab(string text, long firstLine)
+    {
+        var number = 0;
+        foreach (var line in text.AsSpan().EnumerateLines())
+        {
+            var hasTab = line.TrimStart(' ').StartsWith('\t') && !line.IsWhiteSpace();
+            if (++number >= firstLine && hasTab)
+                return number;
+        }
+
+        return null;
     }
 
     /// <summary>The number of the line in which <paramref name="index"/> is, from 1.</summary>

@@ -1,19 +1,19 @@
-using System.Buffers.Text;
 using System.Security.Cryptography;
 
 namespace Pico.Options.Files;
 
-/// <summary>One block of a PEM text (RFC 7468). The framework passes over a damaged block in silence, so blocks are found here.</summary>
+/// <summary>One block of a PEM text (RFC 7468).</summary>
 /// <param name="Label">What follows BEGIN, such as <c>PUBLIC KEY</c>.</param>
 /// <param name="Line">The line of BEGIN.</param>
 /// <param name="Data">The content.</param>
 public sealed record PemBlock(string Label, int Line, byte[] Data)
 {
-    private const string Dashes = "-----";
     private const string Begin = "-----BEGIN ";
     private const string End = "-----END ";
     private const string Encrypted = "ENCRYPTED PRIVATE KEY";
-    private const int MaxLabel = 40;
+
+    /// <summary>What is left of a boundary after a cut, which NUL marks, or after an editor has changed its dashes.</summary>
+    private static readonly string[] Remnants = [End, "--BEG", "--B\0", "--BE\0", "—BEGIN"];
 
     /// <summary>True for a private key in any form.</summary>
     public bool IsPrivateKey => Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal);
@@ -28,26 +28,21 @@ public sealed record PemBlock(string Label, int Line, byte[] Data)
     public static IReadOnlyList<PemBlock> ReadAll(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        var rest = WithoutComments(text).AsSpan();
+        // The framework wants white space around a block, which cat and quotes do not leave.
+        var rest = WithoutComments(text).Replace(Begin, $" {Begin}", StringComparison.Ordinal).Replace('"', ' ').Replace('\'', ' ').AsSpan();
         var blocks = new List<PemBlock>();
-        for (var line = 1; ;)
+        var line = 1;
+        while (PemEncoding.TryFind(rest, out var found))
         {
-            var begin = rest.IndexOf(Begin);
-            var between = begin < 0 ? rest : rest[..begin];
-            if (between.IndexOf(End) is >= 0 and var stray)
-                throw new FormatException($"the PEM block that ends at line {line + rest[..stray].Count('\n')} has no BEGIN line; copy the whole block again");
-            // A file may be cut within the word, and an editor may have changed the dashes.
-            if (between.Contains("--BEG", StringComparison.Ordinal) || between.EndsWith("--B", StringComparison.Ordinal) || between.EndsWith("--BE", StringComparison.Ordinal)
-                || between.Contains("—BEGIN", StringComparison.Ordinal))
-                throw new FormatException($"a BEGIN line after line {line} is malformed; copy the whole PEM block again");
-            if (begin < 0)
-                return blocks;
-            line += between.Count('\n');
-            rest = rest[(begin + Begin.Length)..];
-            blocks.Add(Read(rest, line, out var length));
-            line += rest[..length].Count('\n');
-            rest = rest[length..];
+            var before = rest[..found.Location.Start];
+            RefuseDamaged(before, line);
+            blocks.Add(new(rest[found.Label].ToString(), line + before.Count('\n'), Convert.FromBase64String(rest[found.Base64Data].ToString())));
+            line += rest[..found.Location.End].Count('\n');
+            rest = rest[found.Location.End..];
         }
+
+        RefuseDamaged(rest, line);
+        return blocks;
     }
 
     /// <summary>The private keys of a file. If there is none, throws a <see cref="FormatException"/> that describes the file's content.</summary>
@@ -58,7 +53,7 @@ public sealed record PemBlock(string Label, int Line, byte[] Data)
         if (keys.Count > 0)
             return keys;
         throw new FormatException(all.Find(b => b.Label == Encrypted) is { } encrypted
-            ? $"the private key at line {encrypted.Line} is encrypted; decrypt it first, for example with 'openssl pkey -in FILE'"
+            ? DecryptFirst(encrypted.Line)
             : CredentialKind.Explain(file, "it contains no PEM private key block, such as -----BEGIN PRIVATE KEY-----"));
     }
 
@@ -80,26 +75,17 @@ public sealed record PemBlock(string Label, int Line, byte[] Data)
         return string.Join('\n', lines);
     }
 
-    private static PemBlock Read(ReadOnlySpan<char> rest, int line, out int length)
+    // The framework passes over a damaged block in silence.
+    private static void RefuseDamaged(ReadOnlySpan<char> skipped, int firstLine)
     {
-        var labelLength = rest.IndexOf(Dashes);
-        var label = labelLength is > 0 and <= MaxLabel ? rest[..labelLength].ToString() : "";
-        if (label.Split(' ').Any(word => word.Length == 0 || !word.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '#' or '-')))
-            throw Broken("has a malformed BEGIN line");
-        var last = End + label + Dashes;
-        var body = rest[(labelLength + Dashes.Length)..];
-        var end = body.IndexOf(last);
-        if (end < 0 || body[..end].Contains(Begin, StringComparison.Ordinal))
-            throw Broken($"has no END line ({last})");
-        length = labelLength + Dashes.Length + end + last.Length;
-        body = body[..end];
-        // The older form of encryption has headers (RFC 1421).
-        if (body.Contains("4,ENCRYPTED", StringComparison.Ordinal))
-            return new(Encrypted, line, []);
-        if (body.Contains(@"\n", StringComparison.Ordinal))
-            throw Broken(@"has \n instead of line breaks");
-        return Base64.IsValid(body) ? new(label, line, Convert.FromBase64String(body.ToString())) : throw Broken("is not valid base64");
-
-        FormatException Broken(string how) => new($"the PEM block that begins at line {line} {how}; copy the whole block again");
+        var text = skipped.ToString() + '\0';
+        if (Remnants.Select(remnant => text.IndexOf(remnant, StringComparison.Ordinal)).Where(index => index >= 0).Order().ToArray() is not [var first, ..])
+            return;
+        var line = firstLine + skipped[..first].Count('\n');
+        throw new FormatException(skipped.Contains("4,ENCRYPTED", StringComparison.Ordinal) // a header of the older encryption (RFC 1421)
+            ? DecryptFirst(line)
+            : $"the PEM block at line {line} is incomplete or damaged; copy the whole block again, with its line breaks");
     }
+
+    private static string DecryptFirst(int line) => $"the private key at line {line} is encrypted; decrypt it first, for example with 'openssl pkey -in FILE'";
 }

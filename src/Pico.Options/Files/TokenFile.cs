@@ -8,7 +8,7 @@ public static class TokenFile
     /// <summary>The token without what was copied with it: white space, quotes, and the words of the header.</summary>
     public static string Unwrap(string text)
     {
-        var token = text.AsSpan().TrimStart('\uFEFF').Trim();
+        var token = text.AsSpan().Trim();
         if (token is ['"', .., '"'] or ['\'', .., '\''])
             token = token[1..^1];
         foreach (var word in Before)

@@ -35,10 +35,7 @@ public sealed class WatchedFile(string path, TimeProvider time, int maxSize = In
     /// </summary>
     public bool IsUnfinished => (!HoldsKeys && IsJustEmptied) || WasJustWritten();
 
-    private bool IsJustEmptied => UnchangedFor < EmptyCountsAfter && _content is not null && !_content.AsSpan().ContainsAnyExcept(Blank);
-
-    /// <summary>The bytes of white space and of byte order marks, in UTF-8 and UTF-16.</summary>
-    private static ReadOnlySpan<byte> Blank => [0x20, 0x09, 0x0A, 0x0D, 0x00, 0xEF, 0xBB, 0xBF, 0xFE, 0xFF];
+    private bool IsJustEmptied => UnchangedFor < EmptyCountsAfter && _content is not null && string.IsNullOrWhiteSpace(InputFile.Decode(_content));
 
     /// <summary>
     /// Reads the file. While its content stays the same, so does the array: compare references to see a change.

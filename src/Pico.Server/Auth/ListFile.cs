@@ -33,9 +33,6 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
     /// <summary>Why the file is not fully applied; null if it is.</summary>
     public string? Error => _error;
 
-    /// <summary>True if the text that is being applied was decoded from UTF-16.</summary>
-    public bool IsUtf16 { get; private set; }
-
     /// <summary>Reads the file for the first time, and follows it. Throws <see cref="FormatException"/> that names the option if it is wrong.</summary>
     public void Start()
     {
@@ -111,7 +108,6 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
 
     private string? Apply(byte[] content)
     {
-        IsUtf16 = InputFile.IsUtf16(content);
         return apply(InputFile.Decode(content));
     }
 

@@ -30,7 +30,10 @@ internal readonly record struct KubeConfigPart(YamlNode? Node, string Folder)
         }
         catch (YamlException e)
         {
-            throw new FormatException($"{file}, {Locate(e, text, parser.Current?.Start.Line ?? 1)}", e);
+            // The library can report where the enclosing mapping began, so the last thing that it has read counts too.
+            var line = Math.Max(parser.Current?.Start.Line ?? 1, e.Start.Line);
+            var mistake = InputFile.FindTab(text, line) is { } tab ? $"line {tab}: found a tab; indent with spaces" : $"line {line}: {e.Message}";
+            throw new FormatException($"{file}, {mistake}", e);
         }
         catch (Exception e) when (e is InvalidOperationException or ArgumentException or OverflowException or IndexOutOfRangeException)
         {
@@ -46,15 +49,5 @@ internal readonly record struct KubeConfigPart(YamlNode? Node, string Folder)
     {
         var folder = Folder;
         return Node is YamlSequenceNode items ? items.Select(item => new KubeConfigPart(item, folder)) : [];
-    }
-
-    // The library often reports where the enclosing mapping began. The mistake is at or after the last thing that it has read.
-    private static string Locate(YamlException mistake, string text, long lastRead)
-    {
-        var line = (int)Math.Max(lastRead, mistake.Start.Line);
-        var following = text.ReplaceLineEndings("\n").Split('\n').Skip(line - 1).ToList();
-        var tab = following.FindIndex(each => each.TrimStart(' ').StartsWith('\t'));
-        var isOfTab = tab is 0 or 1 || (tab > 1 && mistake.Message.Contains("tab", StringComparison.Ordinal));
-        return isOfTab ? $"line {line + tab}: found a tab; indent with spaces" : $"line {line}: {mistake.Message}";
     }
 }

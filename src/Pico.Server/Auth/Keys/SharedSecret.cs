@@ -27,7 +27,8 @@ internal static class SharedSecret
     /// </summary>
     public static IReadOnlyList<SecurityKey> OfFile(byte[] file, ICollection<string> notes)
     {
-        var text = InputFile.Decode(file).Trim();
+        var own = InputFile.Decode(file).TrimEnd();
+        var text = own.TrimStart();
         // A secret may begin with # too, so a comment has a blank behind it.
         if (text.Length == 0 || (text.StartsWith("# ", StringComparison.Ordinal) && InputFile.IsBlank(text)))
             return [];
@@ -41,7 +42,6 @@ internal static class SharedSecret
         if (text.All(c => c == '\0'))
             throw new FormatException("it contains only zero bytes; create a secret with 'pico token key --algorithm HS256'");
 
-        var own = InputFile.Decode(file, Encoding.UTF8).TrimEnd();
         // Decoding would replace each invalid byte with the same character, and leave a weaker key. Random bytes can also begin like a byte order mark.
         var isBinary = own.Any(c => c == '\uFFFD' || (char.IsControl(c) && !char.IsWhiteSpace(c)));
         var key = isBinary ? file : Encoding.UTF8.GetBytes(own);
@@ -53,8 +53,6 @@ internal static class SharedSecret
 
         if (kind is not null)
             notes.Add($"it is {kind.Name}, but is treated as a shared secret here; {kind.Advice}");
-        else if (isBinary && InputFile.IsUtf16(file))
-            notes.Add("the secret looks like UTF-16, but its raw bytes are the key; save it as UTF-8");
         else if (isBinary && file is [.., (byte)'\n'])
             notes.Add("the secret is binary, so its final line break is part of the key; if your signer drops it, remove it from the file");
         else if (!isBinary && Oddity(own, text) is { } oddity)

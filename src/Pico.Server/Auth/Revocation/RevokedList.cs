@@ -94,7 +94,7 @@ internal sealed partial class RevokedList : IDisposable
 
     private string? ApplyFile(string text)
     {
-        Update([.. RevokedReader.Read(text, _file!.IsUtf16)]);
+        Update([.. RevokedReader.Read(text)]);
         return null;
     }
 

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Pico.Options;
@@ -18,25 +17,18 @@ internal static partial class RevokedReader
 
     private const char ByteOrderMark = '\uFEFF';
 
-    /// <summary>Characters that reveal wrongly decoded UTF-16: NUL, and a byte-swapped line feed or byte-order mark.</summary>
-    private const string SignsOfUtf16 = "\0\u0A00\uFFFE";
-
     /// <summary>How many occurrences of <c> #</c> are tried as the start of a comment. Each costs a copy of the line.</summary>
     private const int MaxCuts = 4;
 
     private static readonly char[] Separators = [' ', ',', ';', '"', '\'', '`', '[', ']', '<', '>', '=', '#'];
 
     /// <summary>The lines of <paramref name="list"/> that are neither empty nor comments.</summary>
-    /// <param name="list">The whole list.</param>
-    /// <param name="wasUtf16">True if it was decoded from UTF-16, in which any two bytes are a character.</param>
-    public static IEnumerable<RevokedEntry> Read(string list, bool wasUtf16 = false)
+    public static IEnumerable<RevokedEntry> Read(string list)
     {
-        var lines = list.ReplaceLineEndings("\n").Split('\n');
-        foreach (var (index, line) in lines.Index())
+        foreach (var (index, line) in list.ReplaceLineEndings("\n").Split('\n').Index())
         {
             var cut = Cut(line);
-            var isUndecodable = line.AsSpan().ContainsAny(SignsOfUtf16) || cut.Contains('\uFFFD', StringComparison.Ordinal)
-                || (wasUtf16 && HidesUtf8(line, isLast: index == lines.Length - 1));
+            var isUndecodable = cut.Contains('\uFFFD', StringComparison.Ordinal) || MixedEncodings().IsMatch(line);
             string[] plain = cut.Length > 0 ? RevokedLine.Read(cut).Names : []; // 1
             // In concatenated files, the second file's byte-order mark begins a new line.
             var parts = line.Split(ByteOrderMark).Where(part => Cut(part).Length > 0).ToArray();
@@ -108,14 +100,6 @@ internal static partial class RevokedReader
         : SeparateAccent().IsMatch(item) ? "it contains a combining accent, which is rare in tokens: retype it"
         : null;
 
-    // UTF-8 appended to a UTF-16 file decodes as Chinese, and loses its line breaks.
-    // So this searches the last line's bytes for text, and other lines' bytes for a UTF-8 line break.
-    private static bool HidesUtf8(string line, bool isLast) => new[] { Encoding.Unicode, Encoding.BigEndianUnicode }.Any(encoding =>
-    {
-        var text = Encoding.UTF8.GetString(encoding.GetBytes(line));
-        return isLast ? EndOfUtf8().IsMatch(text) : LineOfUtf8().IsMatch(text);
-    });
-
     [GeneratedRegex(@"\p{Zs}")]
     private static partial Regex AnySpace();
 
@@ -128,9 +112,7 @@ internal static partial class RevokedReader
     [GeneratedRegex(@"[A-Za-z][\u0300-\u036F]")]
     private static partial Regex SeparateAccent();
 
-    [GeneratedRegex(@"[^\x00-\x08\x0B\x0C\x0E-\x1F\uFFFD]{4}\z|\n\z")]
-    private static partial Regex EndOfUtf8();
-
-    [GeneratedRegex(@"[ -~]{5}\r?\n")]
-    private static partial Regex LineOfUtf8();
+    // An appended line in another encoding decodes without an error. It leaves a NUL, or its line feed is half of a character.
+    [GeneratedRegex(@"[\0\u0A00\uFFFE]|[\u0A0D-\u0A7E]\z(?<![\u0A01-\u0A7F ]{2})")]
+    private static partial Regex MixedEncodings();
 }

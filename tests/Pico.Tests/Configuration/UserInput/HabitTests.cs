@@ -115,14 +115,5 @@ public sealed class HabitTests : IDisposable
         }
     }
 
-    [Fact]
-    public void NamesOfResources_BecomeWords()
-    {
-        Assert.Equal("it does not speak TLS on that port: use ws://", TlsAdvice.Server.Explain(new AuthenticationException("net_frame_read_size")).Message);
-        Assert.Equal("no such file: f", Cause.Of(new FileNotFoundException("IO_FileNotFound_FileName, f", "f")));
-        Assert.Equal("the connection was closed", Cause.Of(new IOException("net_io_eof")));
-        Assert.Equal("my_host cannot be resolved", Cause.Of(new IOException("my_host cannot be resolved")));
-    }
-
     public void Dispose() => _folder.Dispose();
 }

@@ -27,10 +27,10 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
     [InlineData("secret-files", "public.env", "a DER public key in base64")]
     [InlineData("secret-files", "ssh.pub", "an SSH public key, not a secret")]
     [InlineData("secret-files", "single.json", "pass it to admin.auth.jwks-file")]
-    [InlineData("public-key-files", "cut.pub", "begins at line 5 has no END line")]
-    [InlineData("public-key-files", "first-cut.pub", "begins at line 1 has no END line")]
-    [InlineData("public-key-files", "headless.pub", "ends at line 12 has no BEGIN line")]
-    [InlineData("public-key-files", "damaged.pub", "begins at line 5 is not valid base64")]
+    [InlineData("public-key-files", "cut.pub", "at line 5 is incomplete")]
+    [InlineData("public-key-files", "first-cut.pub", "at line 1 is incomplete")]
+    [InlineData("public-key-files", "headless.pub", "at line 12 is incomplete")]
+    [InlineData("public-key-files", "damaged.pub", "at line 5 is incomplete or damaged")]
     [InlineData("public-key-files", "short.pub", "begins at line 5 (PUBLIC KEY) is corrupt")]
     [InlineData("public-key-files", "rsa.key", "openssl pkey -pubout")]
     [InlineData("jwks-file", "discovery.json", "an issuer's discovery document; pass its jwks_uri value")]
@@ -42,8 +42,8 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
         Assert.Contains($"({file})", await Folder.ExpectAsync($"{Typed.Server} --admin.auth.{option} @{file}", 2, cause), StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("chain-cut.pem", "sec1.key", "has no END line")]
-    [InlineData("chain.pem", "sec1.key --proxy.tls.client-ca-file @chain-cut.pem", "has no END line")]
+    [InlineData("chain-cut.pem", "sec1.key", "is incomplete")]
+    [InlineData("chain.pem", "sec1.key --proxy.tls.client-ca-file @chain-cut.pem", "is incomplete")]
     [InlineData("reversed.pem", "sec1.key", "the key matches certificate 2 in the chain")]
     [InlineData("chain.pem", "encrypted.key", "at line 1 is encrypted")]
     [InlineData("chain.pem", "encrypted-old.key", "at line 1 is encrypted")]
@@ -94,7 +94,7 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
 
         File.Copy(Folder.File("cut.pub"), Folder.File("live.pub"), overwrite: true);
         time.Advance(TokenKeys.RefreshInterval);
-        await log.WaitForAsync("keeping the previous keys: the PEM block that begins at line 5", TimeSpan.FromSeconds(30));
+        await log.WaitForAsync("keeping the previous keys: the PEM block at line 5", TimeSpan.FromSeconds(30));
 
         Assert.Single(keys.Find("RS256", null));
     }

@@ -164,10 +164,12 @@ public sealed class MistakesAtGatesTests : IDisposable
 
     [Theory(Timeout = 120_000)]
     [InlineData("utf-8", "utf-16", "job-42\r\n", true)]
-    [InlineData("utf-16", "utf-8", "job-42", true)]
+    [InlineData("utf-16", "utf-8", "job-42\n", true)]
     [InlineData("utf-16", "utf-8", "ann\n", true)]
     [InlineData("utf-8", "latin1", "büro-7\n", true)]
     [InlineData("utf-8", "latin1", "job-42 # Büro\n", false)]
+    [InlineData("utf-16", "utf-8", "job-42\r\n", true)]
+    [InlineData("utf-8", "utf-8", "ਸਿੰਘ\n", false)]
     [InlineData("utf-16", "utf-16", "村上さとう\r\nиван", false)]
     public async Task List_WithALineThatCannotBeDecoded_WarnsAndIsAProblem_AndItsOtherLinesHold(string first, string second, string added, bool isBroken)
     {

@@ -57,7 +57,8 @@ public sealed class SpellingPropertyTests
             var comment = Pick(random, ["", "", " # left in May", $"\t# not sha256:{hash}"]);
             var end = Pick(random, ["\n", "\r\n"]);
             var (first, second) = (Pick(random, [Encoding.UTF8, Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode]), AnyEncoding(random));
-            second ??= first;
+            if (second is null || first == Encoding.BigEndianUnicode) // no shell appends to such a file in another encoding
+                second = first;
             byte[] bytes =
             [
                 .. first.Preamble, .. first.GetBytes($"# kept{end}other{end}"),
@@ -65,7 +66,7 @@ public sealed class SpellingPropertyTests
             ];
             var text = InputFile.Decode(bytes);
 
-            var entries = RevokedReader.Read(text, InputFile.IsUtf16(bytes)).ToArray();
+            var entries = RevokedReader.Read(text).ToArray();
 
             var (names, shown) = (entries.SelectMany(entry => entry.Names).ToHashSet(), $"{line + comment} in {second.WebName} after {first.WebName}");
             var meant = RevokedLine.Read(subject).Names[^1];
