@@ -49,6 +49,7 @@ internal sealed partial class LeaderTerm(
         var cluster = new ClusterAuditor(view, auditor, options, events);
         var reporter = new ProblemReporter(client, options, events, metrics, time, logger);
         using var checker = new AgentChecker(view, time, logger);
+        using var deletedPods = new DeletedPods(view, time, logger);
         var planner = new WorkPlanner(view, queue);
         planner.AddAudit();
         releases.Changed += planner.AddAll;
@@ -88,9 +89,11 @@ internal sealed partial class LeaderTerm(
             metrics.IsSynced = true;
             LogSynced(view.Endpoints.Count, view.Pods.Count);
             var checking = options.CheckAgents ? checker.RunAsync(stop) : Task.CompletedTask;
+            var draining = options.CheckAgents ? deletedPods.RunAsync(stop) : Task.CompletedTask;
             var retrying = pods?.RunAsync(stop) ?? Task.CompletedTask;
             var pruning = new IdRecordPruner(client, view, time, logger).RunAsync(stop);
-            await Loops.WhenAllAsync(over, workers.RunAsync(options.Workers, stop), LookAgainAsync(planner, stop), checking, retrying, pruning); // 2.
+            var working = workers.RunAsync(options.Workers, stop);
+            await Loops.WhenAllAsync(over, working, LookAgainAsync(planner, stop), checking, draining, retrying, pruning); // 2.
         }
 
         async Task<TimeSpan?> WorkAsync(WorkItem item, CancellationToken token)
@@ -120,8 +123,10 @@ internal sealed partial class LeaderTerm(
                     return null;
                 default:
                     auditor.Audit(item.Key);
-                    if (pods is not null)
-                        await pods.WriteReadinessAsync(item.Key, token);
+                    if (pods is null)
+                        return null;
+                    await pods.WriteReadinessAsync(item.Key, token);
+                    await pods.WriteRestrictionAsync(item.Key, token);
                     return null;
             }
         }

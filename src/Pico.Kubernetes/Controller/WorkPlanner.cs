@@ -118,6 +118,9 @@ internal sealed class WorkPlanner
         }
 
         _queue.Add(WorkItem.OfNamespace(key.Namespace));
+        // The running agents of a Service follow its access rule.
+        foreach (var pod in after is { IsForService: true } ? _view.EndpointPods.PodsOf(after) : [])
+            _queue.Add(new WorkItem(WorkKind.Pod, pod.Key));
         AddClaimants(_view.Claims.Rivals(before).Concat(_view.Claims.Rivals(after)));
     }
 

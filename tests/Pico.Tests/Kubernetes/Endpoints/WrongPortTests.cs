@@ -55,7 +55,7 @@ public sealed class WrongPortTests : IAsyncLifetime
         Assert.DoesNotContain("annotated", WarnedObjects());
         _date.Advance(TimeSpan.FromSeconds(90));
 
-        Assert.Matches($@"localhost:{_port}\b.*on localhost.*serviceRef", await leader.EventAsync("annotated", "ServiceUnreachable"));
+        Assert.Matches($@"localhost:{_port}\b.*listens on this port in the pod", await leader.EventAsync("annotated", "ServiceUnreachable"));
         await StatusAsync($"orders +failing .*:{_port}(?s:.*)web +failing .*:{_port}");
 
         _application.Listen();
