@@ -21,6 +21,9 @@ internal sealed class NodeTool
     /// <summary>The node is gone, without a word to anybody.</summary>
     public Task KillAsync(string node) => RunAsync("kill", node);
 
+    /// <summary>Its kubelet hangs while its containers go on, by <c>freeze NAME</c>.</summary>
+    public Task FreezeAsync(string node) => RunAsync("freeze", node);
+
     /// <summary>It is back; its kubelet has yet to say so.</summary>
     public Task RestoreAsync(string node) => RunAsync("restore", node);
 
