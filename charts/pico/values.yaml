@@ -298,13 +298,13 @@ controller:
   # Remote endpoints, customers and the status of PicoWorkloadClusters need the release's own namespace in the list.
   watchNamespaces: []
   # -- Annotate running pods, so that their agents follow the application's readiness and pick up changes within seconds. Requires permission to patch pods.
-  # If false, agents register whether the application is ready or not, and a change takes up to two minutes.
+  # If false, agents register whether the application is ready or not, a change takes up to two minutes, and a serviceRef's access needs a rollout.
   refreshPods: true
   # -- Template for the URL in a PicoEndpoint's status, such as https://{endpoint}.example.com. By default, no URL is shown.
   urlTemplate: ""
   # -- Run agents for PicoEndpoints with a serviceRef. If false, the controller is not allowed to create Deployments or ServiceAccounts.
   serviceRefs: true
-  # -- Probe each agent, so the Ready condition reflects whether it can serve requests.
+  # -- Probe each agent, so the Ready condition reflects whether it can serve requests. Also drain a deleted pod's agent on a hung node.
   checkAgents: true
   # -- Enable if the API server cannot reach pod addresses, as on EKS with an overlay CNI. The ports below must be free on the nodes, and the namespace must
   # allow privileged pods. An upgrade then stops one old controller before a new one is ready, so keep at least two replicas.
