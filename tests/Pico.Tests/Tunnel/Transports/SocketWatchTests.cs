@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Pico.Options.Tasks;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.General;
 using Pico.Tunnel.Transports;
@@ -91,7 +92,12 @@ public sealed class SocketWatchTests : IDisposable
     {
         _watch.OnStandstill = static () => throw new InsufficientMemoryException();
         using var wait = _watch.BeginWait();
-        await PollAsync(3);
+        for (var failures = 0; failures < 3; failures++)
+        {
+            await PollAsync(1);
+            await _time.ElapseAsync(typeof(ProcessLoop));
+        }
+
         await ResetAsync();
 
         await PollAsync(1);
