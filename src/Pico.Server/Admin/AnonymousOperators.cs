@@ -13,12 +13,14 @@ namespace Pico.Server.Admin;
 /// <summary>Decides who may read an admin port that requires no token.</summary>
 internal static class AnonymousOperators
 {
-    private static readonly Lazy<Task<string?>> FullName = new(LookUpFullNameAsync);
+    private static readonly TimeSpan LookUpTimeout = TimeSpan.FromSeconds(2);
+
+    private static Task<string?>? _fullName;
 
     /// <summary>Answers 403 and returns true, unless the request may pass. Probes do not come here.</summary>
     public static async Task<bool> TryRefuseAsync(HttpContext context, AuthGates gates)
     {
-        if (MayBeRebound(context) && !TunnelUpgrade.HostOf(context).Equals(await FullName.Value, StringComparison.OrdinalIgnoreCase))
+        if (MayBeRebound(context) && !TunnelUpgrade.HostOf(context).Equals(await FindFullNameAsync(), StringComparison.OrdinalIgnoreCase))
         {
             const string Message = "Refused a request from localhost for another hostname, as a web page sends it after DNS rebinding. "
                 + "Use localhost or an IP address in the URL, make a local proxy send that Host, or require tokens with --admin.auth.* on the server.";
@@ -49,13 +51,18 @@ internal static class AnonymousOperators
         return host.Equals(Dns.GetHostName(), StringComparison.OrdinalIgnoreCase) || host.Equals(Environment.MachineName, StringComparison.OrdinalIgnoreCase);
     }
 
+    // A look-up that has failed is repeated, since the nameserver may be back.
+    private static Task<string?> FindFullNameAsync() =>
+        _fullName is null or { IsCompletedSuccessfully: true, Result: null } ? _fullName = LookUpFullNameAsync() : _fullName;
+
     private static async Task<string?> LookUpFullNameAsync()
     {
+        using var deadline = new CancellationTokenSource(LookUpTimeout, TimeProvider.System);
         try
         {
-            return (await Dns.GetHostEntryAsync(Dns.GetHostName())).HostName;
+            return (await Dns.GetHostEntryAsync(Dns.GetHostName(), deadline.Token)).HostName;
         }
-        catch (SocketException)
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
             return null;
         }
