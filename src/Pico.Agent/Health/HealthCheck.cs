@@ -26,7 +26,6 @@ internal sealed record HealthFailure(string Text, TlsFault? Tls = null)
 /// <remarks>Some services, such as nginx, refuse a client certificate only when they get a request. Only a check with a path notices that.</remarks>
 internal static class HealthCheck
 {
-    private const string NoHttp = "the service does not speak HTTP/1.1";
     private const int MaxHeads = 64 * 1024;
 
     private static readonly TimeSpan AlertWait = TimeSpan.FromSeconds(1);
@@ -118,13 +117,16 @@ internal static class HealthCheck
             for (var length = 0; length < buffer.Length;)
             {
                 var received = await service.ReceiveAsync(buffer.AsMemory(length));
-                if (received == 0)
-                    return length == 0 ? "the service closed the connection without responding" : NoHttp;
                 length += received;
-                if (AnswerHead.Find(buffer.AsSpan(0, length), out _) is not { } answer)
+                // A minimal health page may close after its status line.
+                var head = received == 0 ? [.. buffer.AsSpan(0, length), .. "\n\n"u8] : buffer.AsSpan(0, length);
+                var found = AnswerHead.Find(head, out _);
+                if (received == 0 && found is not { IsHttp: true })
+                    return "the service closed the connection without responding";
+                if (found is not { } answer)
                     continue;
                 if (!answer.IsHttp)
-                    return NoHttp;
+                    return "the service does not speak HTTP/1.1";
                 var advice = answer.Status switch
                 {
                     ['3', ..] => ": specify the path that it redirects to",

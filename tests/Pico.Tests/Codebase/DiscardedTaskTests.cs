@@ -26,7 +26,7 @@ public sealed class DiscardedTaskTests
         from method in type.GetMethods(Declared).Concat<MethodBase>(type.GetConstructors(Declared))
         from called in FindIgnoredCalls(method)
         where called.ReturnType.IsAssignableTo(typeof(Task)) || called.ReturnType.Name.StartsWith(nameof(ValueTask), StringComparison.Ordinal)
-        where called.Name != "GetResult" // the result of an awaited Task.WhenAny
+        where called.Name is not ("GetResult" or "get_Current") // the finished task of Task.WhenAny or Task.WhenEach
         // That task only says when the callbacks have run, and all of them run even if one throws.
         where called.DeclaringType != typeof(CancellationTokenSource)
         select $"{type.FullName}.{method.Name} discards {called.Name}";

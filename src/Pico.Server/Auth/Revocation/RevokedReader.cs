@@ -113,6 +113,6 @@ internal static partial class RevokedReader
     private static partial Regex SeparateAccent();
 
     // An appended line in another encoding decodes without an error. It leaves a NUL, or its line feed is half of a character.
-    [GeneratedRegex(@"[\0\u0A00\uFFFE]|[\u0A0D-\u0A7E]\z(?<![\u0A01-\u0A7F ]{2})")]
+    [GeneratedRegex(@"[\0\u0A00\u0A0D\uFFFE]|(?<![\u0A01-\u0AFF ])[\u0A20-\u0AFF]\z")]
     private static partial Regex MixedEncodings();
 }

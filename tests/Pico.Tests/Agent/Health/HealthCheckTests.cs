@@ -21,6 +21,7 @@ public sealed class HealthCheckTests
     [InlineData("HTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\nHTTP/1.1 200 OK\r\n\r\n", null)]
     [InlineData("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 500 Oops\r\n\r\n", "returned 500")]
     [InlineData("220 mail.example ESMTP\r\n", "does not speak HTTP")]
+    [InlineData("HTTP/1.1 200 OK", null)]
     [InlineData("HTTP/", "without responding")]
     public async Task HttpCheck_WantsASuccess(string answer, string? expected)
     {
