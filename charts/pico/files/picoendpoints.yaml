@@ -99,6 +99,10 @@ spec:
             spec:
               type: object
               required: [endpointId]
+              # Refuses a blank access, which CEL takes for an absent one. The second schema decides, and the first puts the field and an example into the error.
+              anyOf:
+                - properties: {access: {enum: [{token: true}]}}
+                - not: {required: [access], properties: {access: {maxProperties: 0}}}
               x-kubernetes-validations:
                 - rule: has(self.remote) || has(self.selector) != has(self.serviceRef)
                   message: specify exactly one of 'selector' (together with 'port'), 'serviceRef', or 'remote'
@@ -438,6 +442,8 @@ spec:
                     invalid, and denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
                   type: object
                   minProperties: 1
+                  # The API server would drop a blank value before it validates the resource, and leave the endpoint open.
+                  nullable: true
                   # The API server would drop a mistyped key, and with it a restriction.
                   x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:

@@ -26,6 +26,7 @@ oneOf:
 {{- range list "hostHeader" "origin" "forwarded" "sessionPersistence" "responseTimeout" "idleTimeout" "maxStreams" "access" }}
 {{- $_ := set $entry . (get $endpoint.spec.properties .) }}
 {{- end }}
+{{- $_ := set $customer.spec.properties.endpoints.items "anyOf" $endpoint.spec.anyOf }}
 {{- $_ := set $entry.hostHeader "description" "Overrides the Host header sent to the service, such as localhost:5173. The value 'local' is valid only in the agent's config file." }}
 {{- $_ := set $entry.origin "description" "Overrides the Origin header of requests from the endpoint's own pages, such as http://localhost:5173. The value 'local' is valid only in the agent's config file." }}
 {{- $_ := set $entry.sessionPersistence "description" "If set, a client's requests are routed to the same agent." }}

@@ -48,6 +48,29 @@ public sealed class ResourceRulesTests(PicoRelease pico)
         });
     }
 
+    [Theory]
+    [InlineData("PicoEndpoint", "endpointId: a, " + Pods + "ACCESS")]
+    [InlineData("PicoCustomer", "endpoints: [{name: web, ACCESS}]")]
+    public async Task BlankAccess_IsRefusedByName_ButAccessCanBeRemoved(string kind, string spec)
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+
+        var created = await pico.Kubectl.TryCreateAsync(scene.Name, Resource("access: null"));
+        (await ApplyOnTheServerAsync("access: {basic: true}")).Succeeded();
+        var blanked = await ApplyOnTheServerAsync("access: null");
+        var removed = await ApplyOnTheServerAsync("protocol: HTTP");
+
+        TestContext.Current.SendDiagnosticMessage(created.Error);
+        Assert.All([created, blanked], refusal => Assert.Contains(".access: Unsupported value", refusal.Error, StringComparison.Ordinal));
+        Assert.DoesNotContain("access", removed.Succeeded().Text, StringComparison.Ordinal);
+
+        string Resource(string access) =>
+            $"apiVersion: pico.dev/v1alpha1\nkind: {kind}\nmetadata: {{name: a}}\nspec: {{ {spec.Replace("ACCESS", access, StringComparison.Ordinal)} }}";
+
+        Task<CommandResult> ApplyOnTheServerAsync(string access) =>
+            pico.Kubectl.TryApplyAsync(scene.Name, Resource(access), "--server-side", "--output=jsonpath={.spec}");
+    }
+
     [Fact]
     public async Task Resource_AtTheEdgeOfEachRule_IsAdmitted()
     {
