@@ -74,7 +74,8 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
     }
 
     // An upgrade that has lost its values must not keep a whole cluster's applications from starting.
-    private bool LacksOnlyClusterName(string endpoints) => string.IsNullOrEmpty(clusterName.Value) && new ClusterName("a").ResolveAll(endpoints).Problem is null;
+    private bool LacksOnlyClusterName(string endpoints) =>
+        string.IsNullOrEmpty(clusterName.Value) && new ClusterName("a").ResolveAll(endpoints).Problem is null;
 
     private string AdviseOnUnknown(string key, IDictionary<string, string> annotations)
     {

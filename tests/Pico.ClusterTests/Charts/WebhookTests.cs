@@ -7,12 +7,12 @@ public sealed class WebhookTests
 
     [Theory]
     [MemberData(nameof(All))]
-    public async Task Webhook_WhereItIs_LeadsToTheController_AndNeverStopsAPod(string values, string kubernetes)
+    public async Task Webhook_WhereItIs_LeadsToTheController_AndNeverStopsAPodThatDoesNotAsk(string values, string kubernetes)
     {
         var rendering = await Helm.RenderAsync(values, kubernetes);
         foreach (var webhook in rendering.Of("MutatingWebhookConfiguration").SelectMany(c => c.Json["webhooks"]!.AsArray()).Select(w => w!))
         {
-            Assert.Equal("Ignore", (string?)webhook["failurePolicy"]);
+            Assert.Equal(webhook["matchConditions"] is null ? "Ignore" : "Fail", (string?)webhook["failurePolicy"]);
             Assert.Equal("IfNeeded", (string?)webhook["reinvocationPolicy"]);
             Assert.InRange((int)webhook["timeoutSeconds"]!, 1, 10);
             var service = webhook["clientConfig"]!["service"]!;
@@ -39,6 +39,14 @@ public sealed class WebhookTests
         Assert.NotEqual(0, old.ExitCode);
         Assert.Contains("would then reject all pods", old.Error, StringComparison.Ordinal);
         Assert.Equal("Fail", (string?)Assert.Single(able.Of("MutatingWebhookConfiguration")).Json["webhooks"]![0]!["failurePolicy"]);
+    }
+
+    [Fact]
+    public async Task Webhook_ThatIsToldToIgnoreFailures_Does()
+    {
+        var rendering = Rendering.Parse((await Helm.TryAsync("injector: {failurePolicy: Ignore}", "--kube-version", "1.34.0")).Succeeded().Text);
+
+        Assert.Equal("Ignore", (string?)Assert.Single(rendering.Of("MutatingWebhookConfiguration")).Json["webhooks"]![0]!["failurePolicy"]);
     }
 
     [Theory]

@@ -71,6 +71,30 @@ public sealed partial class AdmissionTests(PicoRelease pico)
         }
     }
 
+    /// <summary>An autoscaler divides usage by all containers' requests, and at its default target of 80% acts from 88% on.</summary>
+    [Fact]
+    public async Task GuaranteedPod_ThatUsesAllOfItsCpu_IsAboveAnAutoscalersThreshold_AndKeepsItsClass()
+    {
+        var pod = await AdmitAsync("", "containers: [{name: app, image: app, resources: {limits: {cpu: 1, memory: 64Mi}}}]");
+
+        Assert.Equal("Guaranteed", (string?)pod["status"]!["qosClass"]);
+        Assert.Equal("100m", (string?)pod["spec"]!["initContainers"]![0]!["resources"]!["requests"]!["cpu"]);
+    }
+
+    [Theory]
+    [InlineData("", "requests: {cpu: 2}, limits: {cpu: 2}", "128Mi")]
+    [InlineData("", "requests: {cpu: 1, memory: 1Gi}", "128Mi")]
+    [InlineData("", "limits: {cpu: 1, memory: 1Gi}", "128Mi")]
+    [InlineData(", pico.dev/memory-limit: 64Mi", "requests: {cpu: 2, memory: 2Gi}, limits: {cpu: 2, memory: 2Gi}", "64Mi")]
+    public async Task PodLevelResources_LeaveTheSidecarItsMemoryLimit(string annotations, string budget, string limit)
+    {
+        const string Limited = "containers: [{name: app, image: app, resources: {limits: {cpu: 1, memory: 1Gi}}}]";
+
+        var pod = await AdmitAsync(annotations, $"resources: {{{budget}}}, {Limited}");
+
+        Assert.Equal(limit, (string?)pod["spec"]!["initContainers"]![0]!["resources"]!["limits"]!["memory"]);
+    }
+
     [Fact]
     public async Task Application_WhosePortIsGivenToTheAgent_Serves_AndAnEventSaysSo()
     {
@@ -84,7 +108,7 @@ public sealed partial class AdmissionTests(PicoRelease pico)
 
     [Theory]
     [InlineData("pico.dev/inject: \"true\"", "runs on Windows")]
-    [InlineData("pico.dev/endpoint: web, pico.dev/port: \"8080\"", "pico.dev/endpoints: \"web/8080\"")]
+    [InlineData("pico.io/inject: \"true\"", "the annotation pico.io/inject does not enable injection")]
     public async Task Pod_ForWindowsOrMisspelt_IsUntouched_AndAnEventSaysWhy(string annotations, string advice)
     {
         await using var scene = await pico.CreateNamespaceAsync();
@@ -120,7 +144,7 @@ public sealed partial class AdmissionTests(PicoRelease pico)
 
         var left = (DateTimeOffset)deleted["metadata"]!["deletionTimestamp"]! - DateTimeOffset.Parse(Sigterm().Match(log.Log).Groups[1].Value, CultureInfo.InvariantCulture);
         TestContext.Current.SendDiagnosticMessage($"After SIGTERM the application had {left.TotalSeconds:F1} s of {grace} s");
-        Assert.InRange(left.TotalSeconds, 0, grace);
+        Assert.InRange(left.TotalSeconds, 0, (double)deleted["metadata"]!["deletionGracePeriodSeconds"]!);
     }
 
     private static string Application(TestNamespace scene, string resources) =>
@@ -134,6 +158,13 @@ public sealed partial class AdmissionTests(PicoRelease pico)
 
     private static async Task UntilEventAsync(TestNamespace scene, string text) => await scene.Kubectl.UntilAsync(
         $"an Event says \"{text}\"", scene.Name, "events", Patience, events => events.Any(e => $"{e["message"]}".Contains(text, StringComparison.Ordinal)));
+
+    private async Task<JsonNode> AdmitAsync(string annotations, string spec)
+    {
+        await pico.EnsureInstalledAsync();
+        var admitted = await pico.Kubectl.TryAdmitAsync(Kubectl.DryRunNamespace, $"annotations: {{pico.dev/endpoints: app/8080{annotations}}}", spec);
+        return JsonNode.Parse(admitted.Succeeded().Text)!;
+    }
 
     [GeneratedRegex(@"127\.0\.0\.2:[1-9]\d*")]
     private static partial Regex Listening();

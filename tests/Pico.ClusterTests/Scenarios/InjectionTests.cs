@@ -41,7 +41,32 @@ public sealed class InjectionTests(PicoRelease pico)
     }
 
     [Fact]
-    public async Task Pod_WithAWrongAnnotation_StartsWithTheDefaultAndAnEventSaysWhichOne()
+    public async Task Rollout_WithAMistakeThatWouldExposeOrLoseTheEndpoint_IsDenied_AndTheWorkingPodStays()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        var id = scene.Endpoint("web");
+        await scene.DeployAsync(Manifests.Service("web", $"pico.dev/endpoints: {id}/8080"), "web");
+        (string Annotations, string Advice)[] mistakes =
+        [
+            ($"pico.dev/endpoints: {id}/8080, pico.dev/access: token", "NAME/PORT?access=VALUE"),
+            ($"pico.dev/endpoints: {id}/8080, pico.dev/server: 'wss://'", "InvalidAnnotation: pico.dev/server"),
+            ($"pico.dev/endpoints: '{id}:8080'", $"(use pico.dev/endpoints: \"{id}/8080\")"),
+            ($"pico.dev/endpionts: {id}/8080", "did you mean pico.dev/endpoints?"),
+        ];
+
+        foreach (var (annotations, advice) in mistakes)
+        {
+            await scene.ApplyAsync(Manifests.Service("web", annotations));
+            await scene.Kubectl.UntilAsync($"its pods are denied with '{advice}'", scene.Name, "events --field-selector reason=FailedCreate", Starts, events =>
+                events.Any(e => $"{e["message"]}".Contains(advice, StringComparison.Ordinal)));
+        }
+
+        Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods"));
+        await scene.UntilAllServeAsync(id, Starts);
+    }
+
+    [Fact]
+    public async Task Pod_WithAWrongLimit_StartsWithTheDefaultAndAnEventSaysWhichOne()
     {
         await using var scene = await pico.CreateNamespaceAsync();
         await scene.DeployAsync(Manifests.Service("web", "pico.dev/inject: \"true\", pico.dev/memory-limit: plenty"), "web");

@@ -84,6 +84,34 @@ public sealed class PodShutdownTests(PicoRelease pico)
     }
 
     [Fact]
+    public async Task Application_ThatNeedsMostOfItsGracePeriod_Finishes_AlthoughARequestHoldsTheHook()
+    {
+        // It needs 26 of the default 30 s. The open response keeps the hook waiting for all of its 7 s.
+        const string Saver =
+            """
+            exec node -e '
+            require("http").createServer((request, response) =>
+              request.url == "/long" ? setInterval(() => response.write("tick\n"), 100) : response.end()).listen(8080);
+            process.on("SIGTERM", () => setTimeout(() => { console.log("saved"); process.exit(); }, 26000));
+            console.log("started");'
+            """;
+        await using var scene = await pico.CreateNamespaceAsync();
+        await CreatePodAsync(scene, "saver", Saver, graceSeconds: 30);
+        await scene.UntilAllServeAsync(scene.Endpoint("saver"), Patience);
+        await using var log = scene.Kubectl.Start("logs", "saver", "--follow", "--container=main", "--namespace", scene.Name);
+        await log.WaitForLogAsync("started");
+        using var request = new HttpRequestMessage(HttpMethod.Get, "/long") { Headers = { { "x-pico-endpoint", scene.Endpoint("saver") } } };
+        var server = (await pico.ServersAsync())[0];
+        using var response = await server.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, TestContext.Current.CancellationToken);
+        response.EnsureSuccessStatusCode();
+
+        await scene.Kubectl.RunAsync("delete", "pod/saver", "--wait=false", "--namespace", scene.Name);
+
+        await log.WaitForExitAsync(Patience);
+        Assert.Contains("saved", log.Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task BusyStream_FromAServiceInAnotherPod_DoesNotHoldADeletedPod()
     {
         const string Ticker =
@@ -107,11 +135,11 @@ public sealed class PodShutdownTests(PicoRelease pico)
         await scene.Kubectl.UntilGoneAsync(scene.Name, "pods -l pico.dev/agent", Patience);
     }
 
-    // The grace period is far longer than the test waits.
-    private static async Task CreatePodAsync(TestNamespace scene, string name, string script = Application, string address = "8080")
+    // The default grace period is far longer than the test waits.
+    private static async Task CreatePodAsync(TestNamespace scene, string name, string script = Application, string address = "8080", int graceSeconds = 600)
     {
         var pod = ClientPod.Manifest($"{name}, annotations: {{pico.dev/endpoints: '{scene.Endpoint(name)}/{address}'}}", script)
-            .Replace("terminationGracePeriodSeconds: 1", "terminationGracePeriodSeconds: 600", StringComparison.Ordinal)
+            .Replace("terminationGracePeriodSeconds: 1", $"terminationGracePeriodSeconds: {graceSeconds}", StringComparison.Ordinal)
             .Replace("cpu: 200m", "cpu: 20m", StringComparison.Ordinal);
         await Eventually.TrueAsync("the injector answers", Patience, async _ =>
             (await scene.Kubectl.TryApplyAsync(scene.Name, pod, "--dry-run=server", "--output=json")).Text.Contains("pico-agent", StringComparison.Ordinal));

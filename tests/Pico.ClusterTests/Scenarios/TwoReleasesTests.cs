@@ -16,7 +16,7 @@ public sealed class TwoReleasesTests(PicoRelease pico)
     private string Second { get; } = $"a-{TestNamespace.Prefix}{Guid.NewGuid().ToString("N")[..8]}";
 
     [Fact]
-    public async Task SecondRelease_InstalledUsedAndRemoved_ChangesNothingOfTheFirst()
+    public async Task SecondRelease_InstalledUsedAndRemoved_ChangesNothingOfTheFirst_WhichPublishesNoneOfItsEndpoints()
     {
         await using var first = await pico.CreateNamespaceAsync();
         await using var second = await pico.CreateNamespaceAsync();
@@ -28,10 +28,16 @@ public sealed class TwoReleasesTests(PicoRelease pico)
             await pico.Kubectl.UntilAsync("an Event says so", Second, "events --field-selector reason=OtherRelease", Patience, (IReadOnlyList<JsonNode> _) => true);
             Assert.Contains($"pico-upstream.{PicoRelease.Namespace}.svc", await NewPodAsync(first), StringComparison.Ordinal);
             Assert.Contains($"pico-upstream.{Second}.svc", await NewPodAsync(second), StringComparison.Ordinal);
+            await pico.Kubectl.RunAsync("label", "namespace", second.Name, "pico.dev/release-");
         }));
 
+        await pico.Kubectl.UntilAsync("the first says what it leaves", second.Name, "events --field-selector reason=OtherRelease", Patience, events =>
+            events.Any(e => $"{e["message"]}".Contains($"{Second}-pico (not found)", StringComparison.Ordinal)));
         Assert.Empty(await pico.Kubectl.ListAsync(second.Name, "deployments,configmaps,serviceaccounts -l pico.dev/release"));
         Assert.All(await pico.Kubectl.ListAsync(second.Name, "pep"), pep => Assert.True(Conditions.IsFalse(pep, "Ready", "Uninstalled")));
+
+        await pico.Kubectl.RunAsync("label", "namespace", second.Name, $"pico.dev/release={PicoRelease.Name}");
+        await second.UntilAllServeAsync(second.Endpoint("service"), Patience);
     }
 
     [Fact]

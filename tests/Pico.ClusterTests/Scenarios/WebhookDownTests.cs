@@ -9,14 +9,22 @@ public sealed class WebhookDownTests(PicoRelease pico)
     private static readonly TimeSpan Starts = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task Pod_MadeWhileTheWebhookIsAway_StartsWithoutAnAgentAndIsReportedAfterwards()
+    public async Task Rollout_WhileTheWebhookIsAway_KeepsItsWorkingPod_AndFinishesAloneAfterwards()
     {
         await using var scene = await pico.CreateNamespaceAsync();
+        await scene.DeployAsync(Manifests.Service("web", $"pico.dev/endpoints: {scene.Endpoint("web")}/8080"), "web");
+        await scene.UntilAllServeAsync(scene.Endpoint("web"), Starts);
+        var old = $"{Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods"))["metadata"]!["name"]}";
         try
         {
             await ScaleAsync(scene.Kubectl, 0);
             await pico.UntilNoControllersAsync();
-            await scene.DeployAsync(Manifests.Service("web", $"pico.dev/inject: \"true\", pico.dev/endpoints: {scene.Endpoint("web")}/8080"), "web");
+
+            await scene.Kubectl.RunAsync("rollout", "restart", "deployment/web", "--namespace", scene.Name);
+
+            await scene.Kubectl.UntilAsync("its new pod is refused", scene.Name, "deployment/web", Starts, web => Conditions.IsTrue(web, "ReplicaFailure"));
+            await scene.DeployAsync(Manifests.Service("plain", ""), "plain");
+            await scene.UntilAllAnswerAsync(scene.Endpoint("web"), Starts, (_, body) => body.StartsWith(old, StringComparison.Ordinal));
         }
         finally
         {
@@ -24,13 +32,8 @@ public sealed class WebhookDownTests(PicoRelease pico)
             await pico.UntilLedAsync();
         }
 
-        var pod = Assert.Single(await scene.Kubectl.ListAsync(scene.Name, "pods"));
-        Assert.Single(pod["spec"]!["containers"]!.AsArray());
-        await scene.Kubectl.UntilAsync(
-            "an Event says that it has none", scene.Name, $"events --field-selector involvedObject.name={pod["metadata"]!["name"]}", Starts,
-            events => events.Any(e => e["reason"]!.GetValue<string>() == "InjectionMissed"));
-
-        await scene.Kubectl.RunAsync("rollout", "restart", "deployment/web", "--namespace", scene.Name);
+        // The ReplicaSet's pause between its tries has grown with the outage.
+        await scene.Kubectl.UntilGoneAsync(scene.Name, $"pod/{old}", 3 * Starts);
         await scene.UntilAllServeAsync(scene.Endpoint("web"), Starts);
     }
 
