@@ -14,7 +14,7 @@ public sealed class ChartGuardTests(PicoRelease pico)
         [
             "annotations: {pico.dev/endpoints: web/80}",
             "annotations: {pico.dev/forward: 5432=acme-db}",
-            "annotations: {pico.dev/endpoint: web/80}",
+            "annotations: {pico.dev/log.level: debug}",
             "labels: {pico.dev/inject: 'true'}",
             "annotations: {pico.dev/inject: 'true'}, labels: {pico.dev/inject: 'false'}",
         ];
