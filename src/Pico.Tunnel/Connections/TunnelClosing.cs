@@ -28,6 +28,9 @@ internal sealed class TunnelClosing(TunnelConnection tunnel, TunnelTransport tra
     /// <summary>The loop that reads, once the tunnel has started.</summary>
     public Task Reading { get; set; } = Task.CompletedTask;
 
+    /// <summary>The keep-alive's timer, once the tunnel has started.</summary>
+    public ITimer? PingTimer { get; set; }
+
     /// <summary>Begins to close. Only the first call counts. With <paramref name="sayWhy"/>, the peer gets the reason.</summary>
     public void Begin(TunnelEnd end, bool sayWhy)
     {
@@ -53,7 +56,8 @@ internal sealed class TunnelClosing(TunnelConnection tunnel, TunnelTransport tra
         tunnel.StopResuming();
         // The steps below can run continuations of the calling loop.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        await tunnel.StopKeepAliveAsync();
+        if (PingTimer is not null)
+            await PingTimer.DisposeAsync();
         var isOrderly = end.Error is TunnelError.None or TunnelError.Disposed or TunnelError.Draining or TunnelError.Rebalance;
         FailStreams(end, sayWhy, isOrderly); // 1
         if (!sayWhy)
