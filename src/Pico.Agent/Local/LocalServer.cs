@@ -105,8 +105,16 @@ internal sealed partial class LocalServer : IDisposable
                     idle.Dispose();
             }
 
-            var socket = await ListeningSocket.AcceptAsync(listener, _time, stop);
-            BackgroundTask.Watch(ServeAsync(socket, connections, stop), Answering);
+            try
+            {
+                var socket = await ListeningSocket.AcceptAsync(listener, _time, stop);
+                BackgroundTask.Watch(ServeAsync(socket, connections, stop), Answering);
+            }
+            catch (Exception) when (!stop.IsCancellationRequested)
+            {
+                connections.Release(); // this loop starts again
+                throw;
+            }
         }
     }
 
