@@ -79,8 +79,8 @@ public static class YamlText
             {
                 var current = parser.Current!;
                 line = current.Start.Line;
-                // YAML does not indent with these, so such a key would leave its mapping.
-                if (current is Scalar { Style: ScalarStyle.Plain, Value: [var first, ..] } && PastedText.ExplainSpace($"{first}") is { } space)
+                // YAML does not indent with these, so such a key would leave its mapping, and such an item its list.
+                if (current is Scalar { Style: ScalarStyle.Plain, Value: var plain } && ExplainIndentation(plain) is { } space)
                     return (line, space);
                 // The library lets "- : a" pass as a mapping with a value and no key.
                 if (current is MappingEnd && nodes % 2 != 0)
@@ -116,6 +116,8 @@ public static class YamlText
     /// <summary>True for <c>key:value</c>, which YAML takes for one word.</summary>
     public static bool LacksSpace(string text) =>
         text.Split(':', 2) is [{ Length: > 0 } key, [not (' ' or '\t'), ..] value] && !value.StartsWith("//", StringComparison.Ordinal) && key.All(c => char.IsAsciiLetter(c) || c is '-' or '.');
+
+    private static string? ExplainIndentation(string plain) => plain.AsSpan().TrimStart('-') is [var first, ..] ? PastedText.ExplainSpace($"{first}") : null;
 
     // At a tab, the library reports where the value before it began.
     private static (long Line, string Message) Explain(string text, long lastRead, long reported, string message) =>

@@ -28,8 +28,9 @@ public sealed record PemBlock(string Label, int Line, byte[] Data)
     public static IReadOnlyList<PemBlock> ReadAll(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        // The framework wants white space around a block, which cat and quotes do not leave.
-        var rest = WithoutComments(text).Replace(Begin, $" {Begin}", StringComparison.Ordinal).Replace('"', ' ').Replace('\'', ' ').AsSpan();
+        // The framework wants white space around a block. Joined files can have none, or a byte order mark, and a copied value has quotes.
+        var spaced = WithoutComments(text).Replace(Begin, $" {Begin}", StringComparison.Ordinal);
+        var rest = string.Join(' ', spaced.Split(['\uFEFF', '"', '\''])).AsSpan();
         var blocks = new List<PemBlock>();
         var line = 1;
         while (PemEncoding.TryFind(rest, out var found))

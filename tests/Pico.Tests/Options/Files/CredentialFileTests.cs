@@ -53,6 +53,17 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
     public Task Server_WithAWrongFileOfTls_NamesTheCause(string chain, string key, string cause) =>
         Folder.ExpectAsync($"{Typed.Server} --proxy.tls.certificate-file @{chain} --proxy.tls.key-file @{key}", 2, cause);
 
+    [Theory]
+    [InlineData("", "")]
+    [InlineData("\uFEFF", "")]
+    [InlineData("\"", "\"")]
+    public void PemFiles_JoinedWithoutALineBreak_AreAllRead(string before, string after)
+    {
+        var file = before + File.ReadAllText(Folder.File("sec1.pub")).TrimEnd() + after;
+
+        Assert.Equal(["PUBLIC KEY", "PUBLIC KEY"], PemBlock.ReadAll(file + file).Select(block => block.Label));
+    }
+
     [Fact]
     public void TlsKey_AfterAnother_IsFound() =>
         Assert.True(PemCertificates.WithKey(PemCertificates.Read(File.ReadAllBytes(Folder.File("chain.pem"))), File.ReadAllBytes(Folder.File("two.key"))).HasPrivateKey);
