@@ -72,7 +72,7 @@ internal sealed class InviteSettings
             + "annotation pico.dev/forward.", defaultText: "none")
         .Add(
             "no-services", OptionTypes.Switch, s => s.HasNoServices, (s, v) => s.HasNoServices = v,
-            "Create new endpoints without a Service, which is also the default. Clients reach them through the proxy port, with a token that names the endpoint.")
+            "Create new endpoints without a Service, as by default. Clients reach them through the proxy port, with a token that names the endpoint.")
         .Add(
             "from", OptionTypes.List(OptionTypes.Matching("peer", $"{PeerSpec.Rule}, or '*' for every pod", IsPeer)), s => s.From, (s, v) => s.From = v,
             "Give the named endpoints a Service, to which these may connect: NAMESPACE, NAMESPACE/LABEL=VALUE or a network. "

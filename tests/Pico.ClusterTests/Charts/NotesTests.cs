@@ -22,7 +22,8 @@ public sealed class NotesTests
 
         var lines = notes.Split('\n');
         Assert.True(lines.Length <= 24 && lines.All(line => line.Length <= 100), notes);
-        Assert.DoesNotContain(lines.SkipWhile(line => !line.StartsWith("Pico ", StringComparison.Ordinal)), line => line.Contains("WARNING", StringComparison.Ordinal));
+        Assert.Matches("(?m)^Pico ", notes);
+        Assert.DoesNotMatch("(?ms)^Pico .*WARNING", notes);
     }
 
     [Fact]

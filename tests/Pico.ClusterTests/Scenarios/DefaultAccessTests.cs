@@ -46,7 +46,8 @@ public sealed class DefaultAccessTests(PicoRelease pico)
         Assert.Null(await home.Kubectl.FindAsync(home.Name, "service/acme-db"));
 
         Task<string> AskAsync(string paths, string options = "") => outsider.RunAsync(
-            $"for path in {paths}; do curl -s -m 10 --retry 5 --retry-connrefused -o /dev/null -w '%{{http_code}} ' {options} pico-admin.{home.Name}:8003/$path; done");
+            $"for path in {paths}; do curl -s -m 10 --retry 5 --retry-connrefused -o /dev/null -w '%{{http_code}} ' {options} "
+                + $"pico-admin.{home.Name}:8003/$path; done");
     }
 
     [Fact]
@@ -117,8 +118,8 @@ public sealed class DefaultAccessTests(PicoRelease pico)
     private static async Task InviteAsync(TestNamespace home, string customer, params string[] options)
     {
         using var folder = new TempFolder();
-        var record = await PicoProgram.RunAsync(
-            "invite", [customer, "db/tcp://db.corp:5432", "--server=wss://a.example.com", $"--namespace={home.Name}", $"--out={folder.File("a.yaml")}", .. options]);
+        string[] arguments = [customer, "db/tcp://db.corp:5432", "--server=wss://a.example.com", $"--namespace={home.Name}", $"--out={folder.File("a.yaml")}"];
+        var record = await PicoProgram.RunAsync("invite", [.. arguments, .. options]);
         await home.ApplyAsync(record.Succeeded().Text);
         await home.Kubectl.UntilAsync($"{customer} is reported", home.Name, $"pcu/{customer}", Patience, (JsonNode found) =>
             (string?)Conditions.Find(found, "Ready")?["reason"] == "NotConnected");

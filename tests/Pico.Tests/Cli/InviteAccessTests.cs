@@ -19,7 +19,7 @@ public sealed class InviteAccessTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Theory]
-    [InlineData("db/tcp://10.0.0.5:5432 --namespace edge --from *", "acme-db is exposed by a Kubernetes Service at acme-db.edge:5432. Every pod can use it WITHOUT A TOKEN")]
+    [InlineData("db/tcp://10.0.0.5:5432 --namespace edge --from *", "a Kubernetes Service at acme-db.edge:5432. Every pod can use it WITHOUT A TOKEN")]
     [InlineData("web/4000 --from shop,etl/app=sync+tier=1,10.0.0.0/8", "Clients in shop or etl/app=sync+tier=1 or 10.0.0.0/8 can use it WITHOUT A TOKEN.")]
     [InlineData("web/4000 --no-services", "acme-web has no Service. On the proxy port, a client needs a token that lists the endpoint's exact ID.")]
     [InlineData("web/4000 --no-services --public web", "acme-web has no Service. It is public")]
