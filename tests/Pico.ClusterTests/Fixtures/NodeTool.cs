@@ -24,6 +24,9 @@ internal sealed class NodeTool
     /// <summary>Its kubelet hangs while its containers go on, by <c>freeze NAME</c>.</summary>
     public Task FreezeAsync(string node) => RunAsync("freeze", node);
 
+    /// <summary>Like <see cref="KillAsync"/>, and all its containers end too, by <c>power-off NAME</c>.</summary>
+    public Task PowerOffAsync(string node) => RunAsync("power-off", node);
+
     /// <summary>It is back; its kubelet has yet to say so.</summary>
     public Task RestoreAsync(string node) => RunAsync("restore", node);
 

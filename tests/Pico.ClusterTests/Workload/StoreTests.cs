@@ -206,12 +206,44 @@ public sealed class StoreTests(StoreScene scene) : IClassFixture<StoreScene>
             await Workload.RunAsync("uncordon", node);
         }
 
-        await Workload.UntilRolledOutAsync(Shop, "web", Patience);
+        await UntilRecoveredAsync();
+    }
+
+    /// <summary>The application's pod is replaced meanwhile, so that its successor needs the controller, which has lost its power too.</summary>
+    [Fact]
+    [RunsLast(6)]
+    public async Task OnlyNode_AfterAPowerCut_RecoversAlone_AndAnswersThroughItsOwnTunnel()
+    {
+        var tool = NodeTool.Require();
+        await scene.StartWithTunnelAsync();
+        var node = $"{Assert.Single(await Workload.ListAsync("", "nodes"))["metadata"]!["name"]}";
+        var restarts = await ControllerRestartsAsync();
+
+        await tool.PowerOffAsync(node);
+        try
+        {
+            await Workload.RunAsync("delete", "pods", "--selector=app=web", "--wait=false", "--namespace", Shop);
+            await Workload.UntilAsync("its new pod is refused", Shop, "deployment/web", Patience, web => Conditions.IsTrue(web, "ReplicaFailure"));
+        }
+        finally
+        {
+            await tool.RestoreAsync(node);
+        }
+
+        var start = TimeProvider.System.GetTimestamp();
+        var look = $"kubectl {Laptop} get nodes --request-timeout=20s || true";
+        await Eventually.TrueAsync("the API answers again", Patience, async _ => (await Clusters.RunAsync(look)).Contains(" Ready ", StringComparison.Ordinal));
+        TestNamespace.Report("the API answers through the tunnel", start);
+        await UntilRecoveredAsync();
+        Assert.True(await ControllerRestartsAsync() > restarts, "The controller has outlived the power cut.");
+
+        async Task<int> ControllerRestartsAsync() =>
+            (int)Assert.Single(await Workload.ListAsync(Home, PicoRelease.ControllerPods))["status"]!["containerStatuses"]![0]!["restartCount"]!;
     }
 
     /// <summary>The hook that removes the controller's objects fails in silence, so the test looks for them.</summary>
     [Fact]
-    [RunsLast(6)]
+    [RunsLast(7)]
     public async Task Uninstall_InBothClusters_RemovesWhatTheControllersHaveMade()
     {
         await scene.Reach.StartAsync();
@@ -252,6 +284,16 @@ public sealed class StoreTests(StoreScene scene) : IClassFixture<StoreScene>
         await Clusters.FollowAsync(commands[1..]);
         await UntilSettledAsync(agents: 2);
         TestNamespace.Report("it is rolled back", start);
+    }
+
+    // A pod without its sidecar would be ready too, so only an answer through the servers counts.
+    private async Task UntilRecoveredAsync()
+    {
+        var start = TimeProvider.System.GetTimestamp();
+        await using var clients = await TestNamespace.CreateAsync(Clusters.Pico);
+        await Workload.UntilAsync("the application runs", Shop, "pods -l app=web", Patience, pods => pods.All(PicoRelease.IsReady));
+        await clients.UntilAllServeAsync("edge-web", Patience);
+        TestNamespace.Report("the application answers", start);
     }
 
     private async Task UntilSettledAsync(int agents)
