@@ -14,6 +14,7 @@ using Pico.Server.Proxy.Access;
 using Pico.Server.Relays.Outcomes;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -42,7 +43,8 @@ internal sealed class EventSources(EventLog log)
         BackgroundTask.Watch(services.GetRequiredService<Inheritance>().RunAsync(), "fetching history from other servers");
         Listen(services.GetRequiredService<AgentTunnels>());
         Listen(services.GetRequiredService<RouteTable>());
-        new UpstreamEvents(log, services.GetRequiredService<AgentHistory>(), services.GetRequiredService<TimeProvider>())
+        var history = services.GetRequiredService<AgentHistory>();
+        new UpstreamEvents(log, history, services.GetRequiredService<ServerMetrics>(), services.GetRequiredService<TimeProvider>())
             .Listen(services.GetRequiredService<UpstreamConnector>(), services.GetRequiredService<RouteTable>());
         if (services.GetService<PeerDirectory>() is { } peers)
             Listen(peers);

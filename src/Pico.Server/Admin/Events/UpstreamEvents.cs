@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel.Protocol;
@@ -11,7 +12,7 @@ namespace Pico.Server.Admin.Events;
 /// Records that an upstream has failed or recovered. One client tries every tunnel of an agent, and every server that has one.
 /// So the events name the agent and not its tunnel, and each is recorded once. Thread-safe.
 /// </summary>
-internal sealed class UpstreamEvents(EventLog log, AgentHistory history, TimeProvider time)
+internal sealed class UpstreamEvents(EventLog log, AgentHistory history, ServerMetrics metrics, TimeProvider time)
 {
     /// <summary>An event that repeats the last one of its upstream within this time is left out.</summary>
     private static readonly TimeSpan RepeatTime = TimeSpan.FromMinutes(1);
@@ -61,8 +62,10 @@ internal sealed class UpstreamEvents(EventLog log, AgentHistory history, TimePro
     // An agent reports a recovery by replacing the registration that has failed.
     private void OnRemoved(Upstream upstream)
     {
-        if (upstream is LocalUpstream local && history.FindUnreachable(local) is not null && history.FindSuccessor(local) is { UnreachableAt: null })
-            OnRecovered(upstream);
+        if (upstream is not LocalUpstream local || history.FindUnreachable(local) is null || history.FindSuccessor(local) is not { UnreachableAt: null })
+            return;
+        metrics.Recovered(upstream.EndpointId);
+        OnRecovered(upstream);
     }
 
     private void Record(Upstream upstream, EventKind kind, EventLevel level, string what)

@@ -55,6 +55,7 @@ public sealed class ServiceStateTests : IAsyncLifetime
         var events = await _scene.GetAsync($"/status/events?endpoint={Web}", StatusJson.Default.StatusPageServerEvent);
         Assert.Equal([EventKind.UpstreamRecovered, EventKind.UpstreamEjected, EventKind.EndpointAppeared], events.Items.Select(each => each.Kind));
         Assert.Equal(2, events.Items[1].Message.Split($"127.0.0.1:{_service.Port}").Length);
+        Assert.Matches($$"""pico_upstream_recoveries_total\{[^}]*endpoint="{{Web}}"[^}]*\} [1-9]""", await _scene.TextAsync("/metrics"));
     }
 
     [Fact]
