@@ -63,11 +63,11 @@
 
 {{/*
 Whether a requireEndpoints of false is a default of 0.15.0, where it meant "unset". helm upgrade --reuse-values keeps all defaults of the installed chart.
-Those have a boolean for both ports, and lack today's default of allowLessProtection.
+Those have a boolean for both ports, and lack today's defaults of allowLessProtection and injector.failurePolicy.
 */}}
 {{- define "pico.hasFormerDefaults" -}}
 {{- $hasBoth := and (kindIs "bool" .Values.auth.agents.requireEndpoints) (kindIs "bool" .Values.auth.clients.requireEndpoints) -}}
-{{- if and $hasBoth (ne (toString .Values.allowLessProtection) "0") }}true{{ end -}}
+{{- if and $hasBoth (ne (toString .Values.allowLessProtection) "0") .Values.injector.failurePolicy }}true{{ end -}}
 {{- end -}}
 
 {{/* The value of the controller's --agent.config; empty if there is none. The kubelet would expand $(NAME), and reads $$ as $. */}}

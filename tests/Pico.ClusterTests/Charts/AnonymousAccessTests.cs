@@ -100,10 +100,11 @@ public sealed class AnonymousAccessTests
     [InlineData("auth: {clients: {requireEndpoints: true}}", "true", false)]
     [InlineData("auth: {clients: {requireEndpoints: false}}", "false", false)]
     [InlineData("{auth: {clients: {requireEndpoints: false}}, allowLessProtection: 7}", "false", false)]
+    [InlineData("{auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: true}}, allowLessProtection: 7}", "false true", false)]
     [InlineData("auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: false}}", "false false", false)]
     [InlineData("{auth: {clients: {requireEndpoints: false}}, server: {config: {proxy: {auth: {require-endpoints: true}}}}}", "true", false)]
-    [InlineData("{auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: false}}, allowLessProtection: null}", "", true)]
-    [InlineData("{auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: true}}, allowLessProtection: 7}", "true", true)]
+    [InlineData("{auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: false}}, injector: {failurePolicy: Ignore}, allowLessProtection: null}", "", true)]
+    [InlineData("{auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: true}}, injector: {failurePolicy: Fail}, allowLessProtection: 7}", "true", true)]
     public async Task RequireEndpoints_IsPassedOn_UnlessItIsAFormerDefault(string values, string expected, bool warns)
     {
         var rendering = await Helm.RenderWithAsync(values, Provider);
