@@ -51,7 +51,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
     private Problem? AuditSharing(string id, string server, List<AgentPod> annotated)
     {
         var areClaimsEnforced = _usesLocalServers && server.Length == 0;
-        if (areClaimsEnforced && view.Claims.Record is not null)
+        if (areClaimsEnforced && view.Claims.Record is { IsUnused: false })
             return null;
         var owner = areClaimsEnforced ? null : view.Claims.Owner(id);
         var ofOwner = owner is null ? [] : AgentsOf(owner, server);

@@ -58,7 +58,8 @@ internal sealed class ClusterView
                 foreach (var endpointId in record is null ? [] : Claims.NoteRecord(record))
                     HoldChanged?.Invoke(endpointId);
             };
-            _recordTried = TryWatch(ResourceTypes.ConfigMaps, ListQuery.ForName(options.Namespace, recordName), map => new IdRecord(map), records);
+            var query = ListQuery.ForName(options.Namespace, recordName);
+            _recordTried = TryWatch(ResourceTypes.ConfigMaps, query, map => new IdRecord(map, obeysUnused: true), records);
         }
 
         foreach (var @namespace in options.WatchNamespaces.Count > 0 ? options.WatchNamespaces : (IReadOnlyList<string?>)[null])

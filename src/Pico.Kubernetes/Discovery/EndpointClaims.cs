@@ -118,7 +118,8 @@ public sealed partial class EndpointClaims
     public EndpointPolicy PolicyOf(string endpointId) => _policies.GetValueOrDefault(endpointId, EndpointPolicy.None);
 
     /// <summary>Follows the claims until <paramref name="stop"/>.</summary>
-    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)).Append(Recorder?.RunAsync(stop) ?? Task.CompletedTask));
+    public Task RunAsync(CancellationToken stop) =>
+        Task.WhenAll(_informers.Select(i => i.RunAsync(stop)).Append(Recorder?.RunAsync(stop) ?? Task.CompletedTask));
 
     /// <summary>Notes that a record of the release's namespace changed, since its entries hold their IDs against workloads.</summary>
     internal void NoteCustomer(PicoCustomer? before, PicoCustomer? after)

@@ -206,6 +206,6 @@ public sealed partial class IdRecorder
     [LoggerMessage(6614, LogLevel.Warning, "The ConfigMap {ConfigMap} was deleted. Its last entries still apply, and new endpoint IDs wait until it is back")]
     private partial void LogDeleted(string configMap);
 
-    [LoggerMessage(6615, LogLevel.Warning, "The ConfigMap {ConfigMap} is full, so {Count} endpoint IDs without an agent were removed, first of namespace {Namespace}")]
+    [LoggerMessage(6615, LogLevel.Warning, "The ConfigMap {ConfigMap} is full; removed {Count} endpoint IDs without an agent, first of {Namespace}")]
     private partial void LogGaveWay(string configMap, int count, string @namespace);
 }

@@ -58,7 +58,7 @@ internal sealed class EndpointIndex(string home = "")
     public IReadOnlyList<string> NoteRecord(IdRecord record)
     {
         var (former, wasMigrating) = (_record, IsMigrating);
-        _record = record;
+        _record = record = record.After(former);
         var changed = record.Differences(former);
         return [.. wasMigrating == IsMigrating ? changed : changed.Union(record.Entries.Select(entry => entry.Id))];
     }

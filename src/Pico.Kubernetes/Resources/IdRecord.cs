@@ -9,20 +9,46 @@ internal sealed class IdRecord
     /// <summary>The annotation with the end of a migration. While it is there, the servers record every namespace that 0.15.0 would admit.</summary>
     public const string MigrationAnnotation = PicoNames.Prefix + "migration-until";
 
+    /// <summary>The annotation that comes with each write of entries. It tells a record that was emptied on purpose from the chart's blank one.</summary>
+    public const string WrittenAnnotation = PicoNames.Prefix + "written";
+
+    /// <summary>The chart's annotation while the servers accept no ServiceAccounts. The entries are then only kept for later.</summary>
+    public const string UnusedAnnotation = PicoNames.Prefix + "unused";
+
     private const StringSplitOptions ListItems = StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries;
 
     private readonly Dictionary<string, IdEntry> _entries = new(StringComparer.OrdinalIgnoreCase);
+    private readonly bool _isBlank;
 
     /// <summary>Reads <paramref name="map"/>.</summary>
-    public IdRecord(V1ConfigMap map)
+    /// <param name="map">The ConfigMap.</param>
+    /// <param name="obeysUnused">True for the controller. A server that still accepts ServiceAccounts during a rollout needs the entries.</param>
+    public IdRecord(V1ConfigMap map, bool obeysUnused = false)
     {
         Key = ObjectKey.Of(map.Metadata);
         Version = map.Metadata.ResourceVersion;
+        IsUnused = obeysUnused && map.GetAnnotation(UnusedAnnotation) is not null;
+        if (IsUnused)
+            return;
+        _isBlank = map.Data is not { Count: > 0 } && map.GetAnnotation(WrittenAnnotation) is null;
         foreach (var (id, namespaces) in map.Data ?? new Dictionary<string, string>())
             _entries.TryAdd(id, new(id, namespaces.ToLowerInvariant().Split(',', ListItems)));
         if (map.GetAnnotation(MigrationAnnotation) is { } text)
             MigratesUntil = DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var end) ? end : default;
     }
+
+    private IdRecord(IdRecord blank, IdRecord former)
+    {
+        (Key, Version) = (blank.Key, blank.Version);
+        (_entries, MigratesUntil) = (former._entries, former.MigratesUntil);
+        IsLost = true;
+    }
+
+    /// <summary>True if the ConfigMap has lost these entries, so that the next write must bring them back.</summary>
+    public bool IsLost { get; }
+
+    /// <summary>True if the servers do not use the record. It has no entries then.</summary>
+    public bool IsUnused { get; }
 
     /// <summary>The ConfigMap's namespace and name.</summary>
     public ObjectKey Key { get; }
@@ -43,6 +69,9 @@ internal sealed class IdRecord
     public static string CommandFor(ObjectKey key, string endpointId, params IEnumerable<string> namespaces) =>
         $"kubectl patch configmap {key.Name} --namespace {key.Namespace} --patch "
         + $$$"""'{"data":{"{{{endpointId.ToLowerInvariant()}}}":"{{{string.Join(',', namespaces)}}}"}}'""";
+
+    /// <summary>This version, with the entries of <paramref name="former"/> if a tool has replaced the ConfigMap with the chart's blank one.</summary>
+    public IdRecord After(IdRecord? former) => _isBlank && former is { Entries.Count: > 0 } ? new(this, former) : this;
 
     /// <summary>The entry of <paramref name="endpointId"/>, in either case; null if there is none.</summary>
     public IdEntry? Find(string endpointId) => _entries.GetValueOrDefault(endpointId);

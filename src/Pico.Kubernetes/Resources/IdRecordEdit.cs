@@ -6,7 +6,7 @@ namespace Pico.Kubernetes.Resources;
 /// <summary>The changes that one write makes to one version of the <see cref="IdRecord"/>. It has no I/O and no clock.</summary>
 internal sealed class IdRecordEdit
 {
-    /// <summary>The bound of all <see cref="IdEntry.Size"/>s, about 10,000 entries. With its managedFields, the object then stays within etcd's limit.</summary>
+    /// <summary>The bound of all <see cref="IdEntry.Size"/>s, about 10,000 entries. With its managedFields, the object then fits into etcd.</summary>
     public const int MaxSize = 512 * 1024;
 
     /// <summary>How long a migration outlasts the last server of 0.15.0, at least.</summary>
@@ -24,12 +24,18 @@ internal sealed class IdRecordEdit
     private readonly JsonObject _annotations = [];
     private int _size;
 
-    /// <summary>Begins without changes.</summary>
+    /// <summary>Begins with no changes but those that bring back lost entries.</summary>
     public IdRecordEdit(IdRecord record)
     {
         _record = record;
         foreach (var entry in record.Entries)
             Count(entry, +1);
+        if (!record.IsLost)
+            return;
+        foreach (var entry in record.Entries)
+            Set(entry.Id, entry);
+        if (record.MigratesUntil is { } deadline)
+            SetDeadline(deadline);
     }
 
     /// <summary>True if it changes nothing.</summary>
@@ -81,15 +87,13 @@ internal sealed class IdRecordEdit
     public void FollowMigration(bool seesOlderServer, DateTimeOffset now)
     {
         if (seesOlderServer && (_record.MigratesUntil ?? default) < now + MigrationTail)
-        {
-            var deadline = (now + MigrationTail + MigrationStep).UtcDateTime;
-            _annotations[IdRecord.MigrationAnnotation] = deadline.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
-        }
+            SetDeadline(now + MigrationTail + MigrationStep);
         else if (_record.MigratesUntil <= now)
-        {
             _annotations[IdRecord.MigrationAnnotation] = null;
-        }
     }
+
+    private void SetDeadline(DateTimeOffset deadline) =>
+        _annotations[IdRecord.MigrationAnnotation] = deadline.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
     private IdEntry? Find(string endpointId) => _changes.TryGetValue(endpointId, out var changed) ? changed : _record.Find(endpointId);
 
@@ -122,6 +126,7 @@ internal sealed class IdRecordEdit
         Count(Find(endpointId), -1);
         Count(entry, +1);
         _changes[endpointId] = entry;
+        _annotations[IdRecord.WrittenAnnotation] = "true";
     }
 
     private void Count(IdEntry? entry, int sign)

@@ -25,7 +25,8 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
         var owner = index.Owner(endpoint.Spec.EndpointId!);
         if (!endpoint.IsRemote && (owner is { IsRemote: true } || index.IsHeld(endpoint.Spec.EndpointId!)))
             return new(false, "Conflict", $"The endpoint ID \"{endpoint.Spec.EndpointId}\" is reserved for a remote endpoint: use another spec.endpointId.");
-        if (index.Excludes(endpoint))
+        // The record does not judge another credential or other servers. Such a resource gets its agents, but claims nothing.
+        if (endpoint.Spec is { Server: null, TokenSecretRef: null } && index.Excludes(endpoint))
             return OfRecordedId(endpoint, index.Record!);
         if (owner is null || owner.Key == endpoint.Key)
             return OfOwner(endpoint.Spec);

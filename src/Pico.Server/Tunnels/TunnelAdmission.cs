@@ -148,9 +148,10 @@ internal sealed class TunnelAdmission(
     {
         if (!NeedsRecord(tunnel, endpointId) || ownership.Record is not { IsMigrating: false } record)
             return NeedsNoRecord;
-        return JudgeRegistration(tunnel, endpointId, protocol) is { } refusal
-            ? Task.FromResult<string?>(refusal)
-            : AwaitRecordAsync(endpointId, record.RecordAsync(endpointId, tunnel.Token.Namespace));
+        if (JudgeRegistration(tunnel, endpointId, protocol) is not { } refusal)
+            return AwaitRecordAsync(endpointId, record.RecordAsync(endpointId, tunnel.Token.Namespace));
+        ownership.RecordClaim(tunnel.Token, endpointId);
+        return Task.FromResult<string?>(refusal);
     }
 
     /// <summary>Null if the agent of <paramref name="tunnel"/> may have that endpoint at this moment, else the reason.</summary>

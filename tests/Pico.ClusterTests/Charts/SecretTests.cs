@@ -13,7 +13,8 @@ public sealed class SecretTests
     [MemberData(nameof(All))]
     public async Task ConfigMaps_HoldNoSecret(string values, string kubernetes)
     {
-        var texts = (await Helm.RenderAsync(values, kubernetes)).Of("ConfigMap").SelectMany(m => m.Json["data"]?.AsObject() ?? []).Select(d => (string)d.Value!);
+        var maps = (await Helm.RenderAsync(values, kubernetes)).Of("ConfigMap");
+        var texts = maps.SelectMany(m => m.Json["data"]?.AsObject() ?? []).Select(d => (string)d.Value!);
         foreach (var text in texts.Where(text => text.Length > 0))
         {
             Assert.DoesNotContain("PRIVATE KEY", text, StringComparison.Ordinal);

@@ -27,7 +27,8 @@ internal sealed class IdRecord(Kubectl kubectl, string @namespace = PicoRelease.
         const string Past = "2020-01-01T00:00:00Z";
         await kubectl.RunAsync("annotate", Name, "--namespace", @namespace, "--overwrite", $"{Deadline}={Past}");
         await kubectl.UntilAsync(
-            "the servers see the deadline", @namespace, Name, TimeSpan.FromMinutes(1), (JsonNode map) => (string?)map["metadata"]!["annotations"]![Deadline] != Past);
+            "the servers see the deadline", @namespace, Name, TimeSpan.FromMinutes(1),
+            (JsonNode map) => (string?)map["metadata"]!["annotations"]![Deadline] != Past);
         return await FindDeadlineAsync() is null;
     });
 

@@ -63,7 +63,7 @@ public sealed class PicoRelease : IAsyncDisposable
         }
     }
 
-    /// <summary>The cluster without Pico and without its record of IDs, which would keep earlier tests' IDs. The next test that needs it installs it anew.</summary>
+    /// <summary>The cluster without Pico and without the IDs of earlier tests. The next test that needs it installs it anew.</summary>
     internal async Task<Kubectl> ClusterWithoutItAsync()
     {
         var kubectl = await ClusterAsync();

@@ -7,7 +7,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.ClusterTests.Ids;
 
-/// <summary>One tunnel to a chosen server, with a namespace's real token. The test decides when it registers, and sees each answer. It serves nothing.</summary>
+/// <summary>One tunnel to a chosen server, with a namespace's real token. The test decides when it registers, and sees each answer.</summary>
 internal sealed class BareAgent : ITunnelHandler, IAsyncDisposable
 {
     private readonly PodPort _port;

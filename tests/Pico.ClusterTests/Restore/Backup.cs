@@ -3,7 +3,7 @@ using Pico.ClusterTests.Fixtures;
 
 namespace Pico.ClusterTests.Restore;
 
-/// <summary>A namespace as a backup tool saves it, but without the chart's objects other than the gossip key and the IDs, and without the users' pods.</summary>
+/// <summary>A namespace as a backup tool saves it, but without the users' pods. Of the chart's objects it has the gossip key and the IDs.</summary>
 internal sealed class Backup(TestNamespace scene, JsonNode[] objects)
 {
     /// <summary>Kubernetes' own kinds. Pods and ReplicaSets come before their Deployments.</summary>

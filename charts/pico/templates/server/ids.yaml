@@ -1,8 +1,9 @@
-{{- if and (include "pico.hasServers" .) (include "pico.server.hasAccounts" .) }}
+{{- if include "pico.hasServers" . }}
 # The servers record here which namespace has which endpoint ID. It has no data in the chart, so that applying the chart again keeps the entries.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- $kept := dict "helm.sh/resource-policy" "keep" }}
+  {{- if not (include "pico.server.hasAccounts" .) }}{{ $_ := set $kept "pico.dev/unused" "true" }}{{ end }}
   {{- include "pico.metadata" (dict "root" . "component" "ids" "name" (printf "%s-ids" (include "pico.fullname" .)) "annotations" $kept) | nindent 2 }}
 {{- end }}

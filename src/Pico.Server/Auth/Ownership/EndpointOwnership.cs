@@ -68,7 +68,7 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         }
 
         if (claims.OwnerOf(endpointId) is { } owner)
-            return token.Namespace == owner ? JudgeByRecord(token, endpointId) : $"{Code}: endpoint {endpointId} belongs to namespace {owner}{Hint(token)}"; // 1
+            return token.Namespace == owner ? JudgeByRecord(token, endpointId) : ExplainOwner(token, endpointId, owner); // 1
         return unclaimed == UnclaimedPolicy.Open || token.Namespace.Length == 0 || BeginsWith(endpointId, token.Namespace) // 2
             ? JudgeByRecord(token, endpointId)
             : $"{Code}: no PicoEndpoint claims {endpointId} in namespace {token.Namespace}; an unclaimed ID must begin with '{token.Namespace}-'";
@@ -77,6 +77,19 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
     /// <summary>True if <paramref name="token"/> is of a namespace that the record does not list for <paramref name="endpointId"/>.</summary>
     public bool IsUnrecorded(VerifiedToken token, string endpointId) =>
         token.Namespace.Length > 0 && Record is { } record && record.NamespacesOf(endpointId)?.Contains(token.Namespace) != true;
+
+    /// <summary>
+    /// Records the namespace of the PicoEndpoint that has kept <paramref name="endpointId"/> from <paramref name="refused"/>.
+    /// Its own agents may never do that, and after a typo in the resource, the waiting agent would have the ID for good.
+    /// </summary>
+    public void RecordClaim(VerifiedToken refused, string endpointId)
+    {
+        if (knownClaims?.OwnerOf(endpointId) is not { } owner)
+            return;
+        var ofOwner = refused with { Namespace = owner };
+        if (IsUnrecorded(ofOwner, endpointId) && Judge(ofOwner, endpointId) is null)
+            Record!.RecordAdmitted(endpointId, owner);
+    }
 
     /// <summary>The refusal of an ID that cannot be recorded now, because of <paramref name="obstacle"/>.</summary>
     public static string ExplainUnrecorded(string endpointId, string? obstacle) =>
@@ -151,6 +164,9 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
 
     private static string NameRule(VerifiedToken token) =>
         token.IsOfWorkloadCluster ? $". Check the rule for namespace {token.AccountNamespace} in workload cluster {token.Issuer}" : "";
+
+    private static string ExplainOwner(VerifiedToken token, string endpointId, string owner) =>
+        $"{Code}: endpoint {endpointId} belongs to namespace {owner}{Hint(token)}";
 
     private static string Hint(VerifiedToken token) => token.Namespace.Length > 0 ? "" : "; a token from another issuer must list the endpoint's exact ID";
 

@@ -28,14 +28,14 @@ internal sealed partial class RolloutGate(
     private (long At, long Failures)? _first; // of the first judgment; under _lock
     private string? _logged; // under _lock
 
-    /// <summary>Begins to judge, if the servers are discovered.</summary>
+    /// <summary>Begins to judge, if the servers are discovered or record endpoint IDs.</summary>
     /// <param name="self">This server.</param>
     /// <param name="record">The record of endpoint IDs; null if there is none.</param>
     public void Start(GossipMember self, IIdRecord? record = null)
     {
         _record = record;
         lifecycle.HasIssuerKeys = auth.HaveIssuerKeys;
-        if (options.Discovery is not null)
+        if (options.Discovery is not null || record is not null)
             lifecycle.JudgeRollout = hasJoined => _isOpen ? null : Judge(self, hasJoined);
     }
 
@@ -55,9 +55,13 @@ internal sealed partial class RolloutGate(
             if (!watch.HasListed)
             {
                 // Earlier failures do not count: the server may have waited for the same API server, which has just come back.
-                var mayBeListedSoon = isEarly && watch.Failures == first.Failures;
+                var mayBeListedSoon = options.Discovery is not null && isEarly && watch.Failures == first.Failures;
                 var isMet = recordObstacle is null && RolloutRule.IsMetWithoutPods(members, missingKeys);
-                return mayBeListedSoon && !isMet ? AwaitsPods : Open();
+                if (mayBeListedSoon && !isMet)
+                    return AwaitsPods;
+                if (recordObstacle is not null && peers.Count > members.Count)
+                    return AwaitsProbe; // a peer has not said yet whether it is ready
+                return RolloutRule.FindHoldWithoutPods(members, recordObstacle) is { } obstacle ? Hold(obstacle, isEarly) : Open();
             }
 
             var listed = pods.All;
@@ -66,10 +70,15 @@ internal sealed partial class RolloutGate(
                 return Open();
             if (RolloutRule.AwaitsProbe(listed, members))
                 return _logged is null ? AwaitsProbe : new(_logged, IsObstacle: true); // a reported cause stands until the probe has ended
-            if (!isEarly && reason != _logged)
-                LogPaused(_logged = reason);
-            return new(reason, IsObstacle: !isEarly);
+            return Hold(reason, isEarly);
         }
+    }
+
+    private RolloutHold Hold(string reason, bool isEarly)
+    {
+        if (!isEarly && reason != _logged)
+            LogPaused(_logged = reason);
+        return new(reason, IsObstacle: !isEarly);
     }
 
     private RolloutHold? Open()

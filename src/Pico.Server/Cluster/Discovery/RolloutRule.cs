@@ -10,6 +10,7 @@ namespace Pico.Server.Cluster.Discovery;
 internal static class RolloutRule
 {
     private const string OpenPort = "Allow TCP and UDP on the gossip port between the server pods.";
+    private const string CannotRecord = "The rollout is paused: this server cannot record endpoint IDs: ";
     private const string Override = "To override this check, delete all old server pods.";
 
     /// <summary>Returns why the server must stay unready, or null.</summary>
@@ -44,7 +45,7 @@ internal static class RolloutRule
         }
 
         if (recordObstacle is not null) // 3
-            return $"The rollout is paused: this server cannot record endpoint IDs: {recordObstacle}";
+            return CannotRecord + recordObstacle;
 
         var better = ready.Where(static member => member.HasIssuerKeys).MinBy(static member => member.NodeId, StringComparer.Ordinal);
         if (missingKeys is null || better is null) // 2
@@ -53,6 +54,10 @@ internal static class RolloutRule
         return $"The rollout is paused: server {better.NodeId} has the keys of this cluster's ServiceAccount issuer, but this server does not. "
             + $"{Override} {missingKeys}";
     }
+
+    /// <summary>The third condition for a server that does not know the pods. Any ready server may then be one that it would replace.</summary>
+    public static string? FindHoldWithoutPods(IReadOnlyList<GossipMember> members, string? recordObstacle) =>
+        recordObstacle is not null && members.Any(static member => member.IsReady) ? CannotRecord + recordObstacle : null;
 
     /// <summary>True if the members' own announcements meet the first two conditions, so that a slow list of pods is not worth waiting for.</summary>
     public static bool IsMetWithoutPods(IReadOnlyList<GossipMember> members, string? missingKeys) =>

@@ -71,6 +71,35 @@ public sealed class RecordedIdTests : IAsyncLifetime
         await _scene.UntilAsync("orders", "Accepted False Conflict", Shop);
     }
 
+    [Theory]
+    [InlineData("tokenSecretRef: {name: token}")]
+    [InlineData("server: wss://agents.example.com")]
+    public async Task Resource_WithItsOwnTokenOrServer_IsAccepted_ButDisplacesNobody(string field)
+    {
+        Record("orders: shop");
+        Api.Put(Other + "web", Manifests.Parse($"spec: {{endpointId: orders, serviceRef: {{name: web, port: 80}}, {field}}}"));
+        Api.Put("/api/v1/namespaces/shop/pods/original", Annotated("orders"));
+        Api.Put("/api/v1/namespaces/third/pods/copy", Annotated("orders"));
+        await using var leader = Lead();
+
+        await _scene.UntilAsync("web", "Accepted True Accepted", Other);
+        await Eventually.TrueAsync(() => leader.Metrics.Problems.Count > 0);
+        Assert.Contains("another namespace, so the annotated pods in third get", Assert.Single(leader.Metrics.Problems).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Record_ThatTheServersNoLongerUse_KeepsNoIdFromAResource()
+    {
+        Record("orders: shop");
+        Api.Put(Other + "web", Manifests.ForPods("orders", "web"));
+        await using var leader = Lead();
+        await _scene.UntilAsync("web", "Accepted False Conflict", Other);
+
+        Api.Put(RecordScene.Path, Manifests.Parse("{metadata: {annotations: {pico.dev/unused: 'true'}}, data: {orders: shop}}"));
+
+        await _scene.UntilAsync("web", "Accepted True Accepted", Other);
+    }
+
     [Fact]
     public async Task RefusedPod_GetsAnEventWithTheCommand_AndASharedIdIsNoProblem()
     {
@@ -105,7 +134,7 @@ public sealed class RecordedIdTests : IAsyncLifetime
 
         Assert.Equal("""["acme-db","acme-more"]""", (await _scene.UntilAsync("acme", "Ready False Conflict", Customers))["heldIds"]!.ToJsonString());
         Assert.Empty(Api.Objects(RemoteScene.Endpoints));
-        Record("");
+        Record("acme-db: shop");
         await _scene.UntilAsync("acme-web", "Programmed True ServiceCreated");
     }
 
@@ -117,7 +146,8 @@ public sealed class RecordedIdTests : IAsyncLifetime
         const string Entries = "gone: gone, kept: shop, returned: back, shared: 'gone,shop'";
         Record(Entries);
         Api.Put("/api/v1/namespaces/shop", "{}");
-        Api.Intercept = request => !mayList && request.RequestUri!.AbsolutePath == "/api/v1/namespaces" ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "no") : null;
+        Api.Intercept = request =>
+            !mayList && request.RequestUri!.AbsolutePath == "/api/v1/namespaces" ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "no") : null;
         var (clock, stop, options) = (new TestClock(), TestContext.Current.CancellationToken, new ControllerOptions { Release = "pico" });
         await using var leader = new RunningLeader(Api, options);
         await leader.Releases.Synced;

@@ -172,6 +172,39 @@ public sealed class IdRecorderTests : IAsyncDisposable
         Assert.False(owner.Handler.RegistrationEnded.Task.IsCompleted);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Record_ReplacedWithTheChartsBlankOne_GetsItsEntriesBack_ButNotIfItWasEmptiedOnPurpose()
+    {
+        _scene.Edit("idle: shop, shared: 'a,b'");
+        var server = await _scene.StartAsync();
+
+        Api.Put(RecordScene.Path, "{}");
+        await Api.WaitAsync(_ => _scene.Entries == "idle=shop shared=a,b", "the entries are back");
+
+        var emptied = Api.Get(RecordScene.Path)!;
+        emptied.Remove("data");
+        Api.Put(RecordScene.Path, emptied);
+        await Eventually.TrueAsync(() => RecordOf(server).NamespacesOf("idle") is null);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Reservation_ThatHasRefusedACopy_OutlastsItsResource_UnlessAStoresRuleHasTheId()
+    {
+        Api.Put(Resources + "shop/picoendpoints/orders", Manifests.ForPods("orders", "web"));
+        Api.Put(Resources + "shop/picoendpoints/catalog", Manifests.ForPods("catalog", "web"));
+        var server = await _scene.StartAsync(new() { ["store"] = ["catalog"] });
+        var copy = await _scene.ConnectAsync(server, "other");
+        Assert.NotNull(await copy.RegisterAsync("catalog"));
+        Assert.EndsWith(OfShop, await copy.RegisterAsync("orders"), StringComparison.Ordinal);
+        await Eventually.TrueAsync(() => RecordOf(server).NamespacesOf("orders") is not null);
+
+        Api.Remove(Resources + "shop/picoendpoints/orders");
+        await Eventually.TrueAsync(() => server.Get<UpstreamOptions>().Claims!.OwnerOf("orders") is null);
+
+        Assert.EndsWith(OfShop, await copy.RegisterAsync("orders"), StringComparison.Ordinal);
+        Assert.Equal("orders=shop", _scene.Entries);
+    }
+
     [Theory(Timeout = 120_000)]
     [InlineData(CheckEndpoint.Name, false)]
     [InlineData("test", true)]

@@ -41,7 +41,7 @@ public sealed class IdRecordEditTests
 
         Assert.True(edit.TryAdd("new", "flood", shares: false, isServed: static _ => false));
 
-        Assert.Equal("""{"metadata":{"resourceVersion":"7"},"data":{"new":"flood"}}""", edit.ToPatch().ToJsonString());
+        Assert.Equal("""{"new":"flood"}""", edit.ToPatch()["data"]!.ToJsonString());
     }
 
     [Fact]
