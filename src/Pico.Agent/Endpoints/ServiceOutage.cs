@@ -15,7 +15,7 @@ internal sealed record ServiceReport(string? Failure, int Recoveries);
 ///   down ─reached─▶ working (reported at once)
 /// </code>
 /// </summary>
-/// <remarks>A new registration closes the servers' idle streams, so a service that only drops some connections must cause few.</remarks>
+/// <remarks>Each recovery costs a registration on every tunnel, and gossip. So a service that only drops some connections must cause few.</remarks>
 /// <param name="time">The clock.</param>
 /// <param name="changed">Called when <see cref="Report"/> has changed.</param>
 /// <param name="needsProbe">Called when <see cref="NeedsProbe"/> becomes true.</param>
@@ -53,7 +53,7 @@ internal sealed class ServiceOutage(TimeProvider time, Action? changed = null, A
     public int TimesReached => _timesReached;
 
     /// <summary>Records that the agent could not connect for a client.</summary>
-    /// <param name="isListening">True if only the TLS handshake has failed. A probe cannot tell when that is over.</param>
+    /// <param name="isListening">True if a probe cannot tell when the failure is over, as for a TLS handshake.</param>
     public void RecordClientFailure(bool isListening)
     {
         lock (_lock)
@@ -98,12 +98,13 @@ internal sealed class ServiceOutage(TimeProvider time, Action? changed = null, A
     /// <summary>Records that a probe or a check has failed.</summary>
     /// <param name="failure">The service's address and error.</param>
     /// <param name="isOverdue">True if the service has had its time to start. Until then a failure counts only after a client's.</param>
-    public void RecordFailure(string failure, bool isOverdue)
+    /// <param name="isTimeout">An overloaded service is late again and again, so that is reported only a quiet time after a recovery.</param>
+    public void RecordFailure(string failure, bool isOverdue, bool isTimeout = false)
     {
         lock (_lock)
         {
             var counts = isOverdue || _hasClientFailed;
-            if (!counts || HasRecoveredWithin(MinQuietTime))
+            if (!counts || HasRecoveredWithin(isTimeout ? _quietTime : MinQuietTime))
                 return;
             _isWorking = false;
             SetTimer(Lifetime, Expire);

@@ -18,6 +18,9 @@ internal sealed record HealthFailure(string Text, TlsFault? Tls = null)
     /// <summary>What is wrong with the service's certificate, if that was refused.</summary>
     public RefusedCertificateException? Refusal { get; init; }
 
+    /// <summary>True if the service has not answered the connect in time.</summary>
+    public bool IsTimeout { get; init; }
+
     /// <summary>The same failure for programs.</summary>
     public ConnectFailure Classify() => Tls is { } fault ? ConnectFailures.OfTls(fault, Refusal, Text) : new(ConnectFailure.Unreachable, Text);
 }
@@ -39,8 +42,8 @@ internal static class HealthCheck
         CheckAsync(endpoint, settings, onlyConnects: settings.Path.Length == 0 && endpoint.Spec.Tls is null, history, time, cancellationToken);
 
     /// <summary>Gives null if the service's port accepts a connection. It leaves out TLS, because the service would notice a handshake.</summary>
-    public static async Task<string?> ProbeAsync(Endpoint endpoint, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken) =>
-        (await CheckAsync(endpoint, new() { Timeout = timeout }, onlyConnects: true, history: null, time, cancellationToken))?.Text;
+    public static Task<HealthFailure?> ProbeAsync(Endpoint endpoint, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken) =>
+        CheckAsync(endpoint, new() { Timeout = timeout }, onlyConnects: true, history: null, time, cancellationToken);
 
     private static async Task<HealthFailure?> CheckAsync(
         Endpoint endpoint, HealthCheckSettings settings, bool onlyConnects, HandshakeHistory? history, TimeProvider time, CancellationToken cancellationToken)
@@ -78,7 +81,7 @@ internal static class HealthCheck
             }
 
             if (isLate)
-                return new(PortMappingNotice.AddTo(silence, endpoint.Spec.Service));
+                return new(PortMappingNotice.AddTo(silence, endpoint.Spec.Service)) { IsTimeout = true };
             var cause = PortMappingNotice.AddTo(Cause.Of(e), endpoint.Spec.Service);
             return endpoint.Spec.Tls is { } tls && TlsAdvice.Service.FindClientRefusal(e, tls) is { } refusal
                 ? new(refusal, TlsFault.ClientCertificate)

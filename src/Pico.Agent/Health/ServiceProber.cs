@@ -91,9 +91,9 @@ internal sealed partial class ServiceProber(EndpointTable table, ICredentialSour
                 outage.RecordSuccess();
             if (failure is null || !IsStillDue())
                 break;
-            outage.RecordFailure($"{endpoint.Spec.Url}: {failure}", isOverdue: true);
+            outage.RecordFailure($"{endpoint.Spec.Url}: {failure.Text}", isOverdue: true, failure.IsTimeout);
             if (!hasFailed && !outage.NeedsProbe) // a client's failure is logged where it happens
-                LogNotReached(endpoint.Spec, failure);
+                LogNotReached(endpoint.Spec, failure.Text);
             hasFailed = true;
             await Task.Delay(pause, time, stop);
         }

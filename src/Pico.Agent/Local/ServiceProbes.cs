@@ -64,7 +64,7 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
         if (failure is null)
             endpoint.Outage.RecordSuccess();
         else if (caller != CheckCaller.Other)
-            endpoint.Outage.RecordFailure($"{endpoint.Spec.Url}: {failure.Text}", isOverdue);
+            endpoint.Outage.RecordFailure($"{endpoint.Spec.Url}: {failure.Text}", isOverdue, failure.IsTimeout);
         return failure;
     }
 

@@ -24,9 +24,6 @@ internal sealed partial class StreamForwarder(
     SocketSplicer splicer, ForwardingStatistics statistics, DestinationConnector destinations, ConnectionLog? log,
     AgentOptions options, TimeProvider time, ILogger logger) : IDisposable
 {
-    // A server that gives up an open after so long may count that as a failure of the service.
-    private static readonly TimeSpan LateConnect = TimeSpan.FromSeconds(1.5);
-
     private readonly StreamRoom _room = new(options.Memory);
     private readonly SocketBudget? _sockets = SocketMemory.CreateBudget(options.Memory, time, logger);
     private readonly ConnectSlots _connects = new(options.MaxConcurrentConnects);
@@ -173,6 +170,7 @@ internal sealed partial class StreamForwarder(
         var left = stream.CancelWhenBroken();
         var connectTimeout = options.ServiceConnectTimeout;
         var began = time.GetTimestamp();
+        long? dialledAt = null;
         var handshake = endpoint.Spec.Tls is null ? null : new HandshakeTrace();
         using var timer = new CancellationTokenSource(connectTimeout, time);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, left);
@@ -186,6 +184,7 @@ internal sealed partial class StreamForwarder(
 
             await endpoint.Connector.EnsureResolvedAsync(timer, connectTimeout, timeout.Token);
             using var slot = await _connects.TakeAsync(endpoint, destination: null, timeout.Token);
+            dialledAt = time.GetTimestamp();
             var service = await endpoint.Connector.ConnectAsync(connectTimeout, timeout.Token, priority, _sockets, handshake, client);
             endpoint.Outage.RecordSuccess();
             return (service, default);
@@ -201,10 +200,10 @@ internal sealed partial class StreamForwarder(
                 TimeoutException or OperationCanceledException => new(ConnectionResult.Timeout, ExplainTimeout()),
                 _ => new(ConnectionResult.Unreachable, Cause.Of(e)) { IsRefused = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } },
             };
-            var wasLate = outcome.Result == ConnectionResult.Reset && time.GetElapsedTime(began) >= LateConnect;
-            var hasFailed = wasLate || outcome.Result is ConnectionResult.Unreachable or ConnectionResult.Timeout;
-            if (hasFailed && destination is null)
-                endpoint.Outage.RecordClientFailure(isListening: e is TlsException || handshake is { IsUnderWay: true });
+            var dialled = dialledAt is { } at ? time.GetElapsedTime(at) : (TimeSpan?)null;
+            var failed = new FailedConnect(outcome.Result, dialled, IsOfTls: e is TlsException || handshake is { IsUnderWay: true });
+            if (failed.Counts && destination is null)
+                endpoint.Outage.RecordClientFailure(failed.MayBeListening);
             return (null, outcome);
         }
 

@@ -69,7 +69,7 @@ internal sealed partial class AgentTunnelHandler(
             LogWarned(tunnel.Remote.Name, tunnel.Remote.Id, warning);
         if (refusal is null)
         {
-            if (!tunnel.Remote.IsDry && CountRegistrations(tunnel, registration.EndpointId) == 1)
+            if (!tunnel.Remote.IsDry && registration.Updates == 0)
                 LogRegistered(tunnel.Remote.Name, tunnel.Remote.Id, registration.EndpointId, registration.Protocol);
             return;
         }
@@ -151,7 +151,7 @@ internal sealed partial class AgentTunnelHandler(
         if (tunnel.Remote.IsDry)
             return routes.FindConflict(upstream);
 
-        var refusal = _ended ? "The tunnel is closing." : routes.Add(upstream);
+        var refusal = _ended ? "The tunnel is closing." : TryUpdate(_tunnel, registration, ref upstream) ? null : routes.Add(upstream);
         if (refusal is not null)
             _tunnel.Upstreams.TryRemove(registration.Id, out _);
         else if (_ended)
@@ -159,6 +159,21 @@ internal sealed partial class AgentTunnelHandler(
         else
             refusal = JudgeAgain(_tunnel, registration.Id, upstream);
         return refusal;
+    }
+
+    // The former upstream takes the new one's place, so that it keeps its idle streams and its clients' logins.
+    private bool TryUpdate(TunnelRecord tunnel, Registration registration, ref LocalUpstream upstream)
+    {
+        if (registration.Updates == registration.Id || tunnel.Upstreams.GetValueOrDefault(registration.Updates) is not LocalUpstream former)
+            return false;
+        if (TermsOf(former) != TermsOf(upstream) || !tunnel.Upstreams.TryRemove(registration.Updates, out _))
+            return false;
+        tunnel.Upstreams[registration.Id] = former;
+        upstream = former;
+        routes.Update(former, registration);
+        return true;
+
+        static (string, EndpointProtocol, EndpointPolicy, UpstreamTraits) TermsOf(Upstream each) => (each.EndpointId, each.Protocol, each.Policy, each.Traits);
     }
 
     // Each change of an endpoint compares the policies of all its upstreams, which is quick only if they are one object.
@@ -217,19 +232,16 @@ internal sealed partial class AgentTunnelHandler(
         return false;
     }
 
+    // An agent that drains, or changes an endpoint, registers it again before it removes the old registration.
     private void LogIfWithdrawn(TunnelConnection tunnel, string endpointId)
     {
-        if (CountRegistrations(tunnel, endpointId) == 0)
-            LogDeregistered(tunnel.Remote.Name, tunnel.Remote.Id, endpointId);
-    }
-
-    // An agent that drains, changes an endpoint or reports on its service registers it again before it removes the old registration.
-    private int CountRegistrations(TunnelConnection tunnel, string endpointId)
-    {
-        var count = 0;
         foreach (var upstream in routes.TryGet(endpointId, out var endpoint) ? endpoint.Upstreams : [])
-            count += upstream is LocalUpstream local && local.Tunnel == tunnel ? 1 : 0;
-        return count;
+        {
+            if (upstream is LocalUpstream local && local.Tunnel == tunnel)
+                return;
+        }
+
+        LogDeregistered(tunnel.Remote.Name, tunnel.Remote.Id, endpointId);
     }
 
     private void WithdrawAll()

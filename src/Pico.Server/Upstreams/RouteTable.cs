@@ -56,6 +56,9 @@ internal sealed class RouteTable
     /// <summary>An upstream of this node was removed. Called after the change, without a lock, and before <see cref="Disappeared"/>.</summary>
     public event Action<Upstream>? RemovedHere;
 
+    /// <summary>An agent has reported on the service of an upstream of this node. Handlers also get whether that has ended a failure.</summary>
+    public event Action<LocalUpstream, bool>? Reported;
+
     /// <summary>A full list of endpoints drops entries. Handlers get its name and the site that has most, and may be called under a lock.</summary>
     public event Action<string, SiteId>? Overflowed;
 
@@ -202,6 +205,16 @@ internal sealed class RouteTable
             ChangedHere?.Invoke(upstream.EndpointId, isChangedHere ? null : upstream);
         if (isEmpty)
             Disappeared?.Invoke(endpoint);
+    }
+
+    /// <summary>Applies a registration that only reports on the service of <paramref name="upstream"/>. Idle streams stay, at all nodes.</summary>
+    public void Update(LocalUpstream upstream, Registration report)
+    {
+        var hasRecovered = upstream.Update(report);
+        if (!report.IsUnreachable && _endpoints.TryGetValue(upstream.EndpointId, out var endpoint))
+            endpoint.KnownTraffic?.ForgetUnreachable();
+        Reported?.Invoke(upstream, hasRecovered);
+        ChangedHere?.Invoke(upstream.EndpointId, upstream);
     }
 
     /// <summary>Removes an upstream and ends it: first out of the table, so that a request that finds it closed does not find it again.</summary>

@@ -43,8 +43,7 @@ internal sealed class EventSources(EventLog log)
         BackgroundTask.Watch(services.GetRequiredService<Inheritance>().RunAsync(), "fetching history from other servers");
         Listen(services.GetRequiredService<AgentTunnels>());
         Listen(services.GetRequiredService<RouteTable>());
-        var history = services.GetRequiredService<AgentHistory>();
-        new UpstreamEvents(log, history, services.GetRequiredService<ServerMetrics>(), services.GetRequiredService<TimeProvider>())
+        new UpstreamEvents(log, services.GetRequiredService<ServerMetrics>(), services.GetRequiredService<TimeProvider>())
             .Listen(services.GetRequiredService<UpstreamConnector>(), services.GetRequiredService<RouteTable>());
         if (services.GetService<PeerDirectory>() is { } peers)
             Listen(peers);

@@ -12,7 +12,7 @@ namespace Pico.Server.Admin.Events;
 /// Records that an upstream has failed or recovered. One client tries every tunnel of an agent, and every server that has one.
 /// So the events name the agent and not its tunnel, and each is recorded once. Thread-safe.
 /// </summary>
-internal sealed class UpstreamEvents(EventLog log, AgentHistory history, ServerMetrics metrics, TimeProvider time)
+internal sealed class UpstreamEvents(EventLog log, ServerMetrics metrics, TimeProvider time)
 {
     /// <summary>An event that repeats the last one of its upstream within this time is left out.</summary>
     private static readonly TimeSpan RepeatTime = TimeSpan.FromMinutes(1);
@@ -26,7 +26,7 @@ internal sealed class UpstreamEvents(EventLog log, AgentHistory history, ServerM
     {
         connector.Ejected += OnEjected;
         connector.Recovered += OnRecovered;
-        routes.RemovedHere += OnRemoved;
+        routes.Reported += OnReported;
     }
 
     private static string NameOf(Upstream upstream)
@@ -49,6 +49,7 @@ internal sealed class UpstreamEvents(EventLog log, AgentHistory history, ServerM
             return;
         }
 
+        _reportedElsewhere.Remove(upstream);
         var detail = upstream.FailureDetail.Length > 0 ? $" ({AgentHistory.WithoutRepeatedAddress(upstream.FailureDetail).TrimEnd('.')})" : "";
         Record(upstream, EventKind.UpstreamEjected, EventLevel.Error, $"is temporarily excluded: {Words(error)}{detail}");
     }
@@ -59,10 +60,9 @@ internal sealed class UpstreamEvents(EventLog log, AgentHistory history, ServerM
             Record(upstream, EventKind.UpstreamRecovered, EventLevel.Info, "recovered");
     }
 
-    // An agent reports a recovery by replacing the registration that has failed.
-    private void OnRemoved(Upstream upstream)
+    private void OnReported(LocalUpstream upstream, bool hasRecovered)
     {
-        if (upstream is not LocalUpstream local || history.FindUnreachable(local) is null || history.FindSuccessor(local) is not { UnreachableAt: null })
+        if (!hasRecovered)
             return;
         metrics.Recovered(upstream.EndpointId);
         OnRecovered(upstream);

@@ -73,6 +73,7 @@ internal sealed class AgentHistory(
         };
         routes.ChangedHere += (_, _) => changes.Raise();
         routes.RemovedHere += OnWithdrawn;
+        routes.Reported += (upstream, _) => _services.Remove(upstream); // the agent knows better
         admission.Refused += OnRefused;
         connector.Ejected += OnEjected;
         connector.Recovered += upstream => RecordService(upstream, error: null);
@@ -155,7 +156,7 @@ internal sealed class AgentHistory(
             : null;
 
     /// <summary>The registration by which a tunnel has replaced <paramref name="removed"/>; null if it no longer has the endpoint.</summary>
-    public LocalUpstream? FindSuccessor(LocalUpstream removed)
+    private LocalUpstream? FindSuccessor(LocalUpstream removed)
     {
         foreach (var upstream in routes.TryGet(removed.EndpointId, out var endpoint) ? endpoint.Upstreams : [])
         {

@@ -1,4 +1,5 @@
 using Pico.Model;
+using Pico.Options.Tasks;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.WorkloadClusters;
 using Pico.Server.Node;
@@ -20,32 +21,35 @@ internal sealed class Inheritance(
     /// <summary>A stopping agent withdraws its endpoints first, and usually closes its tunnels within this time.</summary>
     private static readonly TimeSpan TimeToClose = TimeSpan.FromSeconds(2);
 
-    /// <summary>Reports are large, and a large fleet loses customers all the time.</summary>
-    private static readonly TimeSpan CopyPause = TimeSpan.FromSeconds(15);
-
     /// <summary>Runs from when this node knows the routes until it stops.</summary>
     public async Task RunAsync()
     {
         var stopped = lifecycle.Stopped;
-        var lost = history.CustomerLost;
         await lifecycle.TakesClients.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         clusters.RecordStart();
+        var copying = ProcessLoop.RunAsync(
+            "copying customers' departures", () => FollowAsync(() => history.CustomerLost, CopyAsync, time, stopped), time, stopped);
         await InheritAsync();
-        try
+        await copying;
+
+        async Task CopyAsync()
         {
-            while (true)
-            {
-                await lost.WaitAsync(stopped);
-                await Task.Delay(TimeToClose, time, stopped);
-                lost = history.CustomerLost;
-                foreach (var report in (await peers.ReportsAsync(stopped)).Answers)
-                    history.AdoptCustomers(report);
-                await Task.Delay(CopyPause, time, stopped);
-            }
+            foreach (var report in (await peers.ReportsAsync(stopped)).Answers)
+                history.AdoptCustomers(report);
         }
-        catch (OperationCanceledException) when (stopped.IsCancellationRequested)
+    }
+
+    /// <summary>Calls <paramref name="copy"/> after a loss, at most once a minute. Reports are large, and a large fleet has losses all the time.</summary>
+    internal static async Task FollowAsync(Func<Task> nextLoss, Func<Task> copy, TimeProvider time, CancellationToken stop)
+    {
+        var lost = nextLoss();
+        while (true)
         {
-            // The server stops.
+            await lost.WaitAsync(stop);
+            await Task.Delay(TimeToClose, time, stop);
+            lost = nextLoss();
+            await copy();
+            await Task.Delay(TimeSpan.FromMinutes(1), time, stop);
         }
     }
 

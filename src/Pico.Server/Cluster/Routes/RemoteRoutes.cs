@@ -28,7 +28,8 @@ internal sealed partial class RemoteRoutes(RouteTable routes, OpenStreams stream
         var former = isKnown ? Find(endpoint!, peer, agent) : null;
         if (former?.Protocol == route.Protocol && former.Withdrawals == route.Withdrawals && former.Traits == route.Traits && former.Policy == route.Policy)
         {
-            former.Update(route);
+            if (former.Update(route))
+                endpoint!.KnownTraffic?.ForgetUnreachable();
             return;
         }
 

@@ -222,11 +222,20 @@ internal sealed partial class RoutePublisher
     private RouteValue RouteOf(ReadOnlySpan<Upstream> upstreams, ushort withdrawals)
     {
         var traits = upstreams[0].Traits | UpstreamTraits.Silent | UpstreamTraits.WatchedWhileIdle;
+        byte recoveries = 0;
         foreach (var upstream in upstreams)
+        {
             traits &= upstream.Traits | upstream.LineTraits();
+            recoveries += (upstream as LocalUpstream)?.Recoveries ?? 0;
+        }
+
         if (_streams.AdmitsAccounts && traits.HasFlag(UpstreamTraits.OfCustomer))
             traits |= UpstreamTraits.TellsClients;
-        return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits) { Policy = _routes.Policies.Merge(upstreams) };
+        return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits)
+        {
+            Policy = _routes.Policies.Merge(upstreams),
+            Recoveries = recoveries,
+        };
     }
 
     [LoggerMessage(2661, LogLevel.Error, "Cannot announce {Endpoint} to other servers: {Reason}")]

@@ -11,7 +11,7 @@ namespace Pico.Server.Cluster.Routes;
 /// the policy or the sole agent, and more may follow.
 /// <code>
 ///   protocol (1) │ count (2) │ withdrawals (2) │ traits, 0x40 for "private", 0x80 for "by agent" (1) │ length (2) │ policy │ sole agent (8)
-///   │ the high byte of the traits (1)
+///   │ the high byte of the traits (1) │ recoveries (1)
 /// </code>
 /// </summary>
 /// <param name="Protocol">What they speak.</param>
@@ -40,6 +40,9 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
     /// <summary>The key of the agent that all of them lead to; 0 if there are several, or the node does not say.</summary>
     public ulong SoleAgent { get; init; }
 
+    /// <summary>Another number each time that an agent has reported a recovery of its service. Ejections end then, and idle streams stay.</summary>
+    public byte Recoveries { get; init; }
+
     /// <summary>As a value of the gossip.</summary>
     public byte[] Encode()
     {
@@ -48,7 +51,8 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
         if (policy.Length > EndpointPolicy.MaxLength)
             policy = new EndpointPolicy { Access = AccessRule.Nobody }.Encode();
         var moreTraits = (byte)((int)Traits >> 8);
-        var afterPolicy = moreTraits != 0 ? sizeof(ulong) + 1 : SoleAgent != 0 ? sizeof(ulong) : 0;
+        var lastBytes = Recoveries != 0 ? 2 : moreTraits != 0 ? 1 : 0;
+        var afterPolicy = lastBytes > 0 || SoleAgent != 0 ? sizeof(ulong) + lastBytes : 0;
         var value = new byte[policy.Length + afterPolicy == 0 ? LengthAt : PolicyAt + policy.Length + afterPolicy];
         value[0] = (byte)Protocol;
         BinaryPrimitives.WriteUInt16BigEndian(value.AsSpan(1), (ushort)Math.Clamp(Count, 1, ushort.MaxValue));
@@ -56,8 +60,10 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
         value[TraitsAt] = (byte)((byte)Traits | (Policy.IsPrivate ? PrivateBit : 0) | (IsByAgent ? ByAgentBit : 0));
         if (SoleAgent != 0)
             BinaryPrimitives.WriteUInt64BigEndian(value.AsSpan(PolicyAt + policy.Length), SoleAgent);
-        if (moreTraits != 0)
-            value[^1] = moreTraits;
+        if (lastBytes > 0)
+            value[^lastBytes] = moreTraits;
+        if (Recoveries != 0)
+            value[^1] = Recoveries;
         if (policy.Length == 0)
             return value;
         BinaryPrimitives.WriteUInt16BigEndian(value.AsSpan(LengthAt), (ushort)policy.Length);
@@ -79,6 +85,7 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
         var traits = (UpstreamTraits)((moreTraits << 8) | (bits & ~(PrivateBit | ByAgentBit)));
         route = new RouteValue((EndpointProtocol)value[0], BinaryPrimitives.ReadUInt16BigEndian(value[1..]), withdrawals, traits)
         {
+            Recoveries = rest.Length > sizeof(ulong) + 1 ? rest[sizeof(ulong) + 1] : default,
             IsByAgent = (bits & ByAgentBit) != 0,
             SoleAgent = rest.Length < sizeof(ulong) ? 0 : BinaryPrimitives.ReadUInt64BigEndian(rest),
             Policy = (bits & PrivateBit) == 0 ? policy : policy with { IsPrivate = true },

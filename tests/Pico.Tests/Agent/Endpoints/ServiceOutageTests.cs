@@ -74,7 +74,22 @@ public sealed class ServiceOutageTests
         Assert.Equal(expected, _registrations.Count);
     }
 
-    // Each registration empties the servers' pools, and some of the connections that refill them fail.
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 6)] // a service that really restarts is reported each time
+    public void Service_ThatFailsAProbeEveryTenSeconds_IsReportedSeldomIfItIsOnlyLate(bool isTimeout, int outagesPerMinute)
+    {
+        for (var round = 0; round < 360; round++)
+        {
+            _outage.RecordClientFailure(isListening: false);
+            _outage.RecordFailure("failed", isOverdue: true, isTimeout);
+            _outage.RecordSuccess();
+            _time.Advance(TimeSpan.FromSeconds(10));
+        }
+
+        Assert.InRange(_registrations.Count(each => each.Failure is not null), 60 * outagesPerMinute, (60 * outagesPerMinute) + 3);
+    }
+
     [Fact]
     public void Service_ThatFailsAfterEachRecovery_IsSoonReportedOnlyOnceAMinute()
     {

@@ -160,7 +160,7 @@ public sealed class HealthCheckTests
             await Eventually.TrueAsync(async () => await ProbeAsync() is not null);
         }
 
-        Task<string?> ProbeAsync() => HealthCheck.ProbeAsync(endpoint, Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
+        Task<HealthFailure?> ProbeAsync() => HealthCheck.ProbeAsync(endpoint, Patience, PacedClock.Shared, TestContext.Current.CancellationToken);
     }
 
     private static async Task<string?> CheckAsync(int port, HealthCheckSettings settings) =>

@@ -1,5 +1,6 @@
 using System.Net;
 using Pico.Agent.Endpoints;
+using Pico.Server.Admin.Fleet;
 using Pico.Server.Upstreams;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Server;
@@ -28,6 +29,7 @@ public sealed class RecoveryCostTests
         var held = sticky.GetStringAsync("/held", Stop);
         await Eventually.TrueAsync(() => own.Accepted == 2);
 
+        var upstreams = AllUpstreams();
         own.Refuse();
         var sameAgent = new CookieContainer();
         sameAgent.Add(cookies.GetAllCookies());
@@ -38,12 +40,56 @@ public sealed class RecoveryCostTests
         await Eventually.TrueAsync(() => Registrations().All(upstream => upstream.ServiceFailedAt is null));
         await cluster[clientsServer].StatusAsync(status => status.Endpoints[0].Upstreams is [{ State: "open" }, { State: "open" }]);
 
+        // Idle streams, clients' logins and HTTP/2 connections end with their upstream.
+        Assert.Equal(upstreams, AllUpstreams());
+        Assert.DoesNotContain(upstreams, upstream => upstream.IsWithdrawn);
         release.SetResult();
         Assert.Equal($"{own.Port}", await held);
         for (var i = 0; i < 20; i++)
             Assert.Equal($"{own.Port}", await sticky.GetStringAsync("/", Stop));
 
+        Upstream[] AllUpstreams() => [.. Enumerable.Range(0, 2).SelectMany(node => cluster[node].Get<RouteTable>().Endpoints.Single().Upstreams.ToArray())];
+
         IEnumerable<LocalUpstream> Registrations() => cluster[0].Get<RouteTable>().Endpoints.Single().Upstreams.ToArray().Cast<LocalUpstream>();
+    }
+
+    [Fact]
+    public async Task Recovery_EndsTheFailureAtARelayingServer_WithoutAClient()
+    {
+        await using var cluster = await TestCluster.StartAsync(2, options => options.Proxy.RestartWait = TimeSpan.Zero);
+        using var service = new SwitchedService();
+        await using var agent = Start(cluster, service);
+        await cluster.KnowAsync("web", 1);
+        using var client = Client(cluster[1], new());
+        service.Refuse();
+        for (var i = 0; i < 3; i++)
+            await Assert.ThrowsAsync<HttpRequestException>(() => client.GetStringAsync("/", Stop));
+        await cluster[1].StatusAsync(status => status.Endpoints[0].FailingSince is not null);
+
+        service.Listen();
+
+        await cluster[1].StatusAsync(status => status.Endpoints[0] is { FailingSince: null, Upstreams: [{ State: "open" }] });
+    }
+
+    [Fact]
+    public async Task Departures_OfAFleetThatAlwaysLosesCustomers_AreCopiedOnceAMinute()
+    {
+        var (time, copies) = (new TestClock(), new List<DateTimeOffset>());
+        using var stop = new CancellationTokenSource();
+        var following = Inheritance.FollowAsync(() => Task.CompletedTask, CopyAsync, time, stop.Token);
+
+        for (var timer = 0; timer < 4; timer++)
+            await time.ElapseAsync(typeof(Inheritance));
+        await stop.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => following);
+        Assert.Equal([2, 64], copies.Select(at => (at - time.Start).TotalSeconds));
+
+        Task CopyAsync()
+        {
+            copies.Add(time.GetUtcNow());
+            return Task.CompletedTask;
+        }
     }
 
     private static RunningAgent Start(TestCluster cluster, SwitchedService service)
