@@ -93,6 +93,13 @@ internal sealed partial class CertificateKeeper(KubeClient client, string @names
     {
         var bundle = Encoding.ASCII.GetBytes(authorities);
         var isNew = !configuration.Webhooks.All(w => w.ClientConfig.CaBundle is { } has && has.AsSpan().SequenceEqual(bundle));
+        if (configuration.Webhooks.FirstOrDefault(RejectsAllPods) is { } unconditional)
+        {
+            unconditional.FailurePolicy = "Ignore";
+            configuration = await ReplaceAsync(configuration, stop);
+            LogIgnoresFailures(options.ConfigurationName);
+        }
+
         if (isNew)
         {
             foreach (var webhook in configuration.Webhooks)
@@ -110,6 +117,14 @@ internal sealed partial class CertificateKeeper(KubeClient client, string @names
 
         return isNew;
     }
+
+    // Kubernetes before 1.28 drops the match conditions of a chart that was rendered for a later version. A selector of the user's own may do their job.
+    private static bool RejectsAllPods(V1MutatingWebhook webhook) => webhook is
+    {
+        FailurePolicy: "Fail",
+        MatchConditions: null or { Count: 0 },
+        ObjectSelector: { MatchLabels: null or { Count: 0 }, MatchExpressions: [{ Key: PicoNames.Component }] },
+    };
 
     private Task<V1MutatingWebhookConfiguration> ReplaceAsync(V1MutatingWebhookConfiguration configuration, CancellationToken stop)
     {
@@ -152,4 +167,9 @@ internal sealed partial class CertificateKeeper(KubeClient client, string @names
 
     [LoggerMessage(6424, LogLevel.Warning, "Cannot check the webhook's certificate yet: {Reason}")]
     private partial void LogNotPrepared(string reason);
+
+    [LoggerMessage(6425, LogLevel.Warning,
+        "Set the failure policy of {Configuration} to Ignore: without match conditions, Fail would reject all pods while no controller runs. "
+        + "Render the chart with your cluster's --kube-version")]
+    private partial void LogIgnoresFailures(string configuration);
 }

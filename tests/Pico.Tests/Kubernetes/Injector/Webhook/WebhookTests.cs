@@ -112,6 +112,23 @@ public sealed class WebhookTests : IAsyncDisposable
         Assert.Equal((string?)_api.Get(Secret)!["data"]!["ca.crt"], Authority(_api));
     }
 
+    [Theory]
+    [InlineData("", "", "Ignore")]
+    [InlineData("matchConditions: [{name: asks, expression: 'true'}], ", "", "Fail")]
+    [InlineData("", "matchLabels: {tunnel: 'yes'}, ", "Fail")]
+    public async Task FailurePolicy_BecomesIgnore_OnlyIfFailWouldRejectAllPods(string conditions, string labels, string expected)
+    {
+        var selector = $"objectSelector: {{ {labels}matchExpressions: [{{key: pico.dev/component, operator: DoesNotExist}}] }}";
+        _api.Put(Configuration, Manifests.Parse($"webhooks: [{{name: injector.pico.dev, clientConfig: {{}}, failurePolicy: Fail, {conditions}{selector} }}]"));
+
+        var keeping = Keep();
+        await _api.WaitAsync(a => Authority(a) is not null, "the API server is told the authority");
+        await _stop.CancelAsync();
+        await keeping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+        Assert.Equal(expected, (string?)_api.Get(Configuration)!["webhooks"]![0]!["failurePolicy"]);
+    }
+
     /// <summary>The controller's own clock is far ahead of the API server's throughout.</summary>
     [Fact]
     public async Task Certificate_ThatHasNotBegunByTheApiServersClock_IsReplaced()
