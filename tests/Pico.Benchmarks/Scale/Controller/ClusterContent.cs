@@ -46,8 +46,7 @@ internal sealed class ClusterContent(ControlPlane plane, int agentPort)
 
         var annotations = $$"""{"pico.dev/endpoints": "{{SampleObjects.Name}}/8080", "pico.dev/agent-port": "{{agentPort}}"}""";
         var annotated = SampleObjects.Pod("annotated", annotations);
-        await Eventually.TrueAsync("the webhook injects an agent", Patience, async token =>
-            (await plane.CreateAsync($"{Pods}?dryRun=All", annotated, token))["spec"]!["initContainers"] is not null);
+        await Eventually.TrueAsync("the webhook injects an agent", Patience, token => IsInjectedAsync(annotated, token));
         await RunPodAsync(annotated, cancellationToken);
         _annotatedPod = (await WaitForControllerAsync(cancellationToken)).ToJsonString();
 
@@ -76,6 +75,19 @@ internal sealed class ClusterContent(ControlPlane plane, int agentPort)
     {
         await plane.Etcd.PutAsync(Enumerable.Range(0, changes).Select(n => CopyOtherPod(n % _size.OtherPods)), cancellationToken);
         await WaitForControllerAsync(cancellationToken);
+    }
+
+    // The API server rejects the pod until it reaches the webhook and trusts its certificate.
+    private async Task<bool> IsInjectedAsync(string pod, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await plane.CreateAsync($"{Pods}?dryRun=All", pod, cancellationToken))["spec"]!["initContainers"] is not null;
+        }
+        catch (BenchmarkException e) when (e.Message.Contains("injector.pico.dev", StringComparison.Ordinal))
+        {
+            return false;
+        }
     }
 
     // Removes the sample pod's readiness annotation, and returns the pod when it is back. The controller has then seen all earlier changes of pods.
