@@ -66,9 +66,10 @@ public sealed partial class ControllerCleanup : IDisposable
                 $"nothing was removed from the cluster at {_client.Address}, because a controller may still be running: {string.Join("; ", _failures)}");
         var own = Release.NameOf(_options);
         var others = new List<Release?>();
-        var isLast = false;
         await TryAsync("look for other releases", FindOthersAsync, isOptional: true);
         var knowsOthers = _failures.Count == 0;
+        // A release that may not list the others counts as the last. Its successor may have only Roles too, and then cannot read a namespace's label.
+        var isLast = knowsOthers && others.OfType<Release>().All(release => release.Name == own);
         var removed = new List<ObjectKey>();
         foreach (var @namespace in _options.WatchNamespaces.Count > 0 ? _options.WatchNamespaces : (IReadOnlyList<string?>)[null])
         {
@@ -100,7 +101,6 @@ public sealed partial class ControllerCleanup : IDisposable
         {
             others.AddRange((await _client.ListAllAsync(ResourceTypes.MutatingWebhooks, ReleaseDirectory.Query, cancellationToken)).Select(Release.Of));
             others.AddRange((await _client.ListAllAsync(ResourceTypes.ClusterRoles, ReleaseDirectory.Query, cancellationToken)).Select(Release.Of));
-            isLast = others.OfType<Release>().All(release => release.Name == own);
         }
 
         async Task FindMakersAsync(ListQuery managed) => others.AddRange((await _client.ListAllAsync(ResourceTypes.Deployments, managed, cancellationToken))

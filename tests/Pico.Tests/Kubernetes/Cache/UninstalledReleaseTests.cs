@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Controller;
 using Pico.Tests.Fixtures.Kubernetes;
@@ -43,6 +44,19 @@ public sealed class UninstalledReleaseTests : IDisposable
         await using var leader = new RunningLeader(_api, new() { Release = name });
 
         await UntilServedAsync(made, name);
+    }
+
+    [Fact]
+    public async Task NewRelease_AfterOneThatMayNotListOthers_ServesThem()
+    {
+        _api.Intercept = static request => request.RequestUri!.Segments[^1] is "clusterroles" or "mutatingwebhookconfigurations"
+            ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "Forbidden")
+            : null;
+        await ServeAndUninstallAsync(Agents, remaining: null);
+
+        await using var leader = new RunningLeader(_api, new() { Release = "renamed" });
+
+        await UntilServedAsync(Agents, "renamed");
     }
 
     private async Task ServeAndUninstallAsync(string made, string? remaining)
