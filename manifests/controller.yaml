@@ -276,6 +276,7 @@ rules:
   - {apiGroups: [apps], resources: [deployments], resourceNames: [pico-controller], verbs: [get]}
   - {apiGroups: [apps], resources: [deployments/status], resourceNames: [pico-controller], verbs: [patch]}
   - {apiGroups: [""], resources: [events], verbs: [create, patch]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [pico-ids], verbs: [list, watch, patch]}
   # Remote endpoints, also those of customers.
   - {apiGroups: [pico.dev], resources: [picoendpoints], verbs: [create, patch, delete]}
   - {apiGroups: [""], resources: [services], verbs: [list, watch, create, patch, delete]}
@@ -499,8 +500,8 @@ webhooks:
       service: {name: pico-webhook, namespace: pico, path: /inject, port: 443}
     rules:
       - {apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE], scope: Namespaced}
-    # With Ignore, a pod starts without an agent rather than not at all; the controller reports it.
-    failurePolicy: Ignore
+    # With Fail, a rollout waits for the controller. With Ignore, it replaces working pods with pods that have no sidecar.
+    failurePolicy: Fail
     sideEffects: None
     reinvocationPolicy: IfNeeded
     timeoutSeconds: 5
@@ -514,11 +515,12 @@ webhooks:
     objectSelector:
       matchExpressions:
         - {key: pico.dev/component, operator: DoesNotExist}
-    # Only pods that ask for a sidecar are sent at all, so no other pod ever waits for the controller. The annotation pico.dev/inject counts before the label.
+    # Only pods that ask for a sidecar, if only by a misspelt annotation, are sent at all, so no other pod ever waits for the controller.
+    # The annotation pico.dev/inject counts before the label.
     matchConditions:
       - name: asks-for-an-agent
         expression: >-
           (has(object.metadata.annotations) && 'pico.dev/forward' in object.metadata.annotations)
           || (has(object.metadata.annotations) && 'pico.dev/inject' in object.metadata.annotations ? object.metadata.annotations['pico.dev/inject'] != 'false'
           : has(object.metadata.labels) && 'pico.dev/inject' in object.metadata.labels ? object.metadata.labels['pico.dev/inject'] != 'false'
-          : has(object.metadata.annotations) && 'pico.dev/endpoints' in object.metadata.annotations)
+          : has(object.metadata.annotations) && object.metadata.annotations.exists(key, key.startsWith('pico.dev/')))

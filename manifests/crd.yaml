@@ -101,6 +101,10 @@ spec:
             spec:
               type: object
               required: [endpointId]
+              # Refuses a blank access, which CEL takes for an absent one. The second schema decides, and the first puts the field and an example into the error.
+              anyOf:
+                - properties: {access: {enum: [{token: true}]}}
+                - not: {required: [access], properties: {access: {maxProperties: 0}}}
               x-kubernetes-validations:
                 - rule: has(self.remote) || has(self.selector) != has(self.serviceRef)
                   message: specify exactly one of 'selector' (together with 'port'), 'serviceRef', or 'remote'
@@ -128,7 +132,8 @@ spec:
                 endpointId:
                   description: >-
                     The endpoint's ID, unique across the Pico installation. An ID that a PicoCustomer claims is available only to a remote resource.
-                    If several resources name the same ID, a remote resource takes precedence; otherwise, the earliest valid claim wins.
+                    If several resources name the same ID, a remote resource takes precedence, then the namespace that registered the ID first,
+                    and then the earliest valid claim.
                     In a workload cluster, it can begin with `$(CLUSTER_NAME)-`, which stands for the chart's clusterName and a hyphen.
                   type: string
                   minLength: 1
@@ -439,6 +444,8 @@ spec:
                     invalid, and denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
                   type: object
                   minProperties: 1
+                  # The API server would drop a blank value before it validates the resource, and leave the endpoint open.
+                  nullable: true
                   # The API server would drop a mistyped key, and with it a restriction.
                   x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
@@ -523,7 +530,7 @@ spec:
                   description: The endpoint's URL, if the controller's url-template option is set.
                   type: string
                 release:
-                  description: The Pico release that serves a remote endpoint.
+                  description: The Pico release that serves the endpoint.
                   type: string
                 address:
                   description: The name and port of a remote endpoint's Service.
@@ -678,6 +685,17 @@ spec:
                 description: The endpoints that the customer's agents may register.
                   Each has the ID CUSTOMER-NAME.
                 items:
+                  anyOf:
+                  - properties:
+                      access:
+                        enum:
+                        - token: true
+                  - not:
+                      properties:
+                        access:
+                          maxProperties: 0
+                      required:
+                      - access
                   properties:
                     access:
                       description: Access control, in addition to the server port's
@@ -685,6 +703,7 @@ spec:
                         and `networks` is invalid, and denies all access. To verify
                         tokens, the servers need the keys in the chart's auth.clients.
                       minProperties: 1
+                      nullable: true
                       properties:
                         basic:
                           description: Require a token, and also accept it as the

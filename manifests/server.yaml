@@ -162,6 +162,16 @@ rules:
     - list
     - watch
   - apiGroups:
+    - ""
+    resourceNames:
+    - pico-ids
+    resources:
+    - configmaps
+    verbs:
+    - list
+    - watch
+    - patch
+  - apiGroups:
     - pico.dev
     resources:
     - picocustomers
@@ -262,6 +272,22 @@ data:
   agents: ""
   clients: ""
   operators: ""
+---
+# The servers record here which namespace has which endpoint ID. It has no data in the chart, so that applying the chart again keeps the entries.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: pico-ids
+  namespace: pico
+  labels:
+    app.kubernetes.io/name: pico
+    app.kubernetes.io/instance: pico
+    app.kubernetes.io/component: ids
+    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/part-of: pico
+    pico.dev/component: ids
+  annotations:
+    helm.sh/resource-policy: keep
 ---
 apiVersion: v1
 kind: Service
