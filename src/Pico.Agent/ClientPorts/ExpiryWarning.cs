@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Options;
 using Pico.Options.Tasks;
-using Pico.Tunnel;
 
 namespace Pico.Agent.ClientPorts;
 

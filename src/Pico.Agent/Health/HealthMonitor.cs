@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Options.Tasks;
-using Pico.Tunnel;
 
 namespace Pico.Agent.Health;
 

@@ -4,7 +4,6 @@ using Pico.Options.Tasks;
 using Pico.Server.Cluster.Balancing;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Node;
-using Pico.Tunnel;
 
 namespace Pico.Server.Cluster;
 

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Relays;
@@ -18,7 +17,7 @@ internal sealed class CutHandover
     private volatile bool _isFinished;
 
     /// <summary>Starts collecting the cuts that this node's shutdown causes.</summary>
-    public CutHandover(TcpOutcomes outcomes, OpenConnections open, ICluster cluster, TimeProvider time, ILogger<CutHandover> logger)
+    public CutHandover(TcpOutcomes outcomes, OpenConnections open, ICluster cluster, TimeProvider time)
     {
         (_outcomes, _open, _cluster, _time) = (outcomes, open, cluster, time);
         _notices = new CutNotices(FindHeir, time);

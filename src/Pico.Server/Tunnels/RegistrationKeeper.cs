@@ -8,7 +8,6 @@ using Pico.Server.Auth.Ownership;
 using Pico.Server.Auth.WorkloadClusters;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
-using Pico.Tunnel;
 
 namespace Pico.Server.Tunnels;
 

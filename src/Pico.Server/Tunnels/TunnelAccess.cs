@@ -3,7 +3,6 @@ using Pico.Options;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Revocation;
 using Pico.Server.Upstreams;
-using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Tunnels;

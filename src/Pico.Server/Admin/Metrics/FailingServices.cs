@@ -4,7 +4,6 @@ using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams;
-using Pico.Tunnel;
 
 namespace Pico.Server.Admin.Metrics;
 

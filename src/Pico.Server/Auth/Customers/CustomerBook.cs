@@ -6,7 +6,6 @@ using Pico.Options.Customers;
 using Pico.Options.Files;
 using Pico.Options.Tasks;
 using Pico.Server.Auth.Claims;
-using Pico.Tunnel;
 
 namespace Pico.Server.Auth.Customers;
 

@@ -5,7 +5,6 @@ using Pico.Model.WorkloadClusters;
 using Pico.Options.Tasks;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Keys;
-using Pico.Tunnel;
 
 namespace Pico.Server.Auth.WorkloadClusters;
 

@@ -6,7 +6,6 @@ using Pico.Gossip;
 using Pico.Options.Tasks;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
-using Pico.Tunnel;
 
 namespace Pico.Server.Cluster.Discovery;
 

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Options.Tasks;
-using Pico.Tunnel;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Cluster.Links;

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging;
 using Pico.Gossip;
 using Pico.Options.Tasks;
 using Pico.Server.Cluster.Members;
-using Pico.Tunnel;
 
 namespace Pico.Server.Cluster.Links;
 

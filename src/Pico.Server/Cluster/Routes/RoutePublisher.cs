@@ -9,7 +9,6 @@ using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Sites;
-using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Cluster.Routes;

@@ -6,7 +6,6 @@ using Pico.Options;
 using Pico.Options.Tasks;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
-using Pico.Tunnel;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 

@@ -57,7 +57,7 @@ public sealed class PodConnectorTests : IDisposable
     {
         using var application = Listen("0.0.0.0");
 
-        var check = HealthCheck.RunAsync(Create("localhost", PacedClock.Shared), new() { Path = "/", Timeout = Patience }, PacedClock.Shared, Cancel);
+        var check = HealthCheck.FindFailureAsync(Create("localhost", PacedClock.Shared), new() { Path = "/", Timeout = Patience }, PacedClock.Shared, Cancel);
         using var accepted = await application.AcceptSocketAsync(Cancel);
         await accepted.SendAsync("HTTP/1.1 200 OK\r\n\r\n"u8.ToArray(), Cancel);
 

@@ -1,10 +1,7 @@
 using System.Net.Sockets;
-using System.Security.Authentication;
 using Pico.Agent.Dialing;
-using Pico.Agent.Net;
 using Pico.AgentCommands;
 using Pico.Cli.Verbs;
-using Pico.Options;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;

@@ -105,7 +105,7 @@ public sealed class ProcessLoopTests : IDisposable
     private Task Start()
     {
         var stop = _stop.Token;
-        return ProcessLoop.RunAsync("counting", () => _fails ? throw _failure : Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, stop), _time, stop);
+        return ProcessLoop.RunAsync("counting", () => _fails ? throw _failure : Task.Delay(Timeout.InfiniteTimeSpan, PacedClock.Shared, stop), _time, stop);
     }
 
     private async Task FailForAsync(TimeSpan length)

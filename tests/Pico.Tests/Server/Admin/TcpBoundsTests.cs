@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Model;
 using Pico.Server.Relays.Outcomes;
 using Pico.Tests.Fixtures.Auth;

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Pico.Options.Tasks;
 using Pico.Server.Node;
-using Pico.Tunnel;
 using Pico.Tunnel.Buffers;
 
 namespace Pico.Server.Proxy.General.Uploads;
