@@ -61,6 +61,8 @@ public sealed class IngressGuideTests(PicoRelease pico)
             await using var traefik = StartTraefik(kubectl);
 
             await FollowGuideAsync(shop, traefik);
+            // Publishing has replaced the server. The old one would end the upload with its grace period.
+            await traefik.WaitUntilAsync("the old server is gone", async _ => (await kubectl.ListAsync(PicoRelease.Namespace, PicoRelease.ServerPods)).Count() == 1);
             await UseLongConnectionsAsync(kubectl);
         }
         finally
