@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Options.Tasks;
+using Pico.Tunnel;
 
 [assembly: AssemblyFixture(typeof(TaskFailures))]
 
@@ -51,7 +53,9 @@ public sealed class TaskFailures : ILogger, IDisposable
 
     private static void RecordUnobserved(object? sender, UnobservedTaskExceptionEventArgs unobserved)
     {
-        foreach (var failure in unobserved.Exception.InnerExceptions.Where(HasLeftAMethodOfPico))
+        // A call that its caller has given up, as tests do at their end, can still meet the end of its connection.
+        var unexpected = unobserved.Exception.InnerExceptions.Where(failure => failure is not (IOException or SocketException or TunnelException));
+        foreach (var failure in unexpected.Where(HasLeftAMethodOfPico))
             Logged.Enqueue((failure, "Nobody has observed this:"));
     }
 

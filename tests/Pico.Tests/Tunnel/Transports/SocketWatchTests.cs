@@ -92,6 +92,7 @@ public sealed class SocketWatchTests : IDisposable
     {
         _watch.OnStandstill = static () => throw new InsufficientMemoryException();
         using var wait = _watch.BeginWait();
+        await PollAsync(1); // a standstill shows at the second poll
         for (var failures = 0; failures < 3; failures++)
         {
             await PollAsync(1);

@@ -92,13 +92,16 @@ public sealed class SiteMetricsTests
         using var pooled = await listener.AcceptTcpClientAsync(Stop);
         // The server sends the request once it has recorded this connection. If it did that after the refusal, the service would count as recovered.
         await pooled.GetStream().ReadExactlyAsync(new byte[1], Stop);
+        var address = (IPEndPoint)listener.LocalEndpoint;
         listener.Stop();
         Assert.Equal(HttpStatusCode.BadGateway, await GetAsync());
         await ProblemsAreAsync(scene.Server, "acme-net acme 1");
 
         _ = AnswerAsync(pooled.GetStream());
         Assert.Equal(HttpStatusCode.OK, await first);
-        scene.Date.Advance(TimeSpan.FromMinutes(2));
+        // It listens again, but accepts nothing, so only the pooled connection can answer.
+        using var again = new TcpListener(address);
+        again.Start();
 
         await Eventually.TrueAsync(async () => await GetAsync() == HttpStatusCode.OK && await scene.Server.SeriesAsync(Problem) is []);
 
