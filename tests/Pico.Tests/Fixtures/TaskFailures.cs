@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Options.Tasks;
-using Pico.Tunnel;
 
 [assembly: AssemblyFixture(typeof(TaskFailures))]
 
@@ -54,7 +53,7 @@ public sealed class TaskFailures : ILogger, IDisposable
     private static void RecordUnobserved(object? sender, UnobservedTaskExceptionEventArgs unobserved)
     {
         // A call that its caller has given up, as tests do at their end, can still meet the end of its connection.
-        var unexpected = unobserved.Exception.InnerExceptions.Where(failure => failure is not (IOException or SocketException or TunnelException));
+        var unexpected = unobserved.Exception.InnerExceptions.Where(failure => failure is not (IOException or SocketException));
         foreach (var failure in unexpected.Where(HasLeftAMethodOfPico))
             Logged.Enqueue((failure, "Nobody has observed this:"));
     }
