@@ -73,7 +73,8 @@ internal sealed class EntranceClient(ClosedNetwork network, string source) : ITu
 
     private static async Task<bool> IsServedAsync(RawConnection client, string request, string headers)
     {
-        await client.SendAsync($"{request} HTTP/1.1\r\nHost: 127.0.0.1\r\n{headers}\r\n");
+        var host = request.Split(' ') is ["CONNECT", var target] ? target : "127.0.0.1"; // HAProxy requires that they agree
+        await client.SendAsync($"{request} HTTP/1.1\r\nHost: {host}\r\n{headers}\r\n");
         var head = await client.ReadHeadAsync();
         return head.Split(' ')[1] switch
         {
