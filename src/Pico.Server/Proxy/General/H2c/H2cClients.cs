@@ -6,6 +6,7 @@ using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
+using Pico.Tunnel.Http2;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.General.H2c;
@@ -69,7 +70,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         {
             var stream = await further.TakeAsync(index, client.Patience, trace);
             lane.Load = new(stream, client.Patience, time);
-            return new GreetedStream(stream);
+            return lane.Connections.Open(stream, new GreetedStream(stream));
         }
     }
 
@@ -81,6 +82,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
         PooledConnectionIdleTimeout = idleTimeout,
         PooledConnectionLifetime = IdleStreams.MaxTimeInUse, // running calls go on
         EnableMultipleHttp2Connections = true,
+        InitialHttp2StreamWindowSize = BudgetedConnections.ClientWindow,
         // No pings: services of gRPC end connections with more than one in five minutes (too_many_pings). That a service is gone its agent learns by TCP's keep-alive.
         MaxResponseHeadersLength = Math.Max(MaxReadHead, options.MaxResponseHeadSize / 1024 * 4),
         RequestHeaderEncodingSelector = static (_, request) => RequestBodyHandler.EncodingOf(request),
@@ -120,7 +122,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
             endpoint?.NotePresent();
             stream.Traffic = metrics.TrafficOf(upstream.EndpointId);
             lane.Load = new(stream, ClogRules.Patience(roundTrip: time.GetElapsedTime(beganAt)), time);
-            return stream.AsStream();
+            return lane.Connections.Open(stream, stream.AsStream());
         }
         catch (StreamException e)
         {

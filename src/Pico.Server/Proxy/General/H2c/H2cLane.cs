@@ -1,3 +1,5 @@
+using Pico.Tunnel.Http2;
+
 namespace Pico.Server.Proxy.General.H2c;
 
 /// <summary>
@@ -11,6 +13,9 @@ internal sealed class H2cLane
 
     /// <summary>Sends a request.</summary>
     public HttpMessageInvoker Invoker { get; }
+
+    /// <summary>Its connections, which know the responses' windows.</summary>
+    public BudgetedConnections Connections { get; } = new();
 
     /// <summary>The load of its newest connection; null before the first.</summary>
     public ConnectionLoad? Load { get; set; }
