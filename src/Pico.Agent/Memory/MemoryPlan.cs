@@ -49,8 +49,7 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     private const long FullReads = 4 * MiB;
 
     /// <summary>The plan of this process.</summary>
-    public static MemoryPlan OfProcess { get; } =
-        new(MemoryReserve.Limit, IsLimited: GC.GetConfigurationVariables().GetValueOrDefault("GCHeapHardLimit") is long and > 0);
+    public static MemoryPlan OfProcess { get; } = new(MemoryReserve.Limit, MemoryReserve.IsLimited);
 
     /// <summary>The budget for data that slow services have not read, beyond each stream's minimum window.</summary>
     public long Windows => Scale(FullWindows);

@@ -43,6 +43,8 @@ internal static class MetricLabels
         ["pico.token.refusals"] = ["port", "reason"],
         ["pico.token.remaining"] = ["subject"],
         ["pico.limit.hits"] = ["limit"],
+        ["pico.memory.planned"] = ["part"],
+        ["pico.memory.held"] = ["part"],
         ["pico.cluster.peers.down"] = ["reason"],
         ["pico.peer_links.failed"] = ["reason"],
         ["pico.peer_links.refused"] = ["reason"],
@@ -85,6 +87,7 @@ internal static class MetricLabels
         ("port", "`proxy`, `upstream` or `admin`; also `ingress`, for the certificate that agents last saw in front of the server, "
             + "and `upstream-ca` or the like, for an unexpired root CA in that port's certificate file"),
         ("limit", "the option that sets the limit"),
+        ("part", "`clients` and `agents` for their worst case; `windows`, `link_windows`, `replays`, `uploads`, `blocks` and `sockets` for what they borrow"),
         ("result", "`ok` or `error`; for syncs, `complete` or `failed`"),
         ("outcome", "`injected`, `denied`, `skipped` (see `reason`), `not_asked` or `failed` (unreadable AdmissionReview)"),
         ("node", "a server's ID"),

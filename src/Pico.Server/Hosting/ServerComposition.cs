@@ -14,6 +14,7 @@ using Pico.Server.Auth;
 using Pico.Server.Cluster;
 using Pico.Server.Hosting.Ports;
 using Pico.Server.Limits;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Node;
 using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
@@ -96,7 +97,7 @@ internal static class ServerComposition
         });
 
         // After Kestrel's own, so that it takes the place of that.
-        builder.Services.AddSingleton<IMemoryPoolFactory<byte>, TransportMemory>();
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(TransportMemory.Pool);
 
         var app = builder.Build();
         app.On(ServerPort.Proxy, proxy =>
@@ -142,6 +143,7 @@ internal static class ServerComposition
         .AddSingleton<AuthGates>()
         .AddSingleton<TokenExpiryMetrics>()
         .AddSingleton<AuthMetrics>()
+        .AddSingleton<MemoryMetrics>()
         .AddSingleton<Drain>()
         .AddSingleton<LoneDrain>()
         .AddSingleton<Linger>()
@@ -155,6 +157,7 @@ internal static class ServerComposition
     private static void StartHousekeeping(this IServiceProvider services)
     {
         services.GetRequiredService<NodeMetrics>();
+        services.GetRequiredService<MemoryMetrics>();
         services.GetRequiredService<CustomerMetrics>();
         services.GetRequiredService<HealthMetrics>();
         services.GetRequiredService<WorkloadClusterMetrics>();

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
+using Pico.Server.Limits.Memory;
+using Pico.Tunnel.Relaying;
 
 namespace Pico.Server.Limits;
 
@@ -9,8 +11,13 @@ internal static class LimitServices
         .AddSingleton(proxy)
         .AddSingleton(upstream)
         .AddSingleton<LimitMetrics>()
+        .AddSingleton(new MemoryLedger(MemoryPlan.OfProcess))
+        .AddSingleton(CreateSockets)
         .AddSingleton(provider => new LoadTable<ClientKey>(provider.GetRequiredService<TimeProvider>()))
         .AddSingleton<RequestLimits>()
         .AddSingleton<ClientAdmission>()
         .AddSingleton<AgentConnections>();
+
+    private static ClientSockets CreateSockets(IServiceProvider services) =>
+        new(MemoryPlan.OfProcess.ReceiveBuffers, MemoryPlan.OfProcess.SendBuffers, services.GetRequiredService<TimeProvider>());
 }

@@ -5,12 +5,19 @@ internal sealed class Load
 {
     private int _inFlight;
     private long _paidUntil;
+    private long _memory;
 
     /// <summary>The party's own rate; null: that of its kind.</summary>
     public Rate? Rate { get; set; }
 
     /// <summary>How many are in flight.</summary>
     public int InFlight => Volatile.Read(ref _inFlight);
+
+    /// <summary>For an endpoint: what its streams and their connections take of the memory plan's floors.</summary>
+    public long Memory => Volatile.Read(ref _memory);
+
+    /// <summary>Changes <see cref="Memory"/>.</summary>
+    public void AddMemory(long cost) => Interlocked.Add(ref _memory, cost);
 
     /// <summary>Counts one in, unless there are <paramref name="most"/> (0: no limit); every success is paired with one <see cref="Exit"/>.</summary>
     public bool TryEnter(int most)

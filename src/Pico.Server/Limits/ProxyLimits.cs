@@ -7,7 +7,7 @@ public sealed class ProxyLimits
     /// What a connection reads ahead of a service that takes nothing. Kestrel's default is 1 MiB.
     /// A longer request head still passes, because bytes that the parser has examined do not count.
     /// </summary>
-    internal const int ReadAhead = 64 * 1024;
+    internal const int ReadAhead = 16 * 1024;
 
     /// <summary><c>proxy.max-connections-per-client</c>.</summary>
     public int ConnectionsPerClient { get; set; } = 10_000;

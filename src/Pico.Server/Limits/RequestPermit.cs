@@ -1,3 +1,4 @@
+using Pico.Server.Limits.Memory;
 using Pico.Server.Limits.Sites;
 
 namespace Pico.Server.Limits;
@@ -8,6 +9,7 @@ internal struct RequestPermit
     private Load? _endpoint;
     private KeyedLoad? _client;
     private ConnectionUse? _use;
+    private MemoryCharge _memory;
     private readonly bool _isRented;
 
     public RequestPermit(Load? endpoint, KeyedLoad? client, bool isRented) => (_endpoint, _client, _isRented) = (endpoint, client, isRented);
@@ -15,10 +17,10 @@ internal struct RequestPermit
     /// <summary>The rented load of the job that it counts for too, if any.</summary>
     public KeyedLoad? Job { private get; set; }
 
-    /// <summary>Marks the request's connection as busy for <paramref name="endpointId"/> until <see cref="Exit"/>. A shared connection has no use.</summary>
-    public void Occupy(ConnectionUse? use, string endpointId)
+    /// <summary>Until <see cref="Exit"/>, keeps the request's <paramref name="memory"/>, and marks its connection as busy. A shared one has no use.</summary>
+    public void Occupy(ConnectionUse? use, string endpointId, MemoryCharge memory)
     {
-        _use = use;
+        (_use, _memory) = (use, memory);
         use?.Begin(endpointId);
     }
 
@@ -32,6 +34,7 @@ internal struct RequestPermit
         Job?.Requests.Exit();
         Job?.Return();
         _use?.End();
+        _memory.Release();
         (_endpoint, _client, Job, _use) = (null, null, null, null);
     }
 }

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Errors;
@@ -16,7 +17,7 @@ namespace Pico.Server.Proxy;
 /// The open connections of clients on all their ports: bounds their number, and ends them in order when the node drains.
 /// </summary>
 internal sealed class ClientConnections(
-    OpenClients clients, LimitMetrics limits, NodeLifecycle lifecycle, GrpcCalls grpcCalls, TimeProvider time, IDoor? door = null)
+    OpenClients clients, ConnectionMemory memory, LimitMetrics limits, NodeLifecycle lifecycle, GrpcCalls grpcCalls, TimeProvider time, IDoor? door = null)
 {
     private readonly ConcurrentDictionary<ConnectionContext, ConnectionWork> _open = clients.Served;
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -36,17 +37,21 @@ internal sealed class ClientConnections(
     public async Task OnConnectionAsync(ConnectionContext connection, bool inClear, ConnectionDelegate next)
     {
         lifecycle.NoteClient();
+        var floor = default(MemoryCharge);
         try
         {
-            if (clients.CountIn() > clients.Limit)
-            {
+            var isOneTooMany = clients.CountIn() > clients.Limit;
+            if (isOneTooMany)
                 limits.Hit(Limit.Connections, connection.RemoteEndPoint?.ToString() ?? "");
+            if (isOneTooMany || memory.TryAdmit(connection, out floor) is not { } use)
+            {
                 if (inClear)
                     await RefuseAsync(connection, ProxyError.Overloaded);
                 return;
             }
 
-            var work = new ConnectionWork(connection) { Stopped = lifecycle.Stopped };
+            var work = new ConnectionWork(connection) { Use = use, Stopped = lifecycle.Stopped };
+            using var buffers = memory.Steer(connection, work.Relayed);
             using var watch = Watch(connection, work);
             work.Relayed?.Watch = watch;
             connection.Features.Set(work);
@@ -59,6 +64,7 @@ internal sealed class ClientConnections(
         }
         finally
         {
+            floor.Release();
             if (_open.TryRemove(connection, out var ended))
                 ended.RecordClosed();
             if (clients.CountOut() == 0 && _draining)

@@ -15,7 +15,6 @@ using Pico.Server.Proxy.General.Uploads;
 using Pico.Server.Proxy.Http1;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Proxy.Sites;
-using Pico.Tunnel.Buffers;
 
 namespace Pico.Server.Proxy;
 
@@ -29,7 +28,7 @@ internal static partial class ProxyServices
     {
         // Connections
         services.AddSingleton(ReadTrustedNetworks);
-        services.AddSingleton<MemoryReserve>();
+        services.AddSingleton<ConnectionMemory>();
         services.AddSingleton<DroppedHeaders>();
         services.AddSingleton<ProxyProtocolMiddleware>();
         services.AddSingleton<PlainHttpAtTls>();
@@ -39,7 +38,6 @@ internal static partial class ProxyServices
 
         // What one site may take of the limits that all share
         services.AddSingleton<OpenClients>();
-        services.AddSingleton<UnreadBytes>();
         services.AddSingleton<ConnectionShare>();
         services.AddSingleton<MemoryShare>();
         services.AddSingleton<SiteLimits>();

@@ -2,7 +2,9 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using Pico.Server.Limits.Memory;
 using Pico.Tunnel;
+using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Tcp;
@@ -11,13 +13,12 @@ namespace Pico.Server.Tcp;
 /// Reads a socket for a splice, which consumes all that it gets. Small messages take one receive into a small buffer. Only bulk data rents a large one,
 /// after a zero-byte read, so an idle connection holds little. What a proxy's handshake leaves unconsumed is copied, and given again.
 /// </summary>
-internal sealed class SocketReader(Socket socket) : PipeReader
+internal sealed class SocketReader(Socket socket, ClientBuffers? buffers) : PipeReader
 {
     private const int Small = 2 * 1024;
-    private const int Large = 64 * 1024;
 
     private readonly byte[] _small = new byte[Small];
-    private byte[]? _large;
+    private IMemoryOwner<byte>? _large;
     private bool _isBulk;
     private ReadOnlySequence<byte> _given;
     private byte[]? _kept;
@@ -35,15 +36,25 @@ internal sealed class SocketReader(Socket socket) : PipeReader
         if (_isBulk)
         {
             await socket.ReceiveAsync(Memory<byte>.Empty, SocketFlags.None, cancellationToken);
-            var size = (int)Math.Min(Destination?.CountCredit() ?? Large, Large);
-            if (size > Small)
+            if ((Destination?.CountCredit() ?? long.MaxValue) is > Small and var credit)
             {
-                _large = ArrayPool<byte>.Shared.Rent(size);
-                buffer = _large.AsMemory(0, size);
+                _large = TransportMemory.RentForRead();
+                buffer = _large.Memory[..(int)Math.Min(credit, _large.Memory.Length)];
             }
         }
 
-        var count = await socket.ReceiveAsync(buffer, SocketFlags.None, cancellationToken);
+        int count;
+        try
+        {
+            count = await socket.ReceiveAsync(buffer, SocketFlags.None, cancellationToken);
+        }
+        catch
+        {
+            Complete();
+            throw;
+        }
+
+        buffers?.RecordReceived(count);
         _isBulk = count >= Small;
         _given = new(buffer[..count]);
         return new(_given, isCanceled: false, isCompleted: count == 0);
@@ -55,8 +66,7 @@ internal sealed class SocketReader(Socket socket) : PipeReader
     /// <inheritdoc/>
     public override void Complete(Exception? exception = null)
     {
-        if (_large is not null)
-            ArrayPool<byte>.Shared.Return(_large);
+        _large?.Dispose();
         _large = null;
     }
 

@@ -1,15 +1,18 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
 using Pico.Server.Limits;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.General;
 using Pico.Server.Relays;
 using Pico.Server.Relays.Legs;
@@ -39,8 +42,7 @@ internal static class TcpServices
         var access = proxy.ApplicationServices.GetRequiredService<ClientAccess>();
         proxy.MapWhen(
             context => context.Request.Path.StartsWithSegments("/pico/v1", StringComparison.Ordinal) && !DoorRequest.Is(context, access),
-            own => own.UseWebSockets(TunnelUpgrade.Options).RunPaths(
-                paths => paths.Get(TunnelUpgrade.ForwardPath, context => context.RequestServices.GetRequiredService<ForwardAcceptor>().AcceptAsync(context))));
+            own => own.UseWebSockets(TunnelUpgrade.Options).RunPaths(paths => paths.Get(TunnelUpgrade.ForwardPath, AcceptForwarderAsync)));
     }
 
     /// <summary>Serves the connections that <see cref="HttpEntrance"/> hands to this listener.</summary>
@@ -69,6 +71,11 @@ internal static class TcpServices
         var passthrough = listening.ApplicationServices.GetRequiredService<TlsPassthrough>();
         listening.Run(passthrough.OnConnectionAsync);
     }
+
+    private static Task AcceptForwarderAsync(HttpContext context) => context.RequestServices.GetRequiredService<ConnectionMemory>().RunAsync(
+        Floor.ForwardTunnel,
+        serve: () => context.RequestServices.GetRequiredService<ForwardAcceptor>().AcceptAsync(context),
+        refuse: () => ProblemResponse.WriteAsync(context, ProxyError.Overloaded));
 
     private static Func<TcpCaller, CancellationToken, ForwardTunnelHandler> MakeHandlers(IServiceProvider services)
     {

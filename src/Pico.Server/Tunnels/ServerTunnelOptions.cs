@@ -1,6 +1,6 @@
+using Pico.Server.Limits.Memory;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
-using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Connections;
 using Pico.Tunnel.Resuming;
 using Pico.Tunnel.Streams;
@@ -12,7 +12,7 @@ internal sealed class ServerTunnelOptions
 {
     private const long MiB = 1024 * 1024;
 
-    /// <summary>Sizes the shared budgets by the process's heap.</summary>
+    /// <summary>Sizes the shared budgets by the process's plan.</summary>
     public ServerTunnelOptions(ResumeTable table, TimeProvider time)
     {
         OfForwarders = TunnelOptions.Default with { WindowPool = WindowPool };
@@ -22,12 +22,15 @@ internal sealed class ServerTunnelOptions
             SilentAfter = Upstream.SilentAfter,
             Timers = SharedTicks.For(time),
             ResumeTable = table,
-            ReplayBudget = new ReplayBudget(Math.Clamp(MemoryReserve.Limit / 8, 16 * MiB, 256 * MiB)),
+            ReplayBudget = new ReplayBudget(Replays),
         };
     }
 
     /// <summary>Bounds all receive windows together. Streams are admitted while they are idle, and may all stall at once later.</summary>
-    public ReceiveBudget WindowPool { get; } = new(MemoryReserve.Limit / 4);
+    public ReceiveBudget WindowPool { get; } = new(MemoryPlan.OfProcess.Windows);
+
+    /// <summary>The bytes that agents' tunnels may keep for a resume.</summary>
+    public long Replays { get; } = Math.Min(MemoryPlan.OfProcess.Replays, 256 * MiB);
 
     /// <summary>For the tunnels of <c>forward</c>.</summary>
     public TunnelOptions OfForwarders { get; }

@@ -33,7 +33,7 @@ internal sealed class UpstreamMetrics
             "Lowest remaining receive budget of any agent tunnel. Near 0, that tunnel slows down.");
         meter.CreateObservableGauge(
             "pico.tunnel.window.held", () => options.WindowPool.Held, "By",
-            "Receive windows of all agent and forward tunnels. They share a quarter of the heap.");
+            "Receive windows of all agent and forward tunnels.");
         meter.CreateObservableGauge("pico.tunnels.resuming", () => resumes.Waiting, "{tunnel}", "Agent tunnels waiting for a new connection.");
         meter.CreateObservableCounter("pico.tunnel.breaks", () => resumes.Breaks, "{break}", "Times a resumable tunnel lost its connection.");
         meter.CreateObservableCounter("pico.tunnels.resumed", () => resumes.Resumes, "{tunnel}", "Times a tunnel resumed on a new connection.");

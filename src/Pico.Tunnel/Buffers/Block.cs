@@ -6,6 +6,7 @@ namespace Pico.Tunnel.Buffers;
 public sealed class Block : IMemoryOwner<byte>
 {
     private readonly BlockPool _pool;
+    private readonly LossWatch? _watch;
     private int _users; // 0 unless it is shared; else its owner and each borrower
     private bool _isAbandoned;
 
@@ -14,6 +15,7 @@ public sealed class Block : IMemoryOwner<byte>
         _pool = pool;
         // Pinned once: the sockets would else pin it for every call. Such arrays never move, so nothing is ever copied to compact them.
         Bytes = GC.AllocateUninitializedArray<byte>(size, pinned: true);
+        _watch = pool.CountsLoans ? new(pool) : null;
     }
 
     /// <summary>The bytes, with what the last borrower left in them, or zeros.</summary>
@@ -39,6 +41,7 @@ public sealed class Block : IMemoryOwner<byte>
 
         if (!_isAbandoned)
             _pool.Return(this);
+        GC.KeepAlive(_watch);
     }
 
     /// <summary>For its owner: adds a borrower, who has to dispose of it too. False if too many blocks are shared.</summary>
@@ -59,4 +62,10 @@ public sealed class Block : IMemoryOwner<byte>
 
     /// <summary>Gives the memory of its bytes back to the system, until they are used again; they are lost.</summary>
     internal void Cool() => SystemMemory.GiveBack(Bytes);
+
+    /// <summary>Ends the loan of a block that never returns, which would otherwise count against its pool for ever.</summary>
+    private sealed class LossWatch(BlockPool pool)
+    {
+        ~LossWatch() => pool.CountLoans(-1);
+    }
 }

@@ -28,6 +28,7 @@ public sealed class BlockPool : MemoryPool<byte>
     private readonly int _blockSize;
     private readonly int _maxKept;
     private long _made;
+    private long _lent; // in bytes; only if CountsLoans
     private int _shared;
     private int _unneeded; // the fewest that were in _warm since the last trim
 
@@ -45,11 +46,23 @@ public sealed class BlockPool : MemoryPool<byte>
     /// <summary>Blocks of 128 KiB: what a tunnel sends and receives at once. Keeps 20 MiB, as much as an agent holds for a resume.</summary>
     public static BlockPool Large { get; } = new(128 * 1024, 160);
 
-    /// <summary>The size of the unused blocks in the three shared pools. They count toward the heap even after <see cref="TrimAll"/>.</summary>
-    public static long TotalUnusedBytes => Small.UnusedBytes + Medium.UnusedBytes + Large.UnusedBytes;
+    /// <summary>Blocks of 32 KiB for the pipes of a server's clients. Its borrowers bound it by <see cref="LentBytes"/>, so it keeps all.</summary>
+    public static BlockPool Pipes { get; } = new(32 * 1024, int.MaxValue) { CountsLoans = true };
+
+    /// <summary>The same with 64 KiB, for reads from a server's TCP clients.</summary>
+    public static BlockPool Reads { get; } = new(64 * 1024, int.MaxValue) { CountsLoans = true };
+
+    /// <summary>The size of the unused blocks in the shared pools. They count toward the heap even after <see cref="TrimAll"/>.</summary>
+    public static long TotalUnusedBytes => Small.UnusedBytes + Medium.UnusedBytes + Large.UnusedBytes + Pipes.UnusedBytes + Reads.UnusedBytes;
 
     /// <inheritdoc/>
     public override int MaxBufferSize => _blockSize;
+
+    /// <summary>The size of the blocks that borrowers have, if it <see cref="CountsLoans"/>. A forgotten block counts until it is collected.</summary>
+    public long LentBytes => Volatile.Read(ref _lent);
+
+    /// <summary>True if it knows its <see cref="LentBytes"/>. Such a pool must keep every block that returns.</summary>
+    internal bool CountsLoans { get; init; }
 
     /// <summary>Unused blocks that hold memory.</summary>
     internal int Warm
@@ -78,11 +91,12 @@ public sealed class BlockPool : MemoryPool<byte>
     /// Gives the memory of blocks back to the system that no borrower needed since the last call; gives how many bytes that were. For a process whose memory counts, now and
     /// then, one call at a time. Small blocks, which fill no page, stay.
     /// </summary>
-    public static long TrimAll() => Medium.Trim() + Large.Trim();
+    public static long TrimAll() => Medium.Trim() + Large.Trim() + Pipes.Trim() + Reads.Trim();
 
     /// <summary>Lends a block; a new one if none is kept.</summary>
     public Block Rent()
     {
+        CountLoans(+1);
         lock (_lock)
         {
             if (_warm.TryPop(out var block))
@@ -126,8 +140,16 @@ public sealed class BlockPool : MemoryPool<byte>
 
     internal void EndSharing() => Interlocked.Decrement(ref _shared);
 
+    /// <summary>Counts blocks out to borrowers, or back in.</summary>
+    internal void CountLoans(int blocks)
+    {
+        if (CountsLoans)
+            Interlocked.Add(ref _lent, blocks * _blockSize);
+    }
+
     internal void Return(Block block)
     {
+        CountLoans(-1);
         lock (_lock)
         {
             if (_warm.Count + _cold.Count < _maxKept)

@@ -1,7 +1,7 @@
 namespace Pico.Tunnel.Buffers;
 
 /// <summary>
-/// Keeps the last third of the memory that the process may use for the work that it has. Whoever takes new clients asks first. Any thread.
+/// Keeps the last third of the memory that the process may use for the work that it has. Whoever takes new clients without a plan asks first. Any thread.
 /// </summary>
 /// <param name="time">The clock.</param>
 public sealed class MemoryReserve(TimeProvider time)
@@ -12,21 +12,18 @@ public sealed class MemoryReserve(TimeProvider time)
     private readonly long _threshold = Limit / 3 * 2;
     private readonly Lock _collecting = new();
     private long _nextCollection; // timestamp; under _collecting
-    private long _freed; // since the last collection; under _collecting
     private long _live; // the bytes that the last collection left; under _collecting
 
     /// <summary>The bytes that the heap may have: by default three quarters of a container's limit, else the machine's memory.</summary>
     public static long Limit { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>As <see cref="IsReached"/>, but garbage counts too. So it never collects, and only false is certain.</summary>
-    /// <param name="extra">Bytes to add to the memory in use.</param>
-    public bool MayBeReached(long extra) => Limit > 0 && GC.GetTotalMemory(forceFullCollection: false) + extra >= _threshold;
+    /// <summary>True if <see cref="Limit"/> comes from a limit of the process, and is not the machine's memory.</summary>
+    public static bool IsLimited => GC.GetConfigurationVariables().GetValueOrDefault("GCHeapHardLimit") is long and > 0;
 
     /// <summary>True while new clients are to be refused.</summary>
-    /// <param name="extra">Bytes to add to the memory in use, to ask what would happen then. It may be negative.</param>
-    public bool IsReached(long extra = 0)
+    public bool IsReached()
     {
-        if (!MayBeReached(extra))
+        if (Limit == 0 || GC.GetTotalMemory(forceFullCollection: false) < _threshold)
             return false;
 
         // Garbage must refuse nobody, and a process that refuses everybody would not collect it by itself.
@@ -35,33 +32,13 @@ public sealed class MemoryReserve(TimeProvider time)
             var began = time.GetTimestamp();
             // A flood does not wait for the next collection.
             if (began < _nextCollection)
-                return WasReachedByLiveData(extra) || GC.GetTotalMemory(forceFullCollection: false) + extra >= Limit / 4 * 3;
+                return _live >= _threshold || GC.GetTotalMemory(forceFullCollection: false) >= Limit / 4 * 3;
             BlockPool.Medium.Clear();
             BlockPool.Large.Clear();
             GC.Collect();
             _nextCollection = began + (PauseFactor * (time.GetTimestamp() - began));
-            _freed = 0;
             _live = GC.GetTotalMemory(forceFullCollection: false);
-            return _live + extra >= _threshold;
-        }
-    }
-
-    /// <summary>True if <see cref="IsReached"/> holds for what the last collection left, and not merely because of garbage.</summary>
-    /// <param name="extra">Bytes to add to the memory in use.</param>
-    public bool WasReachedByLiveData(long extra)
-    {
-        lock (_collecting)
-            return _live - _freed + extra >= _threshold;
-    }
-
-    /// <summary>Records that the caller has released <paramref name="bytes"/>, so that clients need not wait for the next collection.</summary>
-    public void RecordFreed(long bytes)
-    {
-        lock (_collecting)
-        {
-            _freed += bytes;
-            if (_freed >= Limit / 12) // this much garbage could pass for a flood
-                _nextCollection = 0;
+            return _live >= _threshold;
         }
     }
 }

@@ -18,21 +18,25 @@ internal static class KernelBuffer
     /// <summary>What <c>SO_RCVBUF</c> gives at most where <c>rmem_max</c> has its usual value.</summary>
     public const int UsualMax = 416 * 1024;
 
-    /// <summary>The segment size for small buffers. Loopback's 64 KiB segments would not fit the window, so the sender would wait for a timer.</summary>
-    private const int SmallSegment = 4096;
+    /// <summary>A small buffer holds so many segments. Loopback's 64 KiB segments would not fit the window, so the sender would wait for a timer.</summary>
+    private const int LeastSegments = 5;
 
     /// <summary>
     /// Sets the initial receive buffer to <paramref name="size"/>. Call it before connecting, or on a listener.
-    /// Does nothing on old kernels that cannot unlock the size, because a locked size would permanently limit the window scale.
+    /// Returns false on old kernels that cannot unlock the size, and does nothing, because a locked size would permanently limit the window scale.
     /// </summary>
-    public static void BeginSmall(Socket socket, int size)
+    public static bool BeginSmall(Socket socket, int size)
     {
         if (!TryUnlock(socket))
-            return;
+            return false;
         socket.TrySet(LinuxOptions.ReceiveBuffer, size / 2);
         socket.TrySet(LinuxOptions.BufferLock, Unlocked);
-        socket.TrySet(LinuxOptions.MaxSegment, SmallSegment);
+        socket.TrySet(LinuxOptions.MaxSegment, size / LeastSegments);
+        return true;
     }
+
+    /// <summary>Keeps a receive buffer at the size that <see cref="BeginSmall"/> has given it.</summary>
+    public static bool TryStopTuning(Socket socket) => socket.TrySet(LinuxOptions.BufferLock, ReceiveLocked);
 
     /// <summary>
     /// Sets the receive buffer to about <paramref name="size"/>, turns off autotuning, and returns the actual size.

@@ -125,11 +125,19 @@ public sealed class SocketShare : IDisposable
         // Small queries on a pooled connection count as idle, so that its buffer can shrink.
         if (_receivedInPeriod >= size / 8)
             Volatile.Write(ref _busyAt, now);
-        if (_receivedInPeriod < size / 2)
+        // A distant peer's first flight fills less than half of a small buffer, and the next would wait for the window.
+        if (_receivedInPeriod < (_isNear || size >= DefaultBuffer ? size / 2 : size / 4))
             return;
         (_periodBegan, _receivedInPeriod) = (now, 0);
         if (size < _maxSize)
             _budget.Grow(this, Math.Min(size * (size < DefaultBuffer ? 4 : 2), _maxSize), _isNear ? NearParts : FarParts);
+    }
+
+    /// <summary>Grows a new connection's buffer to Linux's default, so that a distant peer's slow start never waits for the window.</summary>
+    internal void GrowEarly()
+    {
+        Volatile.Write(ref _busyAt, _budget.Time.GetTimestamp());
+        _budget.Grow(this, DefaultBuffer, FarParts);
     }
 
     /// <summary>Records that back-pressure has paused the reader, so the receive buffer may fill.</summary>
@@ -146,7 +154,11 @@ public sealed class SocketShare : IDisposable
     /// <summary>Returns this share to the budget. Thread-safe and idempotent.</summary>
     public void Dispose() => _budget.Remove(this);
 
-    internal bool IsIdleFor(TimeSpan time, long now) => !_isPaused && _budget.Time.GetElapsedTime(Volatile.Read(ref _busyAt), now) >= time;
+    internal bool IsIdleFor(TimeSpan time, long now)
+    {
+        var isQuiet = !_isPaused && _budget.Time.GetElapsedTime(Volatile.Read(ref _busyAt), now) >= time;
+        return isQuiet && (KernelBuffer.MeasureReceived(_socket) ?? 0) <= LeastSize; // a stalled reader's buffer stays in use
+    }
 
     internal void Resize(int size)
     {

@@ -8,9 +8,6 @@ internal struct DeliveryReport
     /// <summary>What the peer has reported; null if it has not. The tunnel's gate guards it.</summary>
     public long? Bytes { get; private set; }
 
-    /// <summary>The stream that gets the report, if any.</summary>
-    public TunnelStream? Source => Volatile.Read(ref _source);
-
     /// <summary>Passes the report on to <paramref name="source"/>, now or when it comes. The caller does not hold <paramref name="gate"/>.</summary>
     public void PassTo(TunnelStream source, Lock gate)
     {

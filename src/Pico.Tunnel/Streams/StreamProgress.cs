@@ -18,24 +18,6 @@ public static class StreamProgress
         return stream.Granted.Received;
     }
 
-    /// <summary>How many bytes of a pending write the tunnel has not taken. Any thread.</summary>
-    public static long CountPending(this TunnelStream stream)
-    {
-        ArgumentNullException.ThrowIfNull(stream);
-        lock (stream.Tunnel.Sender.Gate)
-            return stream.Pending.Length;
-    }
-
-    /// <summary>How many bytes this side holds for each open stream of <paramref name="tunnel"/>, in both directions, with who opened it. Any thread.</summary>
-    public static IEnumerable<(object? Opener, long Bytes)> CountUnread(this TunnelConnection tunnel)
-    {
-        ArgumentNullException.ThrowIfNull(tunnel);
-        return tunnel.Streams.All.Select(static stream => (stream.Opener, CountUnsent(stream) + stream.Received.CountUnread()));
-
-        // A relayed stream's pending write is only the first part of what its source has received.
-        static long CountUnsent(TunnelStream stream) => stream.Source?.Received.CountUnread() ?? stream.CountPending();
-    }
-
     /// <summary>How many bytes the peer's window has room for. Any thread.</summary>
     public static long CountCredit(this TunnelStream stream)
     {

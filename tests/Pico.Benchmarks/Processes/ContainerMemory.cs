@@ -4,7 +4,7 @@ namespace Pico.Benchmarks.Processes;
 internal static class ContainerMemory
 {
     /// <summary>The chart's memory limit for a server, in bytes.</summary>
-    public const long OfServer = 1024 * 1024 * 1024;
+    public const long OfServer = 2048L * 1024 * 1024;
 
     /// <summary>The environment of a program with a limit of <paramref name="bytes"/>.</summary>
     /// <remarks>In a container, the heap gets three quarters of the limit. The number is hexadecimal, and a native program ignores it with "0x".</remarks>

@@ -42,6 +42,17 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
     /// <summary>What a first window takes of a node's pool.</summary>
     private const int FirstWindowShare = (256 - 16) << 10;
 
+    private const string HeldGauge = "pico_memory_held_bytes";
+
+    // The plan's floors, rounded up. The largest connection is a forwarder's tunnel with TLS.
+    private const int ConnectionFloor = 400 << 10;
+    private const int RelayedFloor = 88 << 10;
+    private const int AgentFloor = 64 << 10;
+    private const int BlocksOfAConnection = 64 << 10;
+
+    /// <summary>The balancer's checks, and tunnels that are resumed through this server.</summary>
+    private const int OtherAgentConnections = 8;
+
     /// <summary>An agent or a sidecar collects by itself when it has been idle for 2 s, and needs up to two polls to notice that.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(6);
 
@@ -84,6 +95,7 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
         var metrics = await node.ReadAsync("/metrics");
         await File.WriteAllTextAsync(Path.Combine(context.Logs, $"{node.Program.Name}.metrics"), metrics, context.Stopping);
         CheckWindows(metrics);
+        CheckPlan(metrics);
         var live = FullCollection.ReadLiveBytes(metrics) ?? throw new BenchmarkException($"{node.Program.Name} has no metrics of its heap.");
         // Buffer pools keep the size of their highest peak, up to a limit. A leaked buffer is not among these.
         live -= MetricsPage.Sum(metrics, "pico_node_unused_buffer_bytes") ?? 0;
@@ -99,6 +111,28 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
         var streams = (MetricsPage.Sum(metrics, "pico_streams") ?? 0) + (MetricsPage.Sum(metrics, "pico_endpoint_in_flight") ?? 0);
         if (held > streams * FirstWindowShare)
             throw new BenchmarkException($"{node.Program.Name} holds {held} bytes of its pool of windows for {streams} idle streams.");
+    }
+
+    /// <summary>The plan's counters must be back at what the open connections, streams and tunnels account for. Each leak would take room for good.</summary>
+    private void CheckPlan(string metrics)
+    {
+        var connections = Sum("pico_connections");
+        var streams = Sum("pico_endpoint_in_flight") + Sum("pico_streams"); // one that is relayed for another server is not in flight here
+        Check("clients", (connections * ConnectionFloor) + (streams * RelayedFloor));
+        Check("agents", (Sum("pico_tunnels") + OtherAgentConnections) * AgentFloor);
+        Check("uploads", 0);
+        Check("blocks", connections * BlocksOfAConnection);
+
+        double Sum(string name) => MetricsPage.Sum(metrics, name) ?? 0;
+
+        void Check(string part, double most)
+        {
+            var line = metrics.Split('\n').Where(static line => line.StartsWith(HeldGauge, StringComparison.Ordinal))
+                .FirstOrDefault(line => line.Contains($"part=\"{part}\"", StringComparison.Ordinal));
+            var held = MetricsPage.Sum(line ?? "", HeldGauge) ?? throw new BenchmarkException($"{node.Program.Name} has no gauge for the part '{part}'.");
+            if (held > most)
+                throw new BenchmarkException($"{node.Program.Name} holds {held} bytes of its memory plan for {part} at rest, where {most} would do.");
+        }
     }
 
     private Holdings Read(SoakProgram program, string metrics)

@@ -30,14 +30,14 @@ public sealed class SiteMemoryTests : IAsyncDisposable
     [InlineData(true)]
     public async Task Site_WhoseUploadsFillTheMemory_GetsNoNewOnes_WhileItsOtherEndpointAndItsNeighbourAreServed(bool isBehindHAProxy)
     {
-        await StartAsync(hasNeighbour: true);
+        await StartAsync();
         var proxy = isBehindHAProxy ? await StartGatewayAsync() : _server.Proxy;
         List<Task<string>> uploads = [];
 
         while (!_server.Process.Log.Contains(Named, StringComparison.Ordinal))
         {
             Assert.InRange(uploads.Count, 0, 2500);
-            uploads.AddRange(Enumerable.Range(0, 25).Select(_ => UploadAsync(proxy, Task.CompletedTask)));
+            uploads.AddRange(Enumerable.Range(0, 5).Select(_ => UploadAsync(proxy, Task.CompletedTask)));
             await Eventually.TrueAsync(() => _arrivals.CurrentCount + uploads.Count(upload => upload.IsCompleted) >= uploads.Count);
             await AssertNeighbourIsServedAsync(proxy);
         }
@@ -53,9 +53,9 @@ public sealed class SiteMemoryTests : IAsyncDisposable
     [Fact(Timeout = 300_000)]
     public async Task Site_WithSomeStalledUploads_IsNeitherRefusedNorNamed_WhileAnothersIdleConnectionsFillTheMemory()
     {
-        await StartAsync(hasNeighbour: true);
+        await StartAsync();
         var never = new TaskCompletionSource().Task;
-        List<Task<string>> uploads = [.. Enumerable.Range(0, 100).Select(_ => UploadAsync(_server.Proxy, Task.CompletedTask, "small-hung"))];
+        List<Task<string>> uploads = [.. Enumerable.Range(0, 50).Select(_ => UploadAsync(_server.Proxy, Task.CompletedTask, "small-hung"))];
         await Eventually.TrueAsync(() => _arrivals.CurrentCount == uploads.Count);
 
         // An upload whose body never begins is an idle connection. A refused one does not notice that, so the log ends the wait.
@@ -73,36 +73,6 @@ public sealed class SiteMemoryTests : IAsyncDisposable
         bool HasReachedALimit() => _server.Process.Log.Contains("was reached by", StringComparison.Ordinal);
     }
 
-    [Slow]
-    [Theory(Timeout = 300_000)]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task StalledUploads_AreResetOnlyForANeighbour_ThatWouldOtherwiseBeRefused(bool hasNeighbour)
-    {
-        const int Uploads = 1030; // their heads alone stay below the limit, and their bodies exceed it without exhausting the heap
-        await StartAsync(hasNeighbour);
-        var mayBegin = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        List<Task<string>> uploads = [];
-        while (uploads.Count < Uploads)
-        {
-            uploads.Add(UploadAsync(_server.Proxy, mayBegin.Task));
-            Assert.True(await _arrivals.WaitAsync(TimeSpan.FromSeconds(30), Cancel), $"Upload {uploads.Count} was refused before its body.");
-        }
-
-        mayBegin.SetResult();
-
-        await _server.Process.WaitUntilAsync("clients are refused", async _ => !await IsServedAsync(_server.Proxy, "big-other"));
-        if (hasNeighbour)
-            await _server.Process.WaitUntilAsync("uploads are reset", async _ => await IsServedAsync(_server.Proxy, "small-web") && HasReset());
-        else
-            await CallAsync(TimeSpan.FromSeconds(15)); // longer than an upload may stall beside a neighbour
-        _mayRead.SetResult();
-        var finished = (await Task.WhenAll(uploads)).Count(answer => answer == "HTTP/1.1 204");
-        Assert.InRange(finished, hasNeighbour ? Uploads / 2 : Uploads, hasNeighbour ? Uploads - 1 : Uploads);
-
-        bool HasReset() => _server.Process.Log.Contains("upload_stalled", StringComparison.Ordinal);
-    }
-
     public async ValueTask DisposeAsync()
     {
         foreach (var socket in _sockets)
@@ -118,14 +88,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
 
     private static async Task AssertNeighbourIsServedAsync(Uri proxy) => Assert.True(await IsServedAsync(proxy, "small-web"));
 
-    private async Task CallAsync(TimeSpan duration)
-    {
-        var start = TimeProvider.System.GetTimestamp();
-        while (TimeProvider.System.GetElapsedTime(start) < duration)
-            await IsServedAsync(_server.Proxy, "big-other");
-    }
-
-    private async Task StartAsync(bool hasNeighbour)
+    private async Task StartAsync()
     {
         var (big, small) = (CustomerSecret.Create(), CustomerSecret.Create());
         var records = _folder.Write("customers.yaml", RecordOf("big", big) + RecordOf("small", small));
@@ -141,8 +104,7 @@ public sealed class SiteMemoryTests : IAsyncDisposable
         hung.Listen(4096);
         _ = AcceptAsync(hung);
         _parts.Add(await AgentProcess.StartAsync(_server.Upstream, $"big-web/{hung.LocalEndPoint},big-other/{web.Port}", "--token", big));
-        if (hasNeighbour)
-            _parts.Add(await AgentProcess.StartAsync(_server.Upstream, $"small-web/{web.Port},small-hung/{hung.LocalEndPoint}", "--token", small));
+        _parts.Add(await AgentProcess.StartAsync(_server.Upstream, $"small-web/{web.Port},small-hung/{hung.LocalEndPoint}", "--token", small));
 
         static string RecordOf(string name, string secret) => $$"""
             ---

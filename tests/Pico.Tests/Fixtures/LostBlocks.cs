@@ -7,13 +7,13 @@ internal static class LostBlocks
 {
     private const int Rounds = 100;
 
-    private static readonly BlockPool[] Pools = [BlockPool.Small, BlockPool.Medium, BlockPool.Large];
+    private static readonly BlockPool[] Pools = [BlockPool.Small, BlockPool.Medium, BlockPool.Large, BlockPool.Pipes, BlockPool.Reads];
 
     /// <summary>Repeats <paramref name="round"/>, and fails if the pools have to make new blocks again and again.</summary>
     public static async Task AssertNoneAsync(Func<CancellationToken, Task> round)
     {
         var cancel = TestContext.Current.CancellationToken;
-        Array.ForEach(Pools, pool => pool.Clear());
+        Array.ForEach(Array.FindAll(Pools, pool => !pool.CountsLoans), pool => pool.Clear());
         await RunAsync(); // fills the pools
         var before = Pools.Sum(pool => pool.Made);
 

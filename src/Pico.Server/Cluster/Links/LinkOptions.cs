@@ -1,7 +1,7 @@
 using Pico.Resilience;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
-using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Cluster.Links;
@@ -30,7 +30,7 @@ internal static class LinkOptions
     public static readonly EndlessRetry Dialling = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
 
     /// <summary>What the windows of all links may add up to, in both directions. It belongs to the process, as the heap does.</summary>
-    private static readonly long Windows = Math.Clamp(MemoryReserve.Limit / 4, 16 * MiB, 1024 * MiB);
+    public static ReceiveBudget Windows { get; } = new(Math.Min(MemoryPlan.OfProcess.LinkWindows, 1024 * MiB));
 
     /// <summary>
     /// A link carries the streams of many clients, so it may have more than a tunnel: streams by the hundred thousand, and windows that let a few slow
@@ -40,7 +40,7 @@ internal static class LinkOptions
     {
         MaxStreams = 200_000,
         MaxRegistrations = 0,
-        SharedBudget = new ReceiveBudget(Windows),
+        SharedBudget = Windows,
         SilentAfter = Upstream.SilentAfter,
         HandshakeTimeout = HandshakeTimeout,
         KeepsReceiveBuffer = true, // there are as many links as other nodes, at the most

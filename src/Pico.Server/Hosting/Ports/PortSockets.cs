@@ -6,7 +6,6 @@ using Pico.Options;
 using Pico.Options.Tasks;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections;
-using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Hosting.Ports;
@@ -45,7 +44,7 @@ internal sealed class PortSockets(PortAdmission admission, TimeProvider time, IL
     /// <summary>Accepts the clients of <paramref name="port"/> until the listener is unbound. Throws <see cref="SocketException"/> if it cannot.</summary>
     public PortListener Listen(Socket socket, EndpointPort port)
     {
-        RelayedSocket.LimitUnsent(socket);
+        admission.PrepareForClients(socket);
         ListeningPorts.Listen(socket);
         var listener = new PortListener(socket, ServerPort.Endpoint, _connections.Value, admission, time) { Owner = port };
 

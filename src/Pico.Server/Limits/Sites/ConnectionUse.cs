@@ -1,5 +1,4 @@
-using Pico.Tunnel;
-using Pico.Tunnel.Streams;
+using Pico.Server.Limits.Memory;
 
 namespace Pico.Server.Limits.Sites;
 
@@ -10,9 +9,7 @@ namespace Pico.Server.Limits.Sites;
 internal sealed class ConnectionUse
 {
     private volatile string? _endpointId;
-    private volatile TunnelStream? _destination;
     private volatile bool _isBusy;
-    private volatile int _readAhead; // zero unless the request is an upload
 
     /// <summary>The endpoint of its current or last request; null before the first.</summary>
     public string? LastEndpointId => _endpointId;
@@ -20,15 +17,14 @@ internal sealed class ConnectionUse
     /// <summary>The endpoint of its current request or TCP stream; null while it is idle.</summary>
     public string? EndpointId => _isBusy ? _endpointId : null;
 
-    /// <summary>True once a request was refused because its site dominates. The connection then closes, so that another site can have it.</summary>
+    /// <summary>True once a request was refused because of a limit that sites share. The connection then closes, so that another site can have it.</summary>
     public bool IsRefused { get; set; }
 
-    /// <summary>The bytes that it may hold of an upload that has no stream of its own yet; otherwise zero.</summary>
-    public int WaitingBytes => _destination is null ? _readAhead : 0;
+    /// <summary>What the idle connection takes of the plan's floors.</summary>
+    public long Cost { get; init; }
 
-    /// <summary>For how long its upload has had bytes that the tunnel does not take; zero if it has none.</summary>
-    public TimeSpan StalledFor =>
-        _readAhead > 0 && _destination is { } stream && stream.CountPending() > 0 ? stream.MeasureSendPause() : TimeSpan.Zero;
+    /// <summary>What a request or TCP stream adds to it.</summary>
+    public Floor StreamFloor { get; init; } = Floor.PipedStream;
 
     /// <summary>Records that a request or TCP stream was admitted.</summary>
     public void Begin(string endpointId)
@@ -37,18 +33,6 @@ internal sealed class ConnectionUse
         _isBusy = true;
     }
 
-    /// <summary>Records that the request has a body still to come, and asks for no upgrade.</summary>
-    /// <param name="length">The body's length; null if it is not known.</param>
-    public void BeginUpload(long? length) => _readAhead = (int)Math.Min(length ?? long.MaxValue, ProxyLimits.ReadAhead);
-
-    /// <summary>Records the stream that takes the request's body.</summary>
-    public void SendTo(TunnelStream? stream) => _destination = stream;
-
     /// <summary>Records that the request or TCP stream has ended.</summary>
-    public void End()
-    {
-        _isBusy = false;
-        _readAhead = 0;
-        _destination = null;
-    }
+    public void End() => _isBusy = false;
 }

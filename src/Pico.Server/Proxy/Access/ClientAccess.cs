@@ -128,9 +128,12 @@ internal sealed class ClientAccess(AuthGates gates, RequestLimits limits, SiteLi
         EndpointUpstreams endpoint, ConnectionClient? connection, IPAddress? forwarded, DoorPass? pass, ConnectionUse? use, out RequestPermit permit)
     {
         permit = default;
-        var error = sites.Admits(endpoint.EndpointId, use) ? limits.TryEnter(endpoint, connection, forwarded, out permit, pass?.Limit) : ProxyError.Overloaded;
+        var fits = sites.TryAdmit(endpoint, use, out var memory);
+        var error = fits ? limits.TryEnter(endpoint, connection, forwarded, out permit, pass?.Limit) : ProxyError.Overloaded;
         if (error == ProxyError.None)
-            permit.Occupy(use, endpoint.EndpointId);
+            permit.Occupy(use, endpoint.EndpointId, memory);
+        else
+            memory.Release();
         return error == ProxyError.Overloaded && pass is not null ? ProxyError.RateLimited : error;
     }
 

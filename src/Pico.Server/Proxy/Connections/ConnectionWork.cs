@@ -37,7 +37,7 @@ internal sealed class ConnectionWork(ConnectionContext connection)
     public bool IsClosed => _isClosed;
 
     /// <summary>The endpoint that it is used for, unless it is shared.</summary>
-    public ConnectionUse Use { get; } = new();
+    public ConnectionUse Use { get => field ??= new(); init; }
 
     /// <summary>Raised when it closes, and when <see cref="EndsByItself"/> may have become false.</summary>
     public ChangeSignal Changed { get; } = new();

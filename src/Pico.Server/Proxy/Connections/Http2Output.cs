@@ -1,5 +1,5 @@
 using System.IO.Pipelines;
-using Pico.Tunnel.Buffers;
+using Pico.Server.Limits.Memory;
 using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Proxy.Connections;
@@ -14,7 +14,7 @@ internal sealed class Http2Output
     /// <summary>A small flush within this time of the last send is batched. It is roughly the time needed to wake a thread.</summary>
     private static readonly TimeSpan AtOnce = TimeSpan.FromMicroseconds(50);
 
-    private static readonly PipeOptions Options = new(BlockPool.Medium, PipeScheduler.Inline, PipeScheduler.Inline, useSynchronizationContext: false);
+    private static readonly PipeOptions Options = new(TransportMemory.Pool, PipeScheduler.Inline, PipeScheduler.Inline, useSynchronizationContext: false);
 
     private readonly Pipe _pipe = new(Options);
     private readonly Task _sending;

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Proxy.General;
 using Pico.Server.Proxy.General.Uploads;
@@ -62,6 +63,8 @@ internal static class ProxyPort
         kestrel.Listen(HandoverEndPoint.Http2, listening =>
         {
             listening.Protocols = HttpProtocols.Http2;
+            var memory = listening.ApplicationServices.GetRequiredService<ConnectionMemory>();
+            listening.Use(next => connection => memory.RunAsync(Floor.Http2, () => next(connection), refuse: static () => Task.CompletedTask));
             var faults = listening.ApplicationServices.GetRequiredService<Http2FaultLog>();
             listening.Use(next => connection => faults.OnConnectionAsync(connection, next));
             var uploads = listening.ApplicationServices.GetRequiredService<UploadWatcher>();

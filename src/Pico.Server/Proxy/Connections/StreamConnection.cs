@@ -1,8 +1,8 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Pico.Server.Limits.Memory;
 using Pico.Tunnel;
-using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Transports;
@@ -30,7 +30,7 @@ internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFe
     }
 
     /// <inheritdoc/>
-    public MemoryPool<byte> MemoryPool => BlockPool.Medium;
+    public MemoryPool<byte> MemoryPool => TransportMemory.Pool;
 
     /// <summary>True once the stream was reset, or its tunnel is lost.</summary>
     public bool IsBroken => _stream.Error != StreamError.None;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Pico.Server.Errors;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Observing;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel;
@@ -53,7 +54,7 @@ internal sealed class UpgradedClient(PipeReader input, TunnelStream stream) : IS
         : StreamError.None;
 
     /// <inheritdoc/>
-    public int MaxWrite => ExchangeRules.MaxPiece;
+    public int MaxWrite => TransportMemory.LimitPiece(ExchangeRules.MaxPiece);
 
     /// <summary>Passes bytes until the service has ended, or one side has broken. Never throws.</summary>
     public async Task<ProxyError> RunAsync(ConnectionWork? work, RequestWatch? watch, TimeProvider time)

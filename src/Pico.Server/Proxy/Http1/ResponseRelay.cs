@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Wire;
@@ -42,6 +43,7 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
     private BodyScanner _body;
     private bool _inBody;
     private bool _toChunkless;
+    private bool _needsFullPiece; // trailers pass only whole
 
     /// <summary>The status of the final response; 0 until it was written.</summary>
     public int Status { get; private set; }
@@ -225,7 +227,8 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
 
     private RelayStep FeedBody(ReadOnlySequence<byte> buffer, bool isCompleted, ref long used, out bool wantsMore)
     {
-        var piece = buffer.Length > TunnelStream.FullPiece ? buffer.Slice(0, TunnelStream.FullPiece) : buffer;
+        var most = _needsFullPiece ? TunnelStream.FullPiece : TransportMemory.LimitPiece(TunnelStream.FullPiece);
+        var piece = buffer.Length > most ? buffer.Slice(0, most) : buffer;
         long taken = 0;
         var good = true;
         if (_toChunkless)
@@ -246,6 +249,7 @@ internal sealed class ResponseRelay(PipeWriter output, HeaderList fields, int ma
         }
 
         used += taken;
+        _needsFullPiece = taken == 0 && piece.Length < buffer.Length;
         wantsMore = !_body.IsComplete && piece.Length == buffer.Length;
         if (!good)
             return Refuse(ResponseFault.InChunks(piece.Slice(taken), _body.IsInTrailers));

@@ -1,21 +1,55 @@
+using Pico.Server.Limits.Memory;
 using Pico.Server.Limits.Sites;
+using Pico.Server.Upstreams;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.Sites;
 
-/// <summary>Refuses a new request or stream if its site dominates connections or memory, and that resource is nearly used up. Any thread.</summary>
+/// <summary>
+/// Gives each new request or stream its floor. Refuses it if that does not fit, or if its site dominates connections or memory, and that resource is
+/// nearly used up. Any thread.
+/// </summary>
 internal sealed class SiteLimits(ConnectionShare connections, MemoryShare memory)
 {
     /// <summary>Tells a TCP client or another server why. It names no site, since they may belong to another.</summary>
-    public const string Refusal = "The server is near a limit, and reserves the rest for other customers and workload clusters.";
+    public const string Refusal =
+        "The server is near its limit of memory or connections, or reserves the rest for other customers and workload clusters. Its log says which to raise.";
 
-    /// <summary>False if the request or stream must be refused as overloaded.</summary>
-    /// <param name="endpointId">Where it goes.</param>
-    /// <param name="use">The connection that it would keep busy; null if that is shared.</param>
-    public bool Admits(string endpointId, ConnectionUse? use)
+    /// <summary>False if a request or TCP stream must be refused as overloaded. Otherwise the caller releases the <paramref name="charge"/>.</summary>
+    /// <param name="endpoint">Where it goes.</param>
+    /// <param name="use">The connection that it would keep busy; null for an HTTP/2 client.</param>
+    /// <param name="charge">Its floor.</param>
+    public bool TryAdmit(EndpointUpstreams endpoint, ConnectionUse? use, out MemoryCharge charge)
     {
-        if (memory.Admits(endpointId) && (use is null || connections.Admits(endpointId, use)))
+        var floor = endpoint.Protocol == EndpointProtocol.H2C ? Floor.Http2Call + (use?.StreamFloor ?? default) : use?.StreamFloor ?? Floor.Http2Request;
+        charge = default;
+        var hasConnection = use is null || connections.Admits(endpoint.EndpointId, use);
+        if (hasConnection && TryTake(endpoint, floor, MemoryPriority.OpenConnection, use?.Cost ?? 0, out charge))
             return true;
         use?.IsRefused = true;
         return false;
+    }
+
+    /// <summary>The same for a stream from a forwarder or another server.</summary>
+    public bool TryAdmitRelayed(EndpointUpstreams endpoint, MemoryPriority priority, out MemoryCharge charge) =>
+        TryTake(endpoint, Floor.RelayedStream, priority, ofConnection: 0, out charge);
+
+    /// <summary>The same for a session's next leg. It was admitted before, so its site's share does not refuse it.</summary>
+    public bool TryAdmitResume(EndpointUpstreams? endpoint, out MemoryCharge charge)
+    {
+        if (!memory.TryTake(Floor.RelayedStream, MemoryPriority.OpenConnection, out charge))
+            return false;
+        if (endpoint is not null)
+            charge.CountFor(endpoint.Load, ofConnection: 0);
+        return true;
+    }
+
+    private bool TryTake(EndpointUpstreams endpoint, Floor floor, MemoryPriority priority, long ofConnection, out MemoryCharge charge)
+    {
+        charge = default;
+        if (!memory.AdmitsSiteOf(endpoint) || !memory.TryTake(floor, priority, out charge))
+            return false;
+        charge.CountFor(endpoint.Load, ofConnection);
+        return true;
     }
 }

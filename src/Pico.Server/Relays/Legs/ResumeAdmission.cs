@@ -1,5 +1,6 @@
 using Pico.Server.Auth;
 using Pico.Server.Errors;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Relays.Outcomes;
@@ -70,9 +71,18 @@ internal sealed class ResumeAdmission(
             return null;
         }
 
+        // The forwarder tries another server. A reset only ends its session, which frees memory.
+        routes.TryRoute(id, out var endpoint);
+        if (!access.Sites.TryAdmitResume(endpoint, out var floor) && !ticket.IsReset)
+        {
+            Refuse(stream, ticket, StreamError.TooManyStreams);
+            return null;
+        }
+
         var (connected, refusal) = await connector.TryAsync(stream, id, asking, client, others); // 2
         if (!connected.IsConnected)
         {
+            floor.Release();
             failures.Record(ticket.Agent);
             Refuse(stream, ticket, refusal);
             if (EndCauses.Of(refusal) is not EndCause.None and var cause)
@@ -80,7 +90,7 @@ internal sealed class ResumeAdmission(
             return null;
         }
 
-        return CountIn(id, caller, connected) with { IdleTimeout = note.IdleTimeout, Client = client, FirstToken = note.Token }; // 3
+        return CountIn(id, caller, connected, floor) with { IdleTimeout = note.IdleTimeout, Client = client, FirstToken = note.Token }; // 3
     }
 
     /// <summary>Counts the sessions that <paramref name="caller"/> has lost for good, if it may use their endpoint.</summary>
@@ -170,10 +180,11 @@ internal sealed class ResumeAdmission(
         watch?.End(endpointId, status: 0, ProxyError.EndpointNotPermitted);
     }
 
-    private RelayedStream CountIn(string endpointId, TcpCaller caller, ConnectResult connected)
+    private RelayedStream CountIn(string endpointId, TcpCaller caller, ConnectResult connected, MemoryCharge floor)
     {
         routes.TryRoute(endpointId, out var endpoint);
         var permit = access.Limits.CountIn(endpoint, caller.Connection, caller.Address, ClientAccess.LimitOf(caller.Token));
+        permit.Occupy(use: null, endpointId, floor);
         connected.Stream!.Traffic = observer.Metrics.TrafficOf(endpointId);
         var watch = caller.Observe(observer);
         watch?.BeginConnectionSpan(endpointId, "tcp " + endpointId, caller.Address);

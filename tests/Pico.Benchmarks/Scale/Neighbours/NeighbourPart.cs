@@ -38,7 +38,7 @@ internal static class NeighbourPart
             rows.Add([fault.What, .. figures.TakeLast(own.Length).Select(figure => figure.Value)]);
         }
 
-        return new("Three servers with 1 GiB each, two well-behaved customers, and one that misbehaves.", figures)
+        return new("Three servers with 2 GiB each, two well-behaved customers, and one that misbehaves.", figures)
         {
             Summary = MarkdownTable.Of(["one site has", "the others' failed calls", "their p99, before and after", "largest server"], rows),
         };

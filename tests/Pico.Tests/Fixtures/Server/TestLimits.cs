@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Limits;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Sites;
 using Pico.Server.Upstreams;
@@ -14,7 +15,7 @@ internal static class TestLimits
     public static SiteLimits Sites(RouteTable routes, ProxyOptions options, TimeProvider time)
     {
         var (clients, metrics) = (new OpenClients(options), Metrics(time));
-        return new(new(clients, routes, metrics, time), new(new(time), new(new(), clients), clients, routes, metrics, time));
+        return new(new(clients, routes, metrics, time), new(new(MemoryPlan.OfProcess), routes, metrics, time));
     }
 
     public static LimitMetrics Metrics(TimeProvider time) => new(TestMetrics.Meters(), time, NullLogger<LimitMetrics>.Instance);

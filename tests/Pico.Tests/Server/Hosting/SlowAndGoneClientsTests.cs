@@ -7,6 +7,7 @@ using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Tests.Server.Hosting;
 
@@ -104,7 +105,7 @@ public sealed class SlowAndGoneClientsTests
     {
         using var listener = new Socket(SocketType.Stream, ProtocolType.Tcp);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        RelayedSocket.LimitUnsent(listener); // as the server's is
+        listener.TrySet(LinuxOptions.UnsentLowWater, RelayedSocket.MaxUnsent); // as the server does for large responses
         listener.Listen();
         using var client = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = ReceiveBuffer };
         client.Connect(listener.LocalEndPoint!);

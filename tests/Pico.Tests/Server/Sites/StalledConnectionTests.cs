@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using Pico.Server.Limits;
-using Pico.Server.Proxy.Sites;
+using Pico.Server.Tunnels;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -16,9 +16,9 @@ public sealed class StalledConnectionTests
     private const int BeyondReadAhead = 2 * ProxyLimits.ReadAhead;
 
     [Theory(Timeout = 120_000)]
-    [InlineData(EndpointProtocol.Tcp, 2 * 1024)]
-    [InlineData(EndpointProtocol.Http, 2 * ProxyLimits.ReadAhead)]
-    public async Task Client_OfAServiceThatPauses_HoldsLittle_AndAllOfItsBytesArrive(EndpointProtocol protocol, int most)
+    [InlineData(EndpointProtocol.Tcp)]
+    [InlineData(EndpointProtocol.Http)]
+    public async Task Client_OfAServiceThatPauses_WaitsForItsWindow_AndAllOfItsBytesArrive(EndpointProtocol protocol)
     {
         var (mayRead, received) = (new TaskCompletionSource(), new TaskCompletionSource());
         await using var scene = await SiteScene.StartAsync(1, options => options.Proxy.Ports = [Port("big-files")]);
@@ -34,8 +34,8 @@ public sealed class StalledConnectionTests
 
         var sending = client.WriteAsync(new byte[Size], Stop);
 
-        var unread = scene.OfClients.Get<UnreadBytes>();
-        await Eventually.TrueAsync(() => unread.Measure().Sum(stream => stream.Bytes) is > 0 and var bytes && bytes <= most);
+        await Eventually.TrueAsync(() => scene.OfClients.Get<AgentTunnels>().Totals.Sent >= TunnelOptions.Default.InitialWindow / 2);
+        Assert.False(sending.IsCompleted);
         mayRead.SetResult();
         await sending;
         await received.Task;

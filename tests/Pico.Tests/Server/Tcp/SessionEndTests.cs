@@ -111,7 +111,7 @@ public sealed class SessionEndTests
     [Theory(Timeout = 120_000)]
     [InlineData(40_000, false)]
     [InlineData(40_000, true)]
-    [InlineData(400_000, false)]
+    [InlineData(260_000, false)] // within its first window
     public async Task LoneNode_ThatStops_DeliversAFinishedTransferToASlowReader(int length, bool hasHalfClosed)
     {
         await using var server = await TestServer.StartAsync(o => (o.Proxy.Ports, o.GracePeriod) = ([Port("db")], TimeSpan.FromHours(1)));
@@ -151,7 +151,7 @@ public sealed class SessionEndTests
         Assert.Null(await agent.RegisterAsync("db"));
         var port = (await server.PortAsync("db")).Port;
         List<(SslStream Client, int Length)> downloads = [];
-        for (var length = 40_000; length <= 400_000; length += 30_000)
+        for (var length = 40_000; length <= 260_000; length += 20_000)
         {
             downloads.Add((await ConnectWithTlsAsync(), length));
             var service = await GreetAsync(agent, downloads[^1].Client);

@@ -19,6 +19,25 @@ public sealed class BlockPoolTests
     }
 
     [Fact]
+    public async Task Loans_EndWhenTheirBlockReturns_OrIsCollected()
+    {
+        var pool = new BlockPool(Size, int.MaxValue) { CountsLoans = true };
+        var kept = pool.Rent();
+        pool.Rent().Dispose();
+        Assert.Equal(Size, pool.LentBytes);
+
+        await Task.Run(() => Array.ForEach([pool.Rent(), pool.Rent()], static block => block.Abandon()), TestContext.Current.CancellationToken);
+
+        await Eventually.TrueAsync(() =>
+        {
+            GC.Collect();
+            return pool.LentBytes == Size;
+        });
+        kept.Dispose();
+        Assert.Equal(0, pool.LentBytes);
+    }
+
+    [Fact]
     public void Return_BeyondTheBound_KeepsNoMore()
     {
         var pool = new BlockPool(Size, maxKept: 2);

@@ -42,20 +42,6 @@ public sealed class RelayedSocketTests
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task Socket_OfAStreamWithASmallWindow_StillKeepsLittleOnceItHasBegun()
-    {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux has this limit.");
-        using var pair = await ConnectAsync();
-        await using var tunnels = await TunnelPair.CreateAsync(TunnelOptions.Default with { InitialWindow = TunnelOptions.Default.MinWindow });
-        var relayed = new RelayedSocket(pair.Near);
-        relayed.FitUnsent((await tunnels.OpenAsync(Stop)).Server);
-
-        relayed.Begin();
-
-        Assert.InRange((int)pair.Near.Read(LinuxOptions.UnsentLowWater)!, 1, RelayedSocket.MaxUnsent / 2);
-    }
-
-    [Fact(Timeout = 60_000)]
     public async Task Socket_WhoseTransportStillSends_IsNotFinished_UntilTheKernelHasAll()
     {
         const int Length = 2_000_000; // more than Pico lets the kernel take, and less than it would by itself

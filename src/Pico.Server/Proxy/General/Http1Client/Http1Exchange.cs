@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Wire;
@@ -253,7 +254,7 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
         var output = context.Response.BodyWriter;
         while (true)
         {
-            var part = piece.Slice(0, Math.Min(piece.Length, ExchangeRules.MaxPiece));
+            var part = piece.Slice(0, Math.Min(piece.Length, TransportMemory.LimitPiece(ExchangeRules.MaxPiece)));
             if (_writesChunks)
                 output.WriteChunkSize(part.Length);
             foreach (var segment in part)

@@ -24,7 +24,6 @@ internal static class RequestBodySender
     {
         try
         {
-            GeneralPath.UseOf(context)?.SendTo(stream);
             await SendPiecesAsync(context.Request.BodyReader, stream, framing, sent, clock, watch);
             if (framing == RequestFraming.Chunked)
             {

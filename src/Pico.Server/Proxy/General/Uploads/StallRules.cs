@@ -65,8 +65,8 @@ internal static class StallRules
 
     /// <summary>Chooses uploads to reset for memory. Those that move are chosen only if the node would otherwise refuse new clients.</summary>
     /// <param name="connections">The uploads of each connection.</param>
-    /// <param name="limit">The heap's limit.</param>
-    /// <param name="wouldRefuse">Whether the node would refuse clients with so many more bytes in use. Asking can cost a garbage collection.</param>
+    /// <param name="limit">The heap's limit, or less if admitted streams need that.</param>
+    /// <param name="wouldRefuse">Whether the node would refuse clients with so many more bytes in use.</param>
     public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit, Func<long, bool> wouldRefuse)
     {
         var held = connections.Sum(uploads => uploads.Sum(upload => upload.Unread));

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Pico.Options.Tasks;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Node;
-using Pico.Tunnel.Buffers;
 
 namespace Pico.Server.Proxy.General.Uploads;
 
@@ -9,7 +9,7 @@ namespace Pico.Server.Proxy.General.Uploads;
 /// Carries out what <see cref="StallRules"/> decide. Kestrel has no event for a closed window, so this polls the HTTP/2 connections
 /// that may hold bytes for a service. While none does, it has no timer.
 /// </summary>
-internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time)
+internal sealed class UploadWatcher(MemoryLedger memory, TimeProvider time)
 {
     private const string ForMemory =
         "An upload was reset: the service did not keep up with it, and unread uploads are using too much of this server's memory.";
@@ -28,6 +28,9 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time)
     private long _received; // the bytes of all connections since the last poll
     private TimeSpan _now; // the sum of all intervals; under _pollLock
     private long _polledAt = time.GetTimestamp(); // under _pollLock
+
+    /// <summary>The limit that the rules get. They keep uploads within two thirds of it, which is the room that admitted streams leave them.</summary>
+    private long Limit => Math.Min(memory.Plan.Heap, memory.RoomForUploads / 2 * 3);
 
     /// <summary>Connection middleware in front of Kestrel's HTTP/2.</summary>
     public Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
@@ -57,7 +60,7 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time)
     // Connections pause for a poll after a burst. On a busy node, they could otherwise fill the heap before the timer's poll runs.
     private Task PaceAsync(long bytes)
     {
-        if (Interlocked.Add(ref _received, bytes) < StallRules.BytesPerPoll(MemoryReserve.Limit))
+        if (Interlocked.Add(ref _received, bytes) < StallRules.BytesPerPoll(Limit))
             return Task.CompletedTask;
         lock (_lock)
         {
@@ -120,11 +123,14 @@ internal sealed class UploadWatcher(MemoryReserve memory, TimeProvider time)
     {
         var polled = connections.Select(connection => connection.Poll(_now)).ToList();
         UploadSample[][] samples = [.. polled.Select(connection => connection.Samples)];
-        foreach (var (connection, index) in StallRules.ChooseForMemory(samples, MemoryReserve.Limit, memory.IsReached))
+        var (held, limit) = (samples.Sum(static uploads => uploads.Sum(static upload => upload.Unread)), Limit);
+        foreach (var (connection, index) in StallRules.ChooseForMemory(samples, limit, wouldRefuse: extra => held + extra >= limit / 3 * 2))
         {
             polled[connection].Uploads[index].Reset(ForMemory);
-            memory.RecordFreed(samples[connection][index].Unread);
+            held -= samples[connection][index].Unread;
         }
+
+        memory.RecordUploads(held);
     }
 
     private bool KeepsPolling()

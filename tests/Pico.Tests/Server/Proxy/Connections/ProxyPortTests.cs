@@ -14,8 +14,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Hosting;
+using Pico.Server.Limits;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
+using Pico.Server.Upstreams;
 
 namespace Pico.Tests.Server.Proxy.Connections;
 
@@ -198,7 +200,8 @@ public sealed class ProxyPortTests
         var server = new TestServer();
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        builder.Services.AddProxy().AddSingleton(options).AddSingleton(PacedClock.Shared).AddSingleton<IHttp1Path, NotForMe>();
+        builder.Services.AddProxy().AddSingleton(options).AddSingleton(PacedClock.Shared).AddSingleton<IHttp1Path, NotForMe>()
+            .AddLimits(options.Limits, new UpstreamLimits()).AddSingleton(new RouteTable());
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.ListenForHandover();

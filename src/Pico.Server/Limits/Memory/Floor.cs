@@ -1,0 +1,46 @@
+namespace Pico.Server.Limits.Memory;
+
+/// <summary>The most that something holds without borrowing, even if it stalls in both directions. A stream's floor adds to its connection's.</summary>
+/// <param name="Heap">The bytes in the managed heap.</param>
+/// <param name="Native">The bytes in the kernel and in the TLS library.</param>
+internal readonly record struct Floor(long Heap, long Native)
+{
+    /// <summary>
+    /// A client's connection. Even between two requests, its socket can hold the unsent end of a response: the low-water mark, and one packet of 64 KiB.
+    /// </summary>
+    public static Floor Connection { get; } = InKiB(heap: 14, native: 72);
+
+    /// <summary>What TLS adds to a connection.</summary>
+    public static Floor Tls { get; } = InKiB(heap: 8, native: 40);
+
+    /// <summary>What HTTP/2 adds to a connection: its tables, and the frames that wait for a client that does not read.</summary>
+    public static Floor Http2 { get; } = InKiB(heap: 80, native: 0);
+
+    /// <summary>What a forwarder's tunnel adds to a connection: a batch, and what the kernel holds of earlier ones.</summary>
+    public static Floor ForwardTunnel { get; } = InKiB(heap: 128, native: 128);
+
+    /// <summary>An agent's connection, from its handshake on.</summary>
+    public static Floor Agent { get; } = InKiB(heap: 24, native: 40);
+
+    /// <summary>A stream on a socket that is read directly: the least window in small blocks, one read, and the least receive buffer.</summary>
+    public static Floor SocketStream { get; } = InKiB(heap: 24, native: 32);
+
+    /// <summary>A request or stream behind Kestrel's transport, which also holds a piece of the response, and reads ahead.</summary>
+    public static Floor PipedStream { get; } = InKiB(heap: 72, native: 32);
+
+    /// <summary>What TLS adds to a stream: a record in each direction.</summary>
+    public static Floor TlsRecords { get; } = InKiB(heap: 48, native: 0);
+
+    /// <summary>A stream from a forwarder or another server: the least windows of two tunnels.</summary>
+    public static Floor RelayedStream { get; } = InKiB(heap: 56, native: 0);
+
+    /// <summary>An HTTP/2 request to an HTTP/1.1 service: the least window, Kestrel's copy of it, and the start of the body, kept for a retry.</summary>
+    public static Floor Http2Request { get; } = InKiB(heap: 136, native: 0);
+
+    /// <summary>A request to an HTTP/2 service: the least window in .NET's client, YARP's buffer, Kestrel's copy of that, and the start of the body.</summary>
+    public static Floor Http2Call { get; } = InKiB(heap: 208, native: 0);
+
+    public static Floor operator +(Floor one, Floor other) => new(one.Heap + other.Heap, one.Native + other.Native);
+
+    private static Floor InKiB(int heap, int native) => new(heap * 1024L, native * 1024L);
+}

@@ -1,0 +1,100 @@
+using System.Net.Sockets;
+using Pico.Tunnel.Transports;
+
+namespace Pico.Tunnel.Relaying;
+
+/// <summary>
+/// The kernel's buffers for one client of a server. They keep their least sizes unless they borrow from <see cref="ClientSockets"/>.
+/// Its one reader and its one writer report what they do. Small requests cost no system call.
+/// </summary>
+public sealed class ClientBuffers : IDisposable
+{
+    /// <summary>Smaller reads are not reported, since they fill no window.</summary>
+    public const int LeastRead = 1024;
+
+    /// <summary>A socket joins the budget after so many bytes, which a TLS handshake and a usual request do not reach.</summary>
+    private const int LeastUpload = 4 * 1024;
+
+    /// <summary>More than a stream with the least window sends at once.</summary>
+    private const int LargeSend = 24 * 1024;
+
+    private readonly ClientSockets _sockets;
+    private readonly RelayedSocket _owner;
+    private readonly Socket _socket;
+    private volatile SocketShare? _share;
+    private volatile bool _keepsMuch;
+    private volatile bool _isEnded;
+    private int _received; // only the reader uses it
+
+    /// <summary>Takes over a <paramref name="socket"/> whose listener <paramref name="sockets"/> has prepared.</summary>
+    public ClientBuffers(ClientSockets sockets, RelayedSocket owner, Socket socket)
+    {
+        ArgumentNullException.ThrowIfNull(sockets);
+        (_sockets, _owner, _socket) = (sockets, owner, socket);
+        IsSteered = sockets.CanSteer && KernelBuffer.TryStopTuning(socket);
+        if (IsSteered && MeasureRoundTrip() > RelayedSocket.NearRoundTrip && sockets.Receiving.HasSpare())
+            Join().GrowEarly();
+    }
+
+    /// <summary>False if the kernel tunes the receive buffer.</summary>
+    internal bool IsSteered { get; }
+
+    /// <summary>The size of a steered receive buffer.</summary>
+    internal int Size => _share?.Size ?? ClientSockets.LeastBuffer;
+
+    internal bool IsEnded
+    {
+        get => _isEnded;
+        set => _isEnded = value;
+    }
+
+    /// <summary>True while the kernel may hold <see cref="RelayedSocket.MaxUnsent"/> for it.</summary>
+    internal bool KeepsMuch
+    {
+        get => _keepsMuch;
+        set
+        {
+            _keepsMuch = value;
+            _socket.TrySet(LinuxOptions.UnsentLowWater, value ? RelayedSocket.MaxUnsent : ClientSockets.LeastUnsent);
+        }
+    }
+
+    internal bool HasSentAll => (KernelBuffer.MeasureQueued(_socket) ?? 0) <= ClientSockets.LeastUnsent;
+
+    /// <summary>The writer is about to send <paramref name="bytes"/>.</summary>
+    public void BeginSend(long bytes)
+    {
+        if (bytes >= LargeSend && !_keepsMuch)
+            _sockets.LendUnsent(this);
+    }
+
+    /// <summary>The reader has consumed <paramref name="bytes"/>.</summary>
+    public void RecordReceived(int bytes)
+    {
+        if (!IsSteered || bytes < LeastRead)
+            return;
+        if (_share is { } share)
+            share.RecordReceived(bytes);
+        else if ((_received += bytes) >= LeastUpload)
+            Join().RecordReceived(_received);
+    }
+
+    /// <summary>Returns what it has borrowed. Thread-safe and idempotent.</summary>
+    public void Dispose()
+    {
+        _sockets.Remove(this);
+        Interlocked.MemoryBarrier(); // either this sees a new share, or Join sees the end
+        _share?.Dispose();
+    }
+
+    private TimeSpan MeasureRoundTrip() => TimeSpan.FromMicroseconds(TcpState.Sample(_socket)?.PathRoundTrip ?? 0);
+
+    private SocketShare Join()
+    {
+        var share = _share = _sockets.Receiving.Add(_owner, _socket, MeasureRoundTrip(), ownBytes: 0);
+        Interlocked.MemoryBarrier();
+        if (_isEnded)
+            share.Dispose();
+        return share;
+    }
+}

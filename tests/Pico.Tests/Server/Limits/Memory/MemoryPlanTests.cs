@@ -1,0 +1,138 @@
+using Pico.Server.Limits.Memory;
+
+namespace Pico.Tests.Server.Limits.Memory;
+
+public sealed class MemoryPlanTests
+{
+    private const long MiB = 1024 * 1024;
+
+    private static readonly Floor[] Floors =
+    [
+        Floor.Connection, Floor.Connection + Floor.Tls, Floor.Http2, Floor.ForwardTunnel, Floor.SocketStream, Floor.PipedStream,
+        Floor.PipedStream + Floor.TlsRecords, Floor.RelayedStream, Floor.Http2Request, Floor.Http2Call,
+    ];
+
+    [Fact]
+    public void Parts_OfAnyLimit_AddUpToNoMoreThanItAndItsHeap()
+    {
+        var random = TestSeed.CreateRandom();
+        for (var round = 0; round < 10_000; round++)
+        {
+            var plan = new MemoryPlan(Heap: (long)Math.Pow(2, 24 + (random.NextDouble() * 16)), IsLimited: round % 2 == 0);
+            var heap = plan.Windows + plan.LinkWindows + plan.Replays + plan.Uploads + plan.PipeBlocks + plan.Reads;
+
+            Assert.InRange(plan.Program + heap + plan.ReceiveBuffers + plan.SendBuffers + plan.Floors, plan.Limit - MiB, plan.Limit);
+            Assert.InRange(plan.HeapFloors, plan.Limit / 4, plan.Heap - heap);
+        }
+    }
+
+    [Fact]
+    public void Ledger_UnderRandomArrivalsAndDepartures_StaysWithinItsFloors_AndAllReturns()
+    {
+        var random = TestSeed.CreateRandom();
+        var ledger = Of(random.Next(64, 512) * MiB);
+        List<(Floor Floor, MemoryCharge Charge)> clients = [];
+        var (agents, refusals, held) = (0, 0, default(Floor));
+        for (var step = 0; step < 100_000; step++)
+        {
+            var floor = Floors[random.Next(Floors.Length)];
+            switch (random.Next(20))
+            {
+                case < 11 when ledger.TryTake(floor, (MemoryPriority)random.Next(2), out var charge):
+                    clients.Add((floor, charge));
+                    held += floor;
+                    break;
+                case < 11:
+                    refusals++;
+                    break;
+                case < 18 when clients.Count > 0:
+                    Leave(random.Next(clients.Count));
+                    break;
+                case 18 when ledger.TryTakeAgent():
+                    agents++;
+                    break;
+                case 19 when agents > 0:
+                    agents--;
+                    ledger.ReleaseAgent();
+                    break;
+            }
+
+            Assert.InRange(held.Heap + held.Native + (agents * (Floor.Agent.Heap + Floor.Agent.Native)), 0, ledger.Plan.Floors);
+            Assert.InRange(held.Heap + (agents * Floor.Agent.Heap), 0, ledger.Plan.HeapFloors);
+        }
+
+        while (clients.Count > 0)
+            Leave(clients.Count - 1);
+        for (; agents > 0; agents--)
+            ledger.ReleaseAgent();
+        Assert.NotEqual(0, refusals);
+        Assert.Equal((0, 0), (ledger.HeldByClients, ledger.HeldByAgents));
+
+        void Leave(int index)
+        {
+            var (floor, charge) = clients[index];
+            charge.Release();
+            charge.Release();
+            held += new Floor(-floor.Heap, -floor.Native);
+            clients.RemoveAt(index);
+        }
+    }
+
+    [Fact]
+    public void Ledger_ThatNewClientsHaveFilled_ServesOpenConnections_AndThenHalfAsManyAgentsAgain()
+    {
+        const int Agents = 1000;
+        var ledger = Of(2048 * MiB);
+        Assert.All(Enumerable.Range(0, Agents), _ => Assert.True(ledger.TryTakeAgent()));
+
+        Fill(ledger, Floor.Connection, MemoryPriority.NewClient);
+
+        Assert.InRange(Fill(ledger, Floor.PipedStream, MemoryPriority.OpenConnection), 1000, 2000);
+        Assert.All(Enumerable.Range(0, Agents / 2), _ => Assert.True(ledger.TryTakeAgent()));
+    }
+
+    [Fact]
+    public void Uploads_BeyondTheirPart_TakeRoomFromClients_UntilTheyAreRead()
+    {
+        var ledger = Of(1024 * MiB);
+
+        ledger.RecordUploads(ledger.Plan.Uploads);
+        Assert.Equal(0, ledger.HeldByClients);
+        ledger.RecordUploads(ledger.RoomForUploads);
+        Assert.False(ledger.HasRoom(Floor.Connection, MemoryPriority.NewClient));
+        ledger.RecordUploads(0);
+
+        Fill(ledger, Floor.Http2Call, MemoryPriority.OpenConnection);
+        Assert.InRange(ledger.RoomForUploads, ledger.Plan.Uploads, ledger.Plan.Uploads + MiB);
+    }
+
+    /// <summary>The manual's table has these figures.</summary>
+    [Fact]
+    public void OneGiB_AdmitsWhatTheManualSays()
+    {
+        var (http, tls) = (Floor.Connection + Floor.PipedStream, Floor.Tls + Floor.TlsRecords);
+        Floor[] kinds = [Floor.RelayedStream, Floor.Connection + Floor.SocketStream, http, http + tls, Floor.Connection, Floor.Connection + Floor.Tls];
+
+        int[] counts =
+        [
+            .. kinds.Select(kind => Fill(Of(1024 * MiB), kind, MemoryPriority.NewClient)),
+            Fill(Of(1024 * MiB), Floor.Http2Request, MemoryPriority.OpenConnection),
+            Fill(Of(1024 * MiB), Floor.Http2Call, MemoryPriority.OpenConnection),
+        ];
+
+        Assert.Equal([7200, 4100, 3100, 2000, 6800, 4400, 3300, 2100], counts.Select(static count => count / 100 * 100));
+    }
+
+    [Fact]
+    public void SmallestUsefulLimit_LeavesHalfOfWhatTheEmptyServerDoesToFloors() => Assert.InRange(Of(128 * MiB).Plan.Floors, 44 * MiB, 64 * MiB);
+
+    private static MemoryLedger Of(long limit) => new(new(limit / 4 * 3, IsLimited: true));
+
+    private static int Fill(MemoryLedger ledger, Floor floor, MemoryPriority priority)
+    {
+        var count = 0;
+        while (ledger.TryTake(floor, priority, out _))
+            count++;
+        return count;
+    }
+}

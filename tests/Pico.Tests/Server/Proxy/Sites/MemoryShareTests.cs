@@ -1,0 +1,136 @@
+using System.Net;
+using System.Text;
+using Pico.Server.Limits;
+using Pico.Server.Limits.Memory;
+using Pico.Tests.Fixtures.Server;
+using Pico.Tunnel;
+using Pico.Tunnel.Protocol;
+using static Pico.Tests.Fixtures.Server.PortClients;
+
+namespace Pico.Tests.Server.Proxy.Sites;
+
+/// <summary>Each entrance takes its floor, is refused where that does not fit, and gives it back.</summary>
+public sealed class MemoryShareTests
+{
+    private static readonly byte[] Request = Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: big-quick\r\n\r\n");
+    private static readonly StreamOpen Database = new() { EndpointId = "big-db", Protocol = EndpointProtocol.Tcp };
+
+    [Fact(Timeout = 120_000)]
+    public async Task Server_ThatIsFull_RefusesNewClients_ButServesOpenConnectionsAndAgents()
+    {
+        await using var scene = await StartAsync(servers: 1);
+        var (server, port) = (scene.OfClients, (await scene.OfClients.PortAsync("big-db")).Port);
+        await using var kept = await ConnectAsync(server.Server.ProxyAddress.Port);
+        await AskAsync(kept, "HTTP/1.1 200");
+
+        var others = Fill(server, MemoryPriority.NewClient);
+
+        await AssertTurnedAwayAsync(port, "ping");
+        await using (var refused = await ConnectAsync(server.Server.ProxyAddress.Port))
+            await refused.ExpectAsync("HTTP/1.1 503");
+        await AskAsync(kept, "HTTP/1.1 200");
+        await scene.ServeAsync("small", "small-db", TestAgent.EchoAsync, EndpointProtocol.Tcp);
+        Assert.Equal(2, server.Get<LimitMetrics>().Hits(Limit.Connections));
+        Assert.Contains("MiB holds no more. Raise it", SiteScene.LimitEventsOf(server).First(), StringComparison.Ordinal);
+        others.Release();
+        await using var admitted = await ConnectAsync(port);
+        await admitted.EchoAsync();
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Requests_OnOpenConnections_AreRefusedOnceTheLastTenthIsGone()
+    {
+        await using var scene = await StartAsync(servers: 1);
+        var proxy = scene.OfClients.Server.ProxyAddress;
+        using var http2 = CreateHttp2Client();
+        await using var kept = await ConnectAsync(proxy.Port);
+        await AskAsync(kept, "HTTP/1.1 200");
+        Assert.Equal(".", await http2.GetStringAsync($"http://{proxy}/", Stop));
+        await Eventually.TrueAsync(() => HeldByStreams(scene.OfClients, "big-quick") == 0);
+
+        var others = Fill(scene.OfClients, MemoryPriority.OpenConnection);
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http2.GetAsync($"http://{proxy}/", Stop)).StatusCode);
+        await AskAsync(kept, "HTTP/1.1 503");
+        others.Release();
+        Assert.Equal(".", await http2.GetStringAsync($"http://{proxy}/", Stop));
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ForwardedStream_IsRefusedByEitherServerThatIsFull_AndOpenOnesGoOn(bool isClientsServer)
+    {
+        await using var scene = await StartAsync(servers: 2);
+        await using var forwarder = await TestAgent.ConnectAsync(scene.OfClients.Server.ProxyAddress, path: "/pico/v1/forward");
+        await using var open = await forwarder.Tunnel.OpenAsync(Database, Stop);
+
+        var others = Fill(isClientsServer ? scene.OfClients : scene.OfAgents, MemoryPriority.NewClient);
+
+        var refusal = await Assert.ThrowsAsync<StreamException>(async () => await forwarder.Tunnel.OpenAsync(Database, Stop));
+        Assert.Equal(StreamError.TooManyStreams, refusal.Error);
+        await open.AsStream().EchoAsync();
+        others.Release();
+        await using var later = await forwarder.Tunnel.OpenAsync(Database, Stop);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Floors_OfEveryEntrance_ReturnWhenTheirClientsLeave()
+    {
+        await using var scene = await StartAsync(servers: 2);
+        var proxy = scene.OfClients.Server.ProxyAddress;
+        using (var http2 = CreateHttp2Client())
+        {
+            await using var forwarder = await TestAgent.ConnectAsync(proxy, path: "/pico/v1/forward");
+            await using var forwarded = await forwarder.Tunnel.OpenAsync(Database, Stop);
+            await using var direct = await ConnectAsync((await scene.OfClients.PortAsync("big-db")).Port);
+            await using var http1 = await ConnectAsync(proxy.Port);
+            await direct.EchoAsync();
+            await AskAsync(http1, "HTTP/1.1 200");
+            await http2.GetStringAsync($"http://{proxy}/", Stop);
+
+            var plan = scene.OfClients.Get<MemoryLedger>().Plan;
+            var ofClients = plan.CostOf(Floor.RelayedStream) + plan.CostOf(Floor.Connection) + plan.CostOf(Floor.SocketStream);
+            Assert.Equal(ofClients, HeldByStreams(scene.OfClients, "big-db"));
+            Assert.Equal(2 * plan.CostOf(Floor.RelayedStream), HeldByStreams(scene.OfAgents, "big-db"));
+        }
+
+        await Eventually.TrueAsync(() => scene.OfClients.Get<MemoryLedger>().HeldByClients == 0 && HeldByStreams(scene.OfAgents, "big-db") == 0);
+    }
+
+    private static async Task<SiteScene> StartAsync(int servers)
+    {
+        var scene = await SiteScene.StartAsync(servers, options => options.Proxy.Ports = [Port("big-db")]);
+        await scene.ServeAsync("big", "big-quick", TestService.Answering("."));
+        await scene.ServeAsync("big", "big-db", TestAgent.EchoAsync, EndpointProtocol.Tcp);
+        return scene;
+    }
+
+    /// <summary>Takes all that is left, as a crowd of other clients would.</summary>
+    private static MemoryCharge Fill(TestServer server, MemoryPriority priority)
+    {
+        var ledger = server.Get<MemoryLedger>();
+        MemoryCharge charge;
+        while (!ledger.TryTake(new(Heap: 0, Native: ledger.LimitOf(priority) - ledger.HeldByClients), priority, out charge))
+            Stop.ThrowIfCancellationRequested();
+        return charge;
+    }
+
+    private static long HeldByStreams(TestServer server, string endpointId) =>
+        server.Get<Pico.Server.Upstreams.RouteTable>().Endpoints.Single(endpoint => endpoint.EndpointId == endpointId).Load.Memory;
+
+    private static async Task AskAsync(System.Net.Sockets.NetworkStream connection, string status)
+    {
+        await connection.WriteAsync(Request, Stop);
+        await connection.ExpectAsync(status);
+        if (status.EndsWith("200", StringComparison.Ordinal))
+            await SiteScene.ReadUntilAsync(connection, "\r\n\r\n.");
+    }
+
+    private static HttpClient CreateHttp2Client() => new(new SocketsHttpHandler { UseProxy = false })
+    {
+        DefaultRequestVersion = HttpVersion.Version20,
+        DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        DefaultRequestHeaders = { { "x-pico-endpoint", "big-quick" } },
+    };
+}
