@@ -148,7 +148,7 @@ server:
       annotations: {}
   resources:
     requests: {cpu: 100m, memory: 128Mi}
-    limits: {memory: 1Gi}
+    limits: {memory: 2Gi}
   autoscaling:
     enabled: false
     minReplicas: 3
