@@ -38,6 +38,7 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
     private int _open; // calls that have not ended
     private int _bonus;
     private int _unacknowledged; // of its own SETTINGS
+    private long? _acknowledgedAt; // the last acknowledgement since its last SETTINGS
     private long _credit = DefaultWindow; // what the service may still send on the connection
     private long _grown; // the calls' own windows beyond their least
     private long _overdraft;
@@ -101,15 +102,14 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
     {
         lock (_lock)
         {
+            _acknowledgedAt = time.GetTimestamp();
             if (_roundTrip == 0)
             {
                 _roundTrip = Math.Max(1, time.GetTimestamp() - _greetedAt);
                 return false;
             }
 
-            if (_unacknowledged == 0)
-                return false;
-            _unacknowledged--;
+            _unacknowledged = Math.Max(0, _unacknowledged - 1);
             Settle();
             return true;
         }
@@ -287,6 +287,7 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
             _allowance = Math.Max(_allowance, _credit + Tolerance);
         _bonus = bonus;
         _unacknowledged++;
+        _acknowledgedAt = null;
         output.QueueInitialWindow(Options.MinWindow + bonus);
         // With a smaller window, a call may have no credit left, and nothing to read that would grant more.
         foreach (var call in _calls.Values)
@@ -304,7 +305,9 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
         lock (_lock)
         {
             RemoveOrphans();
-            if (_open > 0 && WindowBonus.KeptOf(_bonus, _wasUsed, budget.Pool ?? budget) is var kept && kept < _bonus)
+            EndWaitForAcks();
+            var kept = WindowBonus.KeptOf(_bonus, _wasUsed, budget);
+            if (_open > 0 && kept < _bonus)
                 Announce(kept);
             _wasUsed = false;
             if (_loan == 0)
@@ -315,6 +318,15 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
         }
 
         output.Flush();
+    }
+
+    // Go's server acknowledges several SETTINGS with one frame, so some acknowledgements never come.
+    private void EndWaitForAcks()
+    {
+        if (_acknowledgedAt is not { } last || time.GetElapsedTime(last) < PollInterval)
+            return;
+        (_unacknowledged, _acknowledgedAt) = (0, null);
+        Settle();
     }
 
     // A request that is cancelled just as its whole response arrives gets neither a reader nor RST_STREAM.

@@ -20,7 +20,7 @@ internal static class WindowBonus
     /// <summary>True if <paramref name="budget"/> can give <paramref name="bytes"/> more for that <paramref name="bonus"/>.</summary>
     public static bool Fits(int bonus, long bytes, ReceiveBudget budget) => bonus switch
     {
-        Large => bytes <= budget.Spare,
+        Large => bytes <= budget.Spare && budget.Pool is not { IsShort: true },
         Small => bytes <= budget.Free / 2,
         _ => true,
     };
@@ -28,12 +28,14 @@ internal static class WindowBonus
     /// <summary>The bonus that a connection keeps at a poll. An idle one gives way long before others lack windows.</summary>
     /// <param name="bonus">What it has.</param>
     /// <param name="wasUsed">True if a call has begun or got credit since the last poll.</param>
-    /// <param name="pool">The budget that all tunnels share.</param>
-    public static int KeptOf(int bonus, bool wasUsed, ReceiveBudget pool)
+    /// <param name="budget">Its tunnel's budget. The pool that all tunnels share counts too.</param>
+    public static int KeptOf(int bonus, bool wasUsed, ReceiveBudget budget)
     {
-        if (pool.IsShort)
+        if (budget.Pool is { } pool)
+            bonus = KeptOf(bonus, wasUsed, pool);
+        if (budget.IsShort)
             return wasUsed ? Math.Min(bonus, Small) : 0;
-        var isWanted = pool.Held > pool.Free / 8;
+        var isWanted = budget.Held > budget.Free / 8;
         return isWanted && !wasUsed ? Math.Min(bonus, Small) : bonus;
     }
 }

@@ -80,8 +80,10 @@ public sealed class BudgetedConnectionsTests : IAsyncDisposable
         Assert.Equal(0, Held);
     }
 
-    [Fact(Timeout = 120_000)]
-    public async Task IdleCall_GivesItsBonusBackWhenTheBudgetIsShort_AndGoesOnLater()
+    [Theory(Timeout = 120_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task IdleCall_GivesItsBonusBackWhenItsTunnelsBudgetIsShort_AndGoesOnLater(bool hasEmptyPool)
     {
         var mayAnswer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await StartAsync(32 * MiB, async context =>
@@ -89,7 +91,7 @@ public sealed class BudgetedConnectionsTests : IAsyncDisposable
             await context.Response.Body.FlushAsync(Cancel);
             await mayAnswer.Task;
             await context.Response.Body.WriteAsync(new byte[MiB], Cancel);
-        });
+        }, hasEmptyPool ? new(1024 * MiB) : null);
         var (response, window) = await CallAsync();
         Assert.Equal(WindowBonus.Large, Held);
 
@@ -100,6 +102,23 @@ public sealed class BudgetedConnectionsTests : IAsyncDisposable
         await Eventually.TrueAsync(() => Held == others);
         mayAnswer.SetResult();
         Assert.Equal(MiB, (await ReadAsync(response, window)).Length);
+    }
+
+    /// <summary>Go's server does that.</summary>
+    [Fact(Timeout = 120_000)]
+    public async Task Service_ThatAcknowledgesTwoSettingsWithOneFrame_DoesNotKeepItsLoan()
+    {
+        var budget = new ReceiveBudget(32 * MiB);
+        var windows = new CallWindows(budget, new(Stream.Null), _clock);
+        windows.OnGreeting();
+        windows.OnHeaders(1);
+        Assert.False(windows.TryTakeAck());
+        windows.OnCancel(1);
+        Assert.Equal(WindowBonus.Large, budget.Held);
+
+        await _clock.ElapseAsync(typeof(CallWindows));
+
+        Assert.Equal(0, budget.Held);
     }
 
     /// <summary>It fails if .NET's client ever splits a frame, or a block of headers, between two writes.</summary>
@@ -128,7 +147,7 @@ public sealed class BudgetedConnectionsTests : IAsyncDisposable
 
     public ValueTask DisposeAsync()
     {
-        _client.Dispose();
+        _client?.Dispose();
         return _parts.DisposeAsync();
     }
 
@@ -148,10 +167,10 @@ public sealed class BudgetedConnectionsTests : IAsyncDisposable
         }
     }
 
-    private async Task StartAsync(int budget, RequestDelegate serve)
+    private async Task StartAsync(int budget, RequestDelegate serve, ReceiveBudget? pool = null)
     {
         var service = _parts.Add(await TestService.StartAsync(HttpProtocols.Http2, serve));
-        var pair = _parts.Add(await TunnelPair.CreateAsync(new() { ReceiveBudget = budget }, _clock));
+        var pair = _parts.Add(await TunnelPair.CreateAsync(new() { ReceiveBudget = budget, WindowPool = pool }, _clock));
         pair.ClientHandler.Serve = ProxyTestServer.To(service.Port);
         _budget = pair.Server.Credit.Budget;
         _stream = await pair.Server.OpenAsync(TunnelPair.Tcp, Cancel);
