@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
@@ -22,6 +23,9 @@ internal sealed record PicoSetup(PicoExecutables Programs, Credentials Credentia
     /// <summary>The agent's <c>max-bandwidth</c>; null for none.</summary>
     public string? MaxBandwidth { get; init; }
 
+    /// <summary>Idle connections fill half of what the clients' server admits.</summary>
+    public bool IsHalfFull { get; init; }
+
     /// <summary>How many agents serve the same endpoints, as a Deployment's sidecars do.</summary>
     public int Replicas { get; init; } = 1;
 }
@@ -36,10 +40,14 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
 
     private const int Registrations = 8; // four endpoints on two tunnels
 
+    /// <summary>Half of what the chart's memory limit admits on dedicated ports.</summary>
+    private const int HalfOfAdmitted = 4200;
+
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly Stack<BackgroundProcess> _processes = [];
+    private readonly ConcurrentBag<Stream> _idle = [];
     private HAProxy? _balancer;
 
     /// <summary>The most resident memory that the agent has had, in bytes.</summary>
@@ -68,6 +76,8 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
             await WaitForAsync(line.Site, AgentPort(replica), "/metrics", HasRegisteredAll, cancellationToken);
         await WaitForAsync(line.Cloud, HttpPort, "/1", _ => true, cancellationToken);
         await WaitForAsync(line.Cloud, TcpPort, "/1", _ => true, cancellationToken);
+        if (setup.IsHalfFull)
+            await OpenIdleAsync(cancellationToken);
     }
 
     /// <summary>What the processes have said last.</summary>
@@ -81,6 +91,8 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
             await process.DisposeAsync();
         }
 
+        foreach (var connection in _idle)
+            await connection.DisposeAsync();
         await (_balancer?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
@@ -100,7 +112,22 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
         $"node-{node}", $"{Line.CloudHost}:{BalancerPort(node)}", [$"{Line.CloudHost}:{UpstreamPort(node)}"],
         "timeout connect 5s", "timeout client 5m", "timeout server 5m");
 
+    private async Task OpenIdleAsync(CancellationToken cancellationToken)
+    {
+        using var client = new LineClient(line.Cloud, "127.0.0.1", EchoPort);
+        await Parallel.ForAsync(0, HalfOfAdmitted, new ParallelOptions { MaxDegreeOfParallelism = 100, CancellationToken = cancellationToken }, OpenAsync);
+
+        async ValueTask OpenAsync(int _, CancellationToken token)
+        {
+            var connection = await client.ConnectAsync(token);
+            _idle.Add(connection);
+            await connection.WriteAsync(new byte[1], token);
+            await connection.ReadExactlyAsync(new byte[1], token);
+        }
+    }
+
     private void StartNode(int node, string gossipKey, params string[] more) => Start($"node {node}", line.Cloud, [
+        "env", .. ContainerMemory.LimitTo(ContainerMemory.OfServer).Select(static variable => $"{variable.Key}={variable.Value}"),
         setup.Programs.Server, "server", "--node-id", $"node-{node}", "--proxy.bind-addr", "127.0.0.1:0",
         "--upstream.bind-addr", $"{Line.CloudHost}:{UpstreamPort(node)}", "--admin.bind-addr", $"127.0.0.1:{AdminPort(node)}",
         "--upstream.tls.certificate-file", setup.Credentials.Certificate, "--upstream.tls.key-file", setup.Credentials.Key,

@@ -20,6 +20,7 @@ internal static class DistanceVerb
     private static readonly Option<bool> WithoutBbr = new("--without-bbr") { Description = "The kernel refuses BBR in every case." };
     private static readonly Option<bool> HAProxy = new("--haproxy") { Description = "HAProxy stands in front of the nodes, as a TCP proxy." };
     private static readonly Option<bool> Relayed = new("--relayed") { Description = "The tunnels end at one node, and the clients use the other." };
+    private static readonly Option<bool> HalfFull = new("--half-full") { Description = "Idle connections fill half of a server, except in the group `customer`." };
     private static readonly Option<bool> LimitAgent = new("--limit-agent") { Description = "The agent of the group `customer` has a memory limit of 128 MiB." };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write its sections of docs/benchmarks.md." };
 
@@ -29,14 +30,15 @@ internal static class DistanceVerb
     {
         var command = new Command("distance", "Pico beside SSH and direct connections on long, thin and lossy lines. Needs root.")
         {
-            Only, Rounds, Quick, WithoutBbr, HAProxy, Relayed, LimitAgent, WriteDocs, CommonOptions.Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent,
+            Only, Rounds, Quick, WithoutBbr, HAProxy, Relayed, HalfFull, LimitAgent, WriteDocs,
+            CommonOptions.Baseline, CommonOptions.PicoServer, CommonOptions.PicoAgent,
         };
         command.Validators.Add(result =>
         {
             string[] only = [.. result.GetResult(Only)?.Tokens.SelectMany(token => token.Value.Split(',')) ?? []];
-            var isChanged = result.GetValue(WithoutBbr) || result.GetValue(HAProxy) || result.GetValue(Relayed) || result.GetValue(LimitAgent);
+            var isChanged = new[] { WithoutBbr, HAProxy, Relayed, HalfFull, LimitAgent }.Any(result.GetValue);
             if (result.GetValue(WriteDocs) && (isChanged || only is not ([] or [CustomerRun.Name or WebRun.Name or DistanceSummary.Name])))
-                result.AddError("--write-docs needs the whole run or --only customer|web|links, without --without-bbr, --haproxy, --relayed or --limit-agent.");
+                result.AddError("--write-docs needs the whole run or --only customer|web|links, without an option that changes the set-up.");
             if (result.GetValue(HAProxy) && only.Intersect(CustomerNames).Any())
                 result.AddError("The group `customer` has no HAProxy. Leave out --haproxy, or choose other cases.");
         });
@@ -61,6 +63,7 @@ internal static class DistanceVerb
             WithoutBbr = parsed.GetValue(WithoutBbr),
             BehindHAProxy = parsed.GetValue(HAProxy),
             Relayed = parsed.GetValue(Relayed),
+            IsHalfFull = parsed.GetValue(HalfFull),
         };
         var only = parsed.GetValue(Only) ?? [];
         var start = time.GetTimestamp();

@@ -32,8 +32,8 @@ internal sealed record WebCase(string Name, string Title, Func<WebClients, Cance
             Pause = ShortPause, Repeats = 3, MaxRatio = 1.15, MaxRatioOfTwo = 2.15,
         },
         new("web-grpc", "small gRPC call", (clients, token) => clients.CallAsync(1, Small, Small, token)),
-        new("web-grpc-100k", "100 kB gRPC response", (clients, token) => clients.CallAsync(1, Small, Megabyte / 10, token)),
-        new("web-grpc-1m", "1 MB gRPC response", (clients, token) => clients.CallAsync(1, Small, Megabyte, token)),
+        new("web-grpc-100k", "100 kB gRPC response", (clients, token) => clients.CallAsync(1, Small, Megabyte / 10, token)) { MaxRatio = 1.15 },
+        new("web-grpc-1m", "1 MB gRPC response", (clients, token) => clients.CallAsync(1, Small, Megabyte, token)) { MaxRatio = 1.15 },
         new("web-grpc-uploads", "ten 1 MB gRPC uploads", (clients, token) => clients.CallAsync(10, Megabyte, Small, token)) { WarmUps = 2, Repeats = 3 },
         new("web-minute", "small request after a minute", (clients, token) => clients.DownloadAsync(Small, token))
         {
