@@ -87,7 +87,8 @@ internal static class MetricLabels
         ("port", "`proxy`, `upstream` or `admin`; also `ingress`, for the certificate that agents last saw in front of the server, "
             + "and `upstream-ca` or the like, for an unexpired root CA in that port's certificate file"),
         ("limit", "the option that sets the limit"),
-        ("part", "`clients` and `agents` for their worst case; `windows`, `link_windows`, `replays`, `uploads`, `blocks` and `sockets` for what they borrow"),
+        ("part", "`clients`, `agents` and `pools` of idle streams for their worst case; "
+            + "`windows`, `link_windows`, `replays`, `uploads`, `blocks` and `sockets` for what they borrow"),
         ("result", "`ok` or `error`; for syncs, `complete` or `failed`"),
         ("outcome", "`injected`, `denied`, `skipped` (see `reason`), `not_asked` or `failed` (unreadable AdmissionReview)"),
         ("node", "a server's ID"),

@@ -5,6 +5,7 @@ using Pico.Model;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Policies;
+using Pico.Server.Upstreams.Pooling;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tunnel.Protocol;
 
@@ -58,6 +59,9 @@ internal sealed class RouteTable
 
     /// <summary>An agent has reported on the service of an upstream of this node. Handlers also get whether that has ended a failure.</summary>
     public event Action<LocalUpstream, bool>? Reported;
+
+    /// <summary>What the idle streams of its upstreams are charged to; null if nothing.</summary>
+    public PoolMemory? Pools { get; init; }
 
     /// <summary>A full list of endpoints drops entries. Handlers get its name and the site that has most, and may be called under a lock.</summary>
     public event Action<string, SiteId>? Overflowed;
@@ -264,6 +268,7 @@ internal sealed class RouteTable
     /// <summary>With the lock held. Gives the endpoint if it is new.</summary>
     private EndpointUpstreams? Put(Upstream upstream, out bool isChangedHere)
     {
+        upstream.Pools = Pools;
         var id = upstream.EndpointId;
         var isNew = !_endpoints.TryGetValue(id, out var endpoint);
         if (upstream.Proximity == Proximity.Here && endpoint is not { IsHere: true })

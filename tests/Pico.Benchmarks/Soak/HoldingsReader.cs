@@ -120,6 +120,7 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
         var streams = Sum("pico_endpoint_in_flight") + Sum("pico_streams"); // one that is relayed for another server is not in flight here
         Check("clients", (connections * ConnectionFloor) + (streams * RelayedFloor));
         Check("agents", (Sum("pico_tunnels") + OtherAgentConnections) * AgentFloor);
+        Check("pools", 2 * streams * RelayedFloor); // up to half of a pool's capacity is spare
         Check("uploads", 0);
         Check("blocks", connections * BlocksOfAConnection);
 

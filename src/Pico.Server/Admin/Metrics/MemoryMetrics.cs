@@ -18,6 +18,7 @@ internal sealed class MemoryMetrics
         [
             new("clients", () => ledger.LimitOf(MemoryPriority.OpenConnection), () => ledger.HeldByClients),
             new("agents", () => plan.Floors - ledger.LimitOf(MemoryPriority.OpenConnection), () => ledger.HeldByAgents),
+            new("pools", () => ledger.HeldByPools + ledger.RoomForPools, () => ledger.HeldByPools),
             new("windows", () => plan.Windows, () => tunnels.WindowPool.Held),
             new("link_windows", () => LinkOptions.Windows.Held + LinkOptions.Windows.Free, () => LinkOptions.Windows.Held),
             new("replays", () => tunnels.Replays, () => tunnels.OfAgents.ReplayBudget.Held),

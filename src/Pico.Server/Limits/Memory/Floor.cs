@@ -34,6 +34,9 @@ internal readonly record struct Floor(long Heap, long Native)
     /// <summary>A stream from a forwarder or another server: the least windows of two tunnels.</summary>
     public static Floor RelayedStream { get; } = InKiB(heap: 56, native: 0);
 
+    /// <summary>A stream to a service that waits in its pool for the next request.</summary>
+    public static Floor IdleStream { get; } = InKiB(heap: 4, native: 0);
+
     /// <summary>An HTTP/2 request to an HTTP/1.1 service: the least window, Kestrel's copy of it, and the start of the body, kept for a retry.</summary>
     public static Floor Http2Request { get; } = InKiB(heap: 136, native: 0);
 

@@ -15,6 +15,7 @@ internal enum MemoryPriority
 /// <code>
 ///   | new clients | a tenth for open connections | room for returning agents | agents |
 /// </code>
+/// Pools of idle streams use what clients leave of the first two parts, and give way to them.
 /// </summary>
 /// <param name="plan">How the memory is divided.</param>
 internal sealed class MemoryLedger(MemoryPlan plan)
@@ -24,6 +25,7 @@ internal sealed class MemoryLedger(MemoryPlan plan)
     private long _agents;
     private long _uploads; // the cost of HTTP/2 uploads beyond their own part
     private long _unread;
+    private long _pools;
 
     /// <summary>How the memory is divided.</summary>
     public MemoryPlan Plan => plan;
@@ -36,6 +38,12 @@ internal sealed class MemoryLedger(MemoryPlan plan)
 
     /// <summary>The bytes that unread HTTP/2 uploads hold.</summary>
     public long HeldByUploads => Volatile.Read(ref _unread);
+
+    /// <summary>The floors of the places in pools of idle streams.</summary>
+    public long HeldByPools => Volatile.Read(ref _pools);
+
+    /// <summary>What pools may still take, up to a quarter of all floors. Negative while they have to give way.</summary>
+    public long RoomForPools => Math.Min(_floors / 4, Math.Max(0, LimitOf(MemoryPriority.OpenConnection) - HeldByClients)) - HeldByPools;
 
     /// <summary>The bytes of the heap that unread HTTP/2 uploads can take: their own part, and what no stream was promised.</summary>
     public long RoomForUploads => plan.Uploads + plan.HeapOf(Math.Max(0, LimitOf(MemoryPriority.OpenConnection) - Volatile.Read(ref _clients)));
@@ -73,6 +81,15 @@ internal sealed class MemoryLedger(MemoryPlan plan)
 
     /// <summary>An agent's connection has ended.</summary>
     public void ReleaseAgent() => Interlocked.Add(ref _agents, -plan.CostOf(Floor.Agent));
+
+    /// <summary>Gives pools <paramref name="cost"/> more if that fits, or takes a negative one back. One thread at a time.</summary>
+    public bool TryChangePools(long cost)
+    {
+        if (cost > 0 && cost > RoomForPools)
+            return false;
+        Interlocked.Add(ref _pools, cost);
+        return true;
+    }
 
     /// <summary>Records how many <paramref name="bytes"/> all unread HTTP/2 uploads hold now.</summary>
     public void RecordUploads(long bytes)

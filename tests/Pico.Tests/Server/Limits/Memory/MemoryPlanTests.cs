@@ -106,6 +106,22 @@ public sealed class MemoryPlanTests
         Assert.InRange(ledger.RoomForUploads, ledger.Plan.Uploads, ledger.Plan.Uploads + MiB);
     }
 
+    [Fact]
+    public void Pools_TakeAQuarterAtMost_AndOnlyWhatClientsLeave()
+    {
+        var ledger = Of(1024 * MiB);
+        var quarter = ledger.Plan.Floors / 4;
+
+        Assert.False(ledger.TryChangePools(quarter + 1));
+        Assert.True(ledger.TryChangePools(quarter));
+        Fill(ledger, Floor.Connection, MemoryPriority.NewClient);
+
+        Assert.Equal(ledger.LimitOf(MemoryPriority.OpenConnection), ledger.HeldByClients + ledger.HeldByPools + ledger.RoomForPools);
+        Assert.False(ledger.TryChangePools(1));
+        Assert.True(ledger.TryChangePools(-quarter));
+        Assert.True(ledger.TryChangePools(quarter / 4));
+    }
+
     /// <summary>The manual's table has these figures.</summary>
     [Fact]
     public void OneGiB_AdmitsWhatTheManualSays()

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Pico.Server.Limits;
 using Pico.Server.Limits.Memory;
+using Pico.Server.Proxy.Sites;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -54,6 +55,30 @@ public sealed class MemoryShareTests
         await AskAsync(kept, "HTTP/1.1 503");
         others.Release();
         Assert.Equal(".", await http2.GetStringAsync($"http://{proxy}/", Stop));
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task IdleStreams_AreCharged_AndGiveWayOnlyWhenAClientNeedsTheirRoom(int servers)
+    {
+        await using var scene = await StartAsync(servers);
+        var (server, ledger) = (scene.OfClients, scene.OfClients.Get<MemoryLedger>());
+        await using var kept = await ConnectAsync(server.Server.ProxyAddress.Port);
+        await AskAsync(kept, "HTTP/1.1 200");
+        await Eventually.TrueAsync(() => ledger.HeldByPools == ledger.Plan.CostOf(servers == 1 ? Floor.IdleStream : Floor.RelayedStream));
+        await Eventually.TrueAsync(() => HeldByStreams(server, "big-quick") == 0);
+        var left = ledger.LimitOf(MemoryPriority.OpenConnection) - ledger.HeldByClients - ledger.HeldByPools;
+        var memory = server.Get<MemoryShare>();
+
+        Assert.True(memory.TryTake(new(Heap: 0, Native: left), MemoryPriority.OpenConnection, out var others));
+        Assert.NotEqual(0, ledger.HeldByPools);
+        Assert.True(memory.TryTake(new(Heap: 0, Native: 1), MemoryPriority.OpenConnection, out _));
+
+        Assert.Equal(0, ledger.HeldByPools);
+        await Eventually.TrueAsync(() => HeldByStreams(scene.OfAgents, "big-quick") == 0);
+        others.Release();
+        await AskAsync(kept, "HTTP/1.1 200");
     }
 
     [Theory(Timeout = 120_000)]

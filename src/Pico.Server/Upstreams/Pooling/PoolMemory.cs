@@ -1,0 +1,45 @@
+using Pico.Server.Limits.Memory;
+
+namespace Pico.Server.Upstreams.Pooling;
+
+/// <summary>
+/// Charges the pools of idle streams to the memory that clients leave free, and empties them when clients need it. Any thread.
+/// A pool pays for its capacity, so a request that takes a stream and returns it costs nothing here.
+/// </summary>
+/// <param name="ledger">Knows what clients leave.</param>
+internal sealed class PoolMemory(MemoryLedger ledger)
+{
+    private readonly Lock _lock = new(); // taken with a pool's lock held
+    private readonly Dictionary<IdleStreams, long> _pools = []; // under _lock: what each holds
+
+    /// <summary>Lets <paramref name="pool"/> keep up to <paramref name="capacity"/> streams. False if it has to stay as it is, which never holds for less.</summary>
+    public bool TryResize(IdleStreams pool, int capacity)
+    {
+        // A relayed stream keeps its floor at the other server, which cannot tell that it is idle. Servers have equal limits, so this one pays for that.
+        var cost = capacity * ledger.Plan.CostOf(pool.IsRelayed ? Floor.RelayedStream : Floor.IdleStream);
+        lock (_lock)
+        {
+            if (!ledger.TryChangePools(cost - _pools.GetValueOrDefault(pool)))
+                return false;
+            if (capacity == 0)
+                _pools.Remove(pool);
+            else
+                _pools[pool] = cost;
+            return true;
+        }
+    }
+
+    /// <summary>Empties pools until they fit beside the clients. Call it after a client has taken its floor.</summary>
+    public void GiveWay()
+    {
+        if (ledger.RoomForPools >= 0)
+            return;
+        IdleStreams[] pools;
+        lock (_lock)
+            pools = [.. _pools.Keys];
+        // The margin spares the next clients this work.
+        var margin = ledger.Plan.Floors / 64;
+        for (var next = 0; next < pools.Length && ledger.RoomForPools < margin; next++)
+            pools[next].Clear();
+    }
+}
