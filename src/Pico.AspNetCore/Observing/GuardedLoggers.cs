@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Pico.AspNetCore.Observing;
 
-/// <summary>The application's logging, without its exceptions. The agent logs while it closes streams, and must finish that even if a provider throws.</summary>
+/// <summary>The application's logging, without its exceptions. The agent logs while it closes streams, and must finish even if a provider throws.</summary>
 /// <param name="inner">The application's factory, which stays the application's.</param>
 internal sealed class GuardedLoggers(ILoggerFactory inner) : ILoggerFactory
 {

@@ -43,7 +43,8 @@ public sealed class ProcessLoop
     }
 
     /// <summary>As <see cref="RunAsync"/>, for a caller that does not wait for the loop's end.</summary>
-    public static void Start(string job, Func<Task> run, TimeProvider time, CancellationToken stop) => BackgroundTask.Watch(RunAsync(job, run, time, stop), job);
+    public static void Start(string job, Func<Task> run, TimeProvider time, CancellationToken stop) =>
+        BackgroundTask.Watch(RunAsync(job, run, time, stop), job);
 
     /// <summary>Calls <paramref name="run"/> until it returns, or <paramref name="stop"/> is cancelled. Never throws.</summary>
     /// <param name="job">What it does, such as <c>accepting clients</c>.</param>

@@ -108,7 +108,7 @@ internal sealed class RequestTries(UpstreamConnector connector, ClientStreams ow
         return _connected.HasSentRequest ? ValueTask.CompletedTask : Stream!.WriteAsync(_request.Head, cancellationToken);
     }
 
-    /// <summary>The facts of the request and its stream, after a try that has ended with <paramref name="fault"/>. The path adds those of the response.</summary>
+    /// <summary>The facts of the request and its stream, after a try that ended with <paramref name="fault"/>. The path adds those of the response.</summary>
     public ExchangeFacts FactsOf(ProxyError fault) => new(_request.Kind, fault)
     {
         IsReused = _connected.IsReused,

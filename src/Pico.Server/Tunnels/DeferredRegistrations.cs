@@ -8,7 +8,7 @@ internal sealed class DeferredRegistrations(TunnelConnection tunnel)
     private readonly Lock _lock = new();
     private readonly Dictionary<uint, Action<string?>> _waiting = [];
 
-    /// <summary>Calls <paramref name="answer"/> once: with the refusal or null that <paramref name="recording"/> gives, or with that of a cancellation.</summary>
+    /// <summary>Calls <paramref name="answer"/> once: with the result of <paramref name="recording"/>, or with a refusal if that is cancelled.</summary>
     public void Add(uint registrationId, Task<string?> recording, Action<string?> answer)
     {
         lock (_lock)

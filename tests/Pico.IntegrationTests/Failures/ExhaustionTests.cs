@@ -33,7 +33,8 @@ public sealed class ExhaustionTests(ITestOutputHelper output)
                 await AskAsync(kept);
             }
 
-            await server.Process.WaitUntilAsync("it is full", () => server.Process.Log.Contains(isMemory ? "memory limit of 170 MiB" : NoDescriptors, StringComparison.Ordinal));
+            await server.Process.WaitUntilAsync(
+                "it is full", () => server.Process.Log.Contains(isMemory ? "memory limit of 170 MiB" : NoDescriptors, StringComparison.Ordinal));
             await using var late = await AgentProcess.StartAsync(server.Upstream, $"late/{nginx.Port}");
             Assert.Contains("\"late\"", (await Curl.RunAsync([$"{server.Admin}status"])).Text, StringComparison.Ordinal);
             await crowd.AddAsync(server.Admin.Port, 200);

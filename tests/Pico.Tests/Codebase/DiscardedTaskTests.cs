@@ -10,7 +10,8 @@ namespace Pico.Tests.Codebase;
 /// </summary>
 public sealed class DiscardedTaskTests
 {
-    private const BindingFlags Declared = BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;
+    private const BindingFlags Declared =
+        BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;
 
     private static readonly Dictionary<short, OpCode> Codes =
         typeof(OpCodes).GetFields().Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
@@ -20,7 +21,8 @@ public sealed class DiscardedTaskTests
         Assert.Empty(ProductAssemblies.All.SelectMany(assembly => assembly.GetTypes()).Where(type => type != typeof(BackgroundTask)).SelectMany(FindDiscards));
 
     [Fact]
-    public void EachWayToDiscard_IsFound() => Assert.Equal(3, typeof(Examples).GetNestedTypes(Declared).Append(typeof(Examples)).SelectMany(FindDiscards).Count());
+    public void EachWayToDiscard_IsFound() =>
+        Assert.Equal(3, typeof(Examples).GetNestedTypes(Declared).Append(typeof(Examples)).SelectMany(FindDiscards).Count());
 
     private static IEnumerable<string> FindDiscards(Type type) =>
         from method in type.GetMethods(Declared).Concat<MethodBase>(type.GetConstructors(Declared))

@@ -12,7 +12,7 @@ internal sealed class PoolMemory(MemoryLedger ledger)
     private readonly Lock _lock = new(); // taken with a pool's lock held
     private readonly Dictionary<IdleStreams, long> _pools = []; // under _lock: what each holds
 
-    /// <summary>Lets <paramref name="pool"/> keep up to <paramref name="capacity"/> streams. False if it has to stay as it is, which never holds for less.</summary>
+    /// <summary>Lets <paramref name="pool"/> keep up to <paramref name="capacity"/> streams. False if that does not fit. Shrinking always succeeds.</summary>
     public bool TryResize(IdleStreams pool, int capacity)
     {
         // A relayed stream keeps its floor at the other server, which cannot tell that it is idle. Servers have equal limits, so this one pays for that.
