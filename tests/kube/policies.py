@@ -5,7 +5,7 @@ Usage: policies.py API-URL PKI-FOLDER NODE=NETWORK-NAMESPACE...
 
 As Kubernetes specifies, policies add up, a connection needs its source's egress and its destination's ingress,
 replies pass, and a node reaches its own pods. Where plugins differ, Services are resolved first, open connections go on,
-an ipBlock also matches pods, and denied packets are dropped. It knows only IPv4.
+an ipBlock also matches pods, and denied packets are dropped. The cluster has one IP family, which is that of API-URL.
 """
 import http.client
 import ipaddress
@@ -16,10 +16,11 @@ import subprocess
 import sys
 import threading
 import time
+import urllib.parse
 import urllib.request
 
 PATHS = {"pods": "/api/v1/pods", "namespaces": "/api/v1/namespaces", "policies": "/apis/networking.k8s.io/v1/networkpolicies"}
-EVERYONE = {"ipBlock": {"cidr": "0.0.0.0/0"}}
+EVERYONE = [{"ipBlock": {"cidr": "0.0.0.0/0"}}, {"ipBlock": {"cidr": "::/0"}}]
 
 # In the table mangle, because kube-proxy puts its own rules first in the table filter, and they accept packets.
 # A packet for the node itself passes INPUT. One from the node passes neither chain.
@@ -32,6 +33,12 @@ HOOKS = """*mangle
 -A Policies -j Ingress
 -A FORWARD -j Policies
 -A INPUT -j Policies
+COMMIT
+"""
+# IPv6 finds its neighbours by ICMP, which passes these chains. IPv4's ARP does not.
+NEIGHBOURS = """*mangle
+-I Policies -p ipv6-icmp --icmpv6-type neighbour-solicitation -j RETURN
+-I Policies -p ipv6-icmp --icmpv6-type neighbour-advertisement -j RETURN
 COMMIT
 """
 
@@ -72,13 +79,14 @@ def networks_of_block(block):
         touched = [network for network in networks if network.overlaps(hole)]
         networks = [network for network in networks if network not in touched]
         networks += [part for network in touched if hole.subnet_of(network) for part in network.address_exclude(hole)]
-    return [network for network in networks if network.version == 4]
+    return networks
 
 
 class Cluster:
     """The objects of one moment, and the rules that follow from them."""
 
-    def __init__(self, pods, namespaces, policies):
+    def __init__(self, family, pods, namespaces, policies):
+        self.family = family
         self.pods = [pod for pod in pods if not pod["spec"].get("hostNetwork") and pod["status"]["phase"] in ("Pending", "Running")]
         self.peers = [pod for pod in self.pods if address_of(pod)]
         self.namespaces = namespaces
@@ -116,7 +124,7 @@ class Cluster:
         """The iptables matches of what one policy allows to or from the pod."""
         is_ingress = direction == "Ingress"
         for rule in policy["spec"].get(direction.lower(), []):
-            peers = rule.get("from" if is_ingress else "to") or [EVERYONE]
+            peers = rule.get("from" if is_ingress else "to") or EVERYONE
             for network in (network for peer in peers for network in self.networks_of(peer, policy)):
                 for port in rule.get("ports") or [None]:
                     yield from self.matches_of(network, port, pod, is_ingress)
@@ -138,7 +146,7 @@ class Cluster:
     def networks_of(self, peer, policy):
         """The addresses of one item of `from` or `to`."""
         if "ipBlock" in peer:
-            return networks_of_block(peer["ipBlock"])
+            return [network for network in networks_of_block(peer["ipBlock"]) if network.version == self.family]
         names = {namespace_of(policy)}
         if "namespaceSelector" in peer:
             names = {namespace["metadata"]["name"] for namespace in self.namespaces if matches(peer["namespaceSelector"], namespace)}
@@ -170,12 +178,14 @@ def watch(opener, url, kind, changes):
             time.sleep(1)
 
 
-def restore(namespace, rules):
-    subprocess.run(["nsenter", f"--net={namespace}", "iptables-restore", "--wait", "--noflush"], input=rules, text=True, check=True)
+def restore(family, namespace, rules):
+    program = "ip6tables-restore" if family == 6 else "iptables-restore"
+    subprocess.run(["nsenter", f"--net={namespace}", program, "--wait", "--noflush"], input=rules, text=True, check=True)
 
 
 def main(api, pki, *arguments):
     nodes = dict(argument.split("=", 1) for argument in arguments)
+    family = ipaddress.ip_address(urllib.parse.urlsplit(api).hostname).version
     tls = ssl.create_default_context(cafile=f"{pki}/ca.crt")
     tls.load_cert_chain(f"{pki}/client.crt", f"{pki}/client.key")
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=tls))
@@ -183,7 +193,7 @@ def main(api, pki, *arguments):
     for kind, path in PATHS.items():
         threading.Thread(target=watch, args=(opener, api + path, kind, changes), daemon=True).start()
     for namespace in nodes.values():
-        restore(namespace, HOOKS)
+        restore(family, namespace, HOOKS + NEIGHBOURS if family == 6 else HOOKS)
 
     objects, written = {}, {}
     while True:
@@ -191,11 +201,11 @@ def main(api, pki, *arguments):
         objects.update([changes.get()] + [changes.get() for _ in range(changes.qsize())])
         if len(objects) < len(PATHS):
             continue
-        cluster = Cluster(**objects)
+        cluster = Cluster(family, **objects)
         for node, namespace in nodes.items():
             rules = cluster.rules_for(node)
             if rules != written.get(node):
-                restore(namespace, rules)
+                restore(family, namespace, rules)
                 written[node] = rules
                 print(time.strftime("%T"), f"Wrote {rules.count('-A ')} rules for {node}.", flush=True)
 
