@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -24,9 +23,9 @@ var ports = (Environment.GetEnvironmentVariable("PORTS") ?? "8080").Split(',').S
 builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
 {
     foreach (var port in ports)
-        kestrel.Listen(IPAddress.Any, port);
+        kestrel.ListenAnyIP(port);
     if (int.TryParse(Environment.GetEnvironmentVariable("GRPC_PORT"), CultureInfo.InvariantCulture, out var grpcPort))
-        kestrel.Listen(IPAddress.Any, grpcPort, listener => listener.Protocols = HttpProtocols.Http2);
+        kestrel.ListenAnyIP(grpcPort, listener => listener.Protocols = HttpProtocols.Http2);
     kestrel.Limits.MinRequestBodyDataRate = null;
 });
 builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMinutes(1));

@@ -11,13 +11,13 @@ internal sealed class ProbePod(Kubectl kubectl, string @namespace, string name, 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     /// <summary>Its own address and port.</summary>
-    public string Address => $"{address}:{Port}";
+    public string Address => address;
 
     public static async Task<ProbePod> StartAsync(Kubectl kubectl, string @namespace, string name)
     {
         await kubectl.ApplyAsync(@namespace, ClientPod.Manifest(name, $"exec node -e 'net.createServer(peer => peer.destroy()).listen({Port})'"));
         var pod = await kubectl.UntilAsync($"{name} runs", @namespace, $"pod/{name}", Patience, PicoRelease.IsReady);
-        return new(kubectl, @namespace, name, $"{pod["status"]!["podIP"]}");
+        return new(kubectl, @namespace, name, IPFamily.WithPort(pod["status"]!["podIP"], Port));
     }
 
     /// <summary>Sets a label, such as <c>peer=admin</c>.</summary>
@@ -28,7 +28,7 @@ internal sealed class ProbePod(Kubectl kubectl, string @namespace, string name, 
     {
         var script = $$"""
             for (const address of {{JsonSerializer.Serialize(addresses)}}) {
-              const [host, port] = address.split(':');
+              const [, host, port] = address.match(/^\[?(.+?)\]?:(\d+)$/);
               const socket = net.connect({ host, port, timeout: 2000 }, () => { console.log(address); socket.destroy(); });
               socket.on('timeout', () => socket.destroy()).on('error', () => {});
             }

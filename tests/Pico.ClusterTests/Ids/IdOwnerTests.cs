@@ -15,6 +15,7 @@ public sealed class IdOwnerTests(PicoRelease pico)
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     [Fact]
+    [Trait(IPFamily.Trait, IPFamily.IPv6)]
     public async Task AnnotatedPod_KeepsItsId_FromACopyAPicoEndpointAndACustomer_UntilAnAdministratorSharesIt()
     {
         await using var owner = await pico.CreateNamespaceAsync();
@@ -26,6 +27,7 @@ public sealed class IdOwnerTests(PicoRelease pico)
 
         await other.DeployAsync(Manifests.Service("copy", $"pico.dev/endpoints: '{id}/8080,{other.Endpoint("own")}/8080'"), "copy");
         await other.UntilAllServeAsync(other.Endpoint("own"), Patience);
+        await UntilOnlyAsync(owner, id, "original-");
         await other.ApplyAsync(Manifests.Endpoint("thief", id, "copy"));
         await UntilConflictAsync(other, "pep/thief");
         await pico.Kubectl.ApplyAsync(Home, $$"""

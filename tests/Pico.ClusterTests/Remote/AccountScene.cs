@@ -58,9 +58,9 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
             spec: {type: NodePort, selector: {app.kubernetes.io/component: server}, ports: [{port: 8001}]}
             """);
         var server = (await Kubectl.ListAsync(Home, PicoRelease.ServerPods)).First(PicoRelease.IsReady);
-        var node = server["status"]!["hostIP"];
+        var nodePort = (int)(await Kubectl.FindAsync(Home, "service/test-agents"))!["spec"]!["ports"]![0]!["nodePort"]!;
         AgentsNode = $"{server["spec"]!["nodeName"]}";
-        _upstream = $"ws://{node}:{(await Kubectl.FindAsync(Home, "service/test-agents"))!["spec"]!["ports"]![0]!["nodePort"]}";
+        _upstream = $"ws://{IPFamily.WithPort(server["status"]!["hostIP"], nodePort)}";
     }
 
     /// <summary>Invites a customer with the guide's command, and with a web application too. Starts its agent, and waits until it is ready.</summary>
@@ -78,7 +78,7 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
             .Replace("acme", name, StringComparison.Ordinal)
             .Replace("localhost:5432", $"localhost:{Customer.DatabasePort} web/localhost:{Customer.WebPort}", StringComparison.Ordinal)
             .Replace($"jobs/{name}-sync", $"{Jobs.Name}/{account ?? $"{name}-sync"}", StringComparison.Ordinal)
-            .Replace("wss://agents.example.com", _upstream, StringComparison.Ordinal)
+            .Replace("wss://agents.example.com", $"'{_upstream}'", StringComparison.Ordinal)
             .Replace(" --ca-file ca.pem", "", StringComparison.Ordinal)
             .Replace("| kubectl", $"| tee {name}-record.yaml | kubectl", StringComparison.Ordinal);
         await ShellAsync(command);

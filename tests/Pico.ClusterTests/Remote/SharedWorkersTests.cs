@@ -13,6 +13,7 @@ public sealed class SharedWorkersTests(PicoRelease pico)
     private const string Psql = "psql -p 15432 -U postgres -At";
 
     [Fact]
+    [Trait(IPFamily.Trait, IPFamily.IPv6)]
     public async Task Workers_ReachEachCustomerThatListsThem_UntilThatIsDeleted_AndNoOtherPodDoes()
     {
         await pico.EnsureInstalledAsync();

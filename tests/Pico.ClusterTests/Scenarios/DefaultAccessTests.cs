@@ -13,6 +13,7 @@ public sealed class DefaultAccessTests(PicoRelease pico)
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     [Fact]
+    [Trait(IPFamily.Trait, IPFamily.IPv6)]
     public async Task Upgrade_ClosesTheStatusToOtherPods_ButNotToOperators_TheTest_OrEitherController()
     {
         using var folder = new TempFolder();

@@ -5,6 +5,7 @@ namespace Pico.ClusterTests.Scenarios;
 
 /// <summary>Servers find each other by the headless Service's name and by the Kubernetes API: each is enough.</summary>
 [Collection(nameof(Alone))]
+[Trait(IPFamily.Trait, IPFamily.IPv6)]
 public sealed class DiscoveryTests(PicoRelease pico)
 {
     private const int Servers = 3;

@@ -7,6 +7,7 @@ namespace Pico.ClusterTests.Scenarios;
 /// <summary>Network policies with real packets. The probes use addresses, so that a failed lookup cannot pass for a denial.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(2)]
+[Trait(IPFamily.Trait, IPFamily.IPv6)]
 public sealed class EnforcedPolicyTests(PicoRelease pico)
 {
     private const string Home = PicoRelease.Namespace;
@@ -108,9 +109,9 @@ public sealed class EnforcedPolicyTests(PicoRelease pico)
     private async Task<string> AddressOfServiceAsync(string name)
     {
         var service = await pico.Kubectl.UntilAsync($"{name} exists", Home, $"service/{name}", Patience, (JsonNode _) => true);
-        return $"{service["spec"]!["clusterIP"]}:{service["spec"]!["ports"]![0]!["port"]}";
+        return IPFamily.WithPort(service["spec"]!["clusterIP"], (int)service["spec"]!["ports"]![0]!["port"]!);
     }
 
     private async Task<string> AddressOfPodAsync(string pods, int port) =>
-        $"{(await pico.Kubectl.ListAsync(Home, pods)).Single(PicoRelease.IsReady)["status"]!["podIP"]}:{port}";
+        IPFamily.WithPort((await pico.Kubectl.ListAsync(Home, pods)).Single(PicoRelease.IsReady)["status"]!["podIP"], port);
 }

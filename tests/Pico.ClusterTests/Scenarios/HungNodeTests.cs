@@ -4,6 +4,7 @@ namespace Pico.ClusterTests.Scenarios;
 
 /// <summary>A kubelet hangs, and its containers go on.</summary>
 [Collection(nameof(Alone))]
+[Trait(IPFamily.Trait, IPFamily.IPv6)]
 public sealed class HungNodeTests(PicoRelease pico)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);

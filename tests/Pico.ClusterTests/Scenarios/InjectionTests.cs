@@ -11,6 +11,7 @@ public sealed class InjectionTests(PicoRelease pico)
     private static readonly TimeSpan Starts = TimeSpan.FromSeconds(60);
 
     [Fact]
+    [Trait(IPFamily.Trait, IPFamily.IPv6)]
     public async Task AnnotatedDeployment_OnceReady_AnswersThroughEveryServer()
     {
         await using var scene = await pico.CreateNamespaceAsync();
@@ -50,6 +51,7 @@ public sealed class InjectionTests(PicoRelease pico)
         [
             ($"pico.dev/endpoints: {id}/8080, pico.dev/access: token", "NAME/PORT?access=VALUE"),
             ($"pico.dev/endpoints: {id}/8080, pico.dev/server: 'wss://'", "InvalidAnnotation: pico.dev/server"),
+            ($"pico.dev/endpoints: {id}/8080, pico.dev/server: ''", "is empty"),
             ($"pico.dev/endpoints: '{id}:8080'", $"(use pico.dev/endpoints: \"{id}/8080\")"),
             ($"pico.dev/endpionts: {id}/8080", "did you mean pico.dev/endpoints?"),
         ];

@@ -5,6 +5,7 @@ namespace Pico.ClusterTests.Scenarios;
 /// <summary>The chart's whole life, as its user has it.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(1)]
+[Trait(IPFamily.Trait, IPFamily.IPv6)]
 public sealed class InstallationTests(PicoRelease pico)
 {
     private const int Servers = 3;

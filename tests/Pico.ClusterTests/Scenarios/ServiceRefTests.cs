@@ -9,6 +9,7 @@ public sealed class ServiceRefTests(PicoRelease pico)
     private static readonly TimeSpan AgentStarts = TimeSpan.FromSeconds(60);
 
     [Fact]
+    [Trait(IPFamily.Trait, IPFamily.IPv6)]
     public async Task ServiceRef_FromApplyToDeletion_ReachesTheServiceFollowsChangesAndLeavesNothing()
     {
         await using var scene = await pico.CreateNamespaceAsync();

@@ -5,13 +5,15 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.ClusterTests.Scenarios;
 
 /// <summary>To an annotated application, Pico's clients look like a Service's.</summary>
+[Trait(IPFamily.Trait, IPFamily.IPv6)]
 public sealed class SidecarClientTests(PicoRelease pico)
 {
     // Each port answers with its client's address. The page /remote, for health checks, refuses loopback. Nothing listens for the first 10 s.
     private const string Application = """
         const answer = ({url, socket: {remoteAddress: client}}, response) =>
           response.writeHead(url == "/remote" && client != process.env.POD_IP ? 403 : 200).end(client);
-        setTimeout(() => ["0.0.0.0", process.env.POD_IP, "127.0.0.1", "::1"].forEach((host, n) => http.createServer(answer).listen(8080 + n, host)), 10000);
+        const hosts = [net.isIPv6(process.env.POD_IP) ? "::" : "0.0.0.0", process.env.POD_IP, "127.0.0.1", "::1", "0.0.0.0"];
+        setTimeout(() => hosts.forEach((host, n) => http.createServer(answer).listen(8080 + n, host)), 10000);
         """;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
@@ -46,6 +48,7 @@ public sealed class SidecarClientTests(PicoRelease pico)
     public async Task Application_ThatStartsAfterItsAgent_SeesThePodsAddress_UnlessItOrTheAnnotationChoosesLoopback()
     {
         await using var scene = await pico.CreateNamespaceAsync();
+        var isIPv6 = $"{(await scene.Kubectl.FindAsync("default", "service/kubernetes"))!["spec"]!["ipFamilies"]![0]}" == IPFamily.IPv6;
         (string Id, string Address, string? Client)[] endpoints =
         [
             (scene.Endpoint("all"), "8080", null),
@@ -53,7 +56,8 @@ public sealed class SidecarClientTests(PicoRelease pico)
             (scene.Endpoint("own"), "8081", null),
             (scene.Endpoint("four"), "8082", "127.0.0.1"),
             (scene.Endpoint("six"), "8083", "::1"),
-            (scene.Endpoint("literal"), "127.0.0.1:8080", "127.0.0.1"),
+            (scene.Endpoint("literal"), "127.0.0.1:8084", "127.0.0.1"),
+            (scene.Endpoint("only-ipv4"), "8084", isIPv6 ? "127.0.0.1" : null),
         ];
         await scene.ApplyAsync($$"""
             apiVersion: v1
