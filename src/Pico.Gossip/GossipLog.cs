@@ -10,7 +10,7 @@ internal static partial class GossipLog
     public static partial void Started(ILogger logger, EndPoint bind, IPEndPoint address, NodeLife life);
 
     [LoggerMessage(1101, LogLevel.Warning,
-        "GOSSIP IS NOT ENCRYPTED AND NOT AUTHENTICATED: no key is configured. "
+        "Gossip is neither encrypted nor authenticated, because no key is configured. "
         + "Anyone who can send from an admitted address can join the cluster and intercept its traffic. "
         + "Configure the same key on every server (openssl rand -base64 32)")]
     public static partial void NoKey(ILogger logger);

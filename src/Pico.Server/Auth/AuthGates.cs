@@ -15,12 +15,14 @@ namespace Pico.Server.Auth;
 internal sealed class AuthGates : IAsyncDisposable
 {
     private readonly ILogger _logger;
+    private readonly bool _agentsNeedCertificates;
     private int _hasWarnedOfClients;
 
     /// <summary>Reads nothing yet.</summary>
     public AuthGates(AuthSettings settings, TimeProvider time, ILogger<AuthGates> logger)
     {
         _logger = logger;
+        _agentsNeedCertificates = settings.AgentsNeedCertificates;
         Refusals = new(time, logger);
         var local = new LocalNetworks(time);
         AnonymousClients = new("proxy", settings.AnonymousFrom.Proxy, local);
@@ -120,7 +122,7 @@ internal sealed class AuthGates : IAsyncDisposable
             throw new ServerStartException(e.Message, e) { IsMisconfigured = true };
         }
 
-        if (!Upstream.IsEnabled)
+        if (!Upstream.IsEnabled && !_agentsNeedCertificates)
             AuthLog.NoAgentKeys(_logger);
     }
 

@@ -26,6 +26,9 @@ internal sealed record AuthSettings(
     /// <summary>Each port's <c>allow-unauthenticated-from</c>.</summary>
     public (IReadOnlyList<string> Proxy, IReadOnlyList<string> Upstream, IReadOnlyList<string> Admin) AnonymousFrom { get; init; } = ([], [], []);
 
+    /// <summary>True if the upstream port's TLS admits only agents with a client certificate.</summary>
+    public bool AgentsNeedCertificates { get; init; }
+
     /// <summary>True if the admin port verifies the controller's ServiceAccount token.</summary>
     public bool AdmitsController { get; init; }
 }

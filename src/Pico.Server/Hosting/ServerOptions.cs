@@ -6,6 +6,7 @@ using Pico.Server.Cluster;
 using Pico.Server.Node;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Proxy;
+using Pico.Server.Tls;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Hosting;
@@ -50,6 +51,7 @@ public sealed class ServerOptions
     internal AuthSettings Auth => new(Proxy.Auth, Upstream.Auth, Upstream.Issuers, Upstream.Platform, Admin.Auth, Proxy.OpenEndpoints)
     {
         AdmitsController = Admin.AsksControllerForToken || (Admin.ControllerAccount.Length > 0 && Upstream.Platform is not null),
+        AgentsNeedCertificates = Upstream.Tls.EffectiveClientAuth == TlsClientAuth.Require,
         ClientAudience = Proxy.ClientAudience,
         AnonymousFrom = (Proxy.AllowUnauthenticatedFrom, Upstream.AllowUnauthenticatedFrom, Admin.AllowUnauthenticatedFrom),
     };

@@ -180,7 +180,7 @@ public sealed class GossipNodeTests : IAsyncDisposable
         using var log = new RecordingLogger();
         await LiveNodeWithoutKeyAsync("127.0.92.1", log, o => o with { Join = join is null ? [] : [join] });
 
-        Assert.Equal(isWarned, log.Messages.Any(m => m.Level == LogLevel.Warning && m.Message.StartsWith("GOSSIP IS NOT ENCRYPTED", StringComparison.Ordinal)));
+        Assert.Equal(isWarned, log.Messages.Any(m => m.Level == LogLevel.Warning && m.Message.StartsWith("Gossip is neither", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -280,6 +280,20 @@ public sealed class MistakesAtGatesTests : IDisposable
         await _log.WaitForAsync($"--{option} (this cluster's keys) cannot be read", Site.Patience);
     }
 
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("agents-ca.pem", false)]
+    public async Task UpstreamPort_WithoutTokens_IsLoggedAsOpenUnlessItRequiresCertificates(string clientCaFile, bool isLogged)
+    {
+        var options = new ServerOptions();
+        options.Upstream.Tls.ClientCaFile = clientCaFile;
+        await using var gates = new AuthGates(options.Auth, _clock, new Logger<AuthGates>(_log));
+
+        await gates.StartAsync(Stop);
+
+        Assert.Equal(isLogged, _log.Messages.Any(static line => line.Message.Contains("can register any endpoint", StringComparison.Ordinal)));
+    }
+
     private static string Sign(string claims)
     {
         var text = $"{Base64Url.EncodeToString("""{"alg":"HS256"}"""u8)}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}";
