@@ -92,7 +92,7 @@ public sealed partial class AdmissionTests(PicoRelease pico)
 
         var pod = await AdmitAsync(annotations, $"resources: {{{budget}}}, {Limited}");
 
-        Assert.Equal(limit, (string?)pod["spec"]!["initContainers"]![0]!["resources"]!["limits"]!["memory"]);
+        Assert.Equal(limit, (string?)pod["spec"]!["initContainers"]![0]!["resources"]!["limits"]?["memory"]);
     }
 
     [Fact]

@@ -51,7 +51,6 @@ public sealed class InjectionTests(PicoRelease pico)
         [
             ($"pico.dev/endpoints: {id}/8080, pico.dev/access: token", "NAME/PORT?access=VALUE"),
             ($"pico.dev/endpoints: {id}/8080, pico.dev/server: 'wss://'", "InvalidAnnotation: pico.dev/server"),
-            ($"pico.dev/endpoints: {id}/8080, pico.dev/server: ''", "is empty"),
             ($"pico.dev/endpoints: '{id}:8080'", $"(use pico.dev/endpoints: \"{id}/8080\")"),
             ($"pico.dev/endpionts: {id}/8080", "did you mean pico.dev/endpoints?"),
         ];

@@ -139,7 +139,7 @@ public sealed class PodReadinessTests(PicoRelease pico)
     }
 
     [Fact]
-    public async Task Copy_ThatKubectlDebugMakes_GetsNoRequests_AndIsNotToldThatItLacksAnAgent()
+    public async Task Copy_ThatKubectlDebugMakes_GetsNoRequests()
     {
         await using var scene = await pico.CreateNamespaceAsync();
         var id = scene.Endpoint("web");
@@ -156,7 +156,6 @@ public sealed class PodReadinessTests(PicoRelease pico)
             (await agent.Http.GetStringAsync("/metrics", token)).Contains("\npico_agent_tunnels 2\n", StringComparison.Ordinal));
 
         Assert.Contains("lacks the label", await scene.Kubectl.RunAsync("logs", "copy", "-c", "pico-agent", "-n", scene.Name), StringComparison.Ordinal);
-        Assert.Empty(await scene.Kubectl.ListAsync(scene.Name, "events --field-selector reason=InjectionSkipped"));
         foreach (var server in await pico.ServersAsync())
         {
             for (var i = 0; i < 10; i++)

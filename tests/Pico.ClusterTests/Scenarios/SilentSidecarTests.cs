@@ -48,9 +48,8 @@ public sealed class SilentSidecarTests(PicoRelease pico)
         await StartAsync("robbed", "replace", "pico.dev/inject: 'true'");
         await StartAsync("late", "annotate", "");
         await scene.ApplyAsync(Manifests.Endpoint("robbed", scene.Endpoint("robbed"), "robbed"));
-        await scene.Kubectl.RunAsync(
-            "debug", "ordinary", "--copy-to=copy", $"--image={Images.Service}", "--container=debug", "--env=PORTS=9000", "--profile=general",
-            "--keep-annotations", "--keep-init-containers=false", "--namespace", scene.Name);
+        await CopyAsync("whole", "--keep-init-containers=true");
+        await CopyAsync("copy", "--keep-init-containers=false");
 
         await UntilToldAsync(scene, "robbed", "InjectionSkipped", "its container pico-agent was removed", "a later admission webhook");
         await UntilToldAsync(scene, "copy", "InjectionSkipped", "its container pico-agent was removed", "kubectl debug");
@@ -61,6 +60,10 @@ public sealed class SilentSidecarTests(PicoRelease pico)
         var told = (await scene.Kubectl.ListAsync(scene.Name, "events --field-selector involvedObject.kind=Pod"))
             .Where(e => $"{e["reportingComponent"]} {e["source"]?["component"]}".Contains("pico", StringComparison.Ordinal));
         Assert.Equal(["copy", "late", "robbed"], told.Select(e => $"{e["involvedObject"]!["name"]}").Distinct().Order());
+
+        Task CopyAsync(string name, string option) => scene.Kubectl.RunAsync(
+            "debug", "ordinary", $"--copy-to={name}", $"--image={Images.Service}", "--container=debug", "--env=PORTS=9000", "--profile=general",
+            "--keep-annotations", option, "--namespace", scene.Name);
 
         async Task StartAsync(string name, string change, string annotations)
         {
