@@ -24,7 +24,15 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
     public IReadOnlyList<TcpTrouble> Troubles { get; init; } = [];
 
     /// <summary>When its last agent was last heard; null while it has an agent, or if that is unknown.</summary>
-    public DateTimeOffset? LastHeardAt => HasAgent || IsServed ? null : LastDeparture?.LastHeardAt ?? LastLoss?.LastSeen?.LastHeardAt ?? LastLoss?.Since;
+    public DateTimeOffset? LastHeardAt
+    {
+        get
+        {
+            var isPresent = HasAgent || IsServed;
+            var beforeLoss = LastLoss?.LastSeen?.LastHeardAt ?? LastLoss?.Since;
+            return isPresent ? null : LastDeparture?.LastHeardAt ?? beforeLoss;
+        }
+    }
 
     private bool HasAgent => Presence.Agents.Count > 0;
 

@@ -13,7 +13,7 @@ internal static class FleetColumns
 {
     public static IReadOnlyList<Column<ClusterProblem>> Problems(DateTimeOffset now) =>
     [
-        new("PROBLEM", p => p.Count > 1 || p.Kind.EndsWith('s') ? p.Name : $"{(p.Kind == "node" ? "server" : p.Kind)} {p.Name}") { Least = 30 },
+        new("PROBLEM", NameOf) { Least = 30 },
         new("STATE", p => p.State) { Colour = StatusColumns.ColourOf },
         new("FOR", p => Age(now, p.Since)) { IsNumber = true },
         new("REASON", p => p.Reason ?? "") { Least = 20 },
@@ -117,6 +117,13 @@ internal static class FleetColumns
         new("P99 MS", e => ConsoleText.Figure(e.P99Milliseconds)) { IsNumber = true, Rank = 1 },
         new("REASON", e => e.Reason ?? "") { Least = 12 },
     ];
+
+    private static string NameOf(ClusterProblem problem)
+    {
+        var isGroup = problem.Count > 1 || problem.Kind.EndsWith('s');
+        var kind = problem.Kind == "node" ? "server" : problem.Kind;
+        return isGroup ? problem.Name : $"{kind} {problem.Name}";
+    }
 
     private static string Age(DateTimeOffset now, DateTimeOffset? since) => since is { } known ? ConsoleText.Age(now - known) : "";
 

@@ -67,8 +67,9 @@ internal static class AgentResources
         // A LimitRange would fill in a limit of its own, which may exceed the pod's.
         var needsLimit = sharesBudget && ranges.Exists(r => (Amount(r.DefaultProperty, resource) ?? Amount(r.DefaultRequest, resource) ?? min) is not null);
         var isGuaranteed = pod is not null && IsGuaranteedByContainers(pod);
-        var isCounted = isGuaranteed || needsLimit || ratio is not null || HasQuota(resource, isLimit: true, facts)
-            || facts.Limits.Any(r => Amount(r.Max, resource) is not null);
+        var isBounded = ratio is not null || facts.Limits.Any(r => Amount(r.Max, resource) is not null);
+        var isLimitRequired = needsLimit || isBounded || HasQuota(resource, isLimit: true, facts);
+        var isCounted = isGuaranteed || isLimitRequired;
 
         var (request, limit) = (Quantity.Parse(givenRequest), Quantity.Parse(givenLimit));
         if (request is null && limit is null && HasQuota(resource, isLimit: false, facts))

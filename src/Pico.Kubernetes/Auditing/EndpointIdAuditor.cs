@@ -73,7 +73,9 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
 
     private AgentPod[] AgentsOf(PicoEndpoint endpoint, string server) => !view.IsOurs(endpoint) ? [] : Array.FindAll(
         view.EndpointPods.PodsOf(endpoint),
-        p => p.Serves(endpoint) && (endpoint.Spec.Server ?? p.Server) == server && IsServing(p, endpoint.Spec.EndpointId!));
+        p => p.Serves(endpoint) && ConnectsTo(p, endpoint, server) && IsServing(p, endpoint.Spec.EndpointId!));
+
+    private static bool ConnectsTo(AgentPod pod, PicoEndpoint endpoint, string server) => (endpoint.Spec.Server ?? pod.Server) == server;
 
     private bool IsServing(AgentPod pod, string id) =>
         pod is { IsLive: true, IsReady: true } && RefusalOf(pod, id) is null && view.ReportOf(pod)?.FaultOf(id)?.Reason != Fault.NotConnected;
@@ -91,8 +93,11 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
 
     private bool IsExcluded(AgentPod pod, string id) => pod is { Server.Length: 0, HasOwnToken: false } && view.Claims.Excludes(id, pod.Key.Namespace);
 
-    private bool IsClaimedElsewhere(AgentPod pod, string id) =>
-        options.HasLocalServers && pod.Server.Length == 0 && (view.Claims.Owner(id)?.Key.Namespace ?? pod.Key.Namespace) != pod.Key.Namespace;
+    private bool IsClaimedElsewhere(AgentPod pod, string id)
+    {
+        var connectsHere = options.HasLocalServers && pod.Server.Length == 0;
+        return connectsHere && view.Claims.Owner(id) is { } owner && owner.Key.Namespace != pod.Key.Namespace;
+    }
 
     private string Advise(AgentPod pod, string id)
     {

@@ -15,40 +15,40 @@ namespace Pico.Kubernetes.Discovery;
 public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFactory loggers, TimeProvider time)
 {
     private readonly ILogger _logger = loggers.CreateLogger("Pico.Kubernetes");
+    private readonly ObjectStore<PicoCustomer> _store = new();
+    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private Informer<PicoCustomer, PicoCustomer>? _informer;
 
     /// <summary>The index to notify of the endpoint IDs that records reserve; null if the server reads no PicoEndpoints.</summary>
     public EndpointClaims? Claims { get; init; }
 
-    /// <summary>Follows the records until <paramref name="stop"/>.</summary>
+    /// <summary>Follows the records until <paramref name="stop"/>. After a failure it can be called again, and goes on with the same watch.</summary>
     /// <param name="apply">Takes all records, after the first full list and after each change of a spec or of labels.</param>
     /// <param name="stop">Ends the work.</param>
     public async Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(apply);
-        var changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
-        var store = new ObjectStore<PicoCustomer>();
-        store.Changed += (_, before, after) =>
+        if (_informer is null)
         {
-            Claims?.NoteCustomer(before, after);
-            // HaveSameSpec compares generations, which a label change does not raise. So compare the records too, which include the labels.
-            if (!PicoCustomer.HaveSameSpec(before, after) || !before!.Record.Equals(after!.Record))
-                changes.Writer.TryWrite(true);
-        };
-        var informer = new Informer<PicoCustomer, PicoCustomer>(access.Client, ResourceTypes.PicoCustomers, new(home), Trim, store, time, _logger)
-        {
-            Guard = access.Guard,
-        };
-        await Task.WhenAll(informer.RunAsync(stop), ProcessLoop.RunAsync("applying PicoCustomers", ApplyAsync, time, stop));
-
-        async Task ApplyAsync()
-        {
-            await informer.Synced.WaitAsync(stop);
-            while (true)
-            {
-                apply([.. store.All().Select(customer => customer.Record)]);
-                await changes.Reader.ReadAsync(stop);
-            }
+            _store.Changed += (_, before, after) => Note(before, after);
+            _informer = new(access.Client, ResourceTypes.PicoCustomers, new(home), Trim, _store, time, _logger) { Guard = access.Guard };
+            BackgroundTask.Watch(_informer.RunAsync(stop), "watching PicoCustomers");
         }
+
+        await _informer.Synced.WaitAsync(stop);
+        while (true)
+        {
+            apply([.. _store.All().Select(customer => customer.Record)]);
+            await _changes.Reader.ReadAsync(stop);
+        }
+    }
+
+    private void Note(PicoCustomer? before, PicoCustomer? after)
+    {
+        Claims?.NoteCustomer(before, after);
+        // HaveSameSpec compares generations, which a label change does not raise. So compare the records too, which include the labels.
+        if (!PicoCustomer.HaveSameSpec(before, after) || !before!.Record.Equals(after!.Record))
+            _changes.Writer.TryWrite(true);
     }
 
     private static PicoCustomer? Trim(PicoCustomer customer)

@@ -20,6 +20,8 @@ public sealed class WorkloadClusterResources
     private readonly ObjectStore<Entry> _store = new();
     private readonly Informer<PicoWorkloadCluster, Entry> _informer;
     private readonly TaskCompletionSource _denied = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private bool _isWatching;
     private int _refusals; // in a row; only the informer's loop uses it
 
     /// <summary>Asks nothing yet.</summary>
@@ -33,6 +35,11 @@ public sealed class WorkloadClusterResources
         ArgumentNullException.ThrowIfNull(loggers);
         _home = home;
         _time = time;
+        _store.Changed += (_, before, after) =>
+        {
+            if (!ReferenceEquals(before?.Resource, after?.Resource))
+                _changes.Writer.TryWrite(true);
+        };
         _informer = new(access.Client, ResourceTypes.PicoWorkloadClusters, new(home), Project, _store, time, loggers.CreateLogger("Pico.Kubernetes"), OnFailure)
         {
             Guard = access.Guard,
@@ -45,28 +52,20 @@ public sealed class WorkloadClusterResources
     /// <summary>What the status of the resource <paramref name="name"/> says of its connection; null if it says nothing.</summary>
     public WorkloadClusterConnection? StoredOf(string name) => _store.Get(new(_home, name))?.Stored;
 
-    /// <summary>Follows the resources until <paramref name="stop"/>.</summary>
+    /// <summary>Follows the resources until <paramref name="stop"/>. After a failure it can be called again, and goes on with the same watch.</summary>
     /// <param name="apply">Takes all resources, after the first full list and after each change of a spec.</param>
     /// <param name="stop">Ends the work.</param>
     public async Task RunAsync(Action<IReadOnlyCollection<WorkloadClusterResource>> apply, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(apply);
-        var changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
-        _store.Changed += (_, before, after) =>
+        if (!_isWatching)
+            BackgroundTask.Watch(_informer.RunAsync(stop), "watching PicoWorkloadClusters");
+        _isWatching = true;
+        await _informer.Synced.WaitAsync(stop);
+        while (true)
         {
-            if (!ReferenceEquals(before?.Resource, after?.Resource))
-                changes.Writer.TryWrite(true);
-        };
-        await Task.WhenAll(_informer.RunAsync(stop), ProcessLoop.RunAsync("applying PicoWorkloadClusters", ApplyAsync, _time, stop));
-
-        async Task ApplyAsync()
-        {
-            await _informer.Synced.WaitAsync(stop);
-            while (true)
-            {
-                apply([.. _store.In(_home).Select(static entry => entry.Resource)]);
-                await changes.Reader.ReadAsync(stop);
-            }
+            apply([.. _store.In(_home).Select(static entry => entry.Resource)]);
+            await _changes.Reader.ReadAsync(stop);
         }
     }
 

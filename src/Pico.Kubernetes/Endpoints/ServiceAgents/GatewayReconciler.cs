@@ -48,8 +48,10 @@ internal sealed partial class GatewayReconciler(
 
         // Quotas are not watched. They are read for each apply, and again while pods are refused.
         var hash = Hashing.Hash(KubeJson.Serialize(Gateway.Deployment(endpoint, port, template)));
-        if (existing is null || existing.Mark != view.Releases.Own || existing.Trouble.Length > 0
-            || !_applied.TryGetValue(uid, out var applied) || applied.Hash != hash || applied.Generation != existing.Generation || time.GetElapsedTime(applied.At) > Trusted)
+        var isSound = existing is { Trouble.Length: 0 } && existing.Mark == view.Releases.Own;
+        var isRecent = _applied.TryGetValue(uid, out var applied) && time.GetElapsedTime(applied.At) <= Trusted;
+        var isUnchanged = applied.Hash == hash && applied.Generation == existing?.Generation;
+        if (!isSound || !isRecent || !isUnchanged)
         {
             var deployment = Gateway.Deployment(endpoint, port, template, await _namespaces.ReadAsync(key.Namespace, stop), version.Current);
             var account = Gateway.ServiceAccount(endpoint);
@@ -76,8 +78,12 @@ internal sealed partial class GatewayReconciler(
     /// True if the resource has a Deployment that may be left as it is. A stalled rollout may never finish then, so no pod may still have a looser
     /// <c>access</c> than the spec.
     /// </summary>
-    public bool CanKeep(PicoEndpoint endpoint) => view.GatewayOf(endpoint)?.OwnerUid == endpoint.Metadata.Uid
-        && !Array.Exists(view.Pods.In(endpoint.Key.Namespace), pod => pod.IsLive && pod.Serves(endpoint) && pod.Access!.IsLooserThan(endpoint.Spec));
+    public bool CanKeep(PicoEndpoint endpoint)
+    {
+        return view.GatewayOf(endpoint)?.OwnerUid == endpoint.Metadata.Uid && !Array.Exists(view.Pods.In(endpoint.Key.Namespace), IsLooser);
+
+        bool IsLooser(AgentPod pod) => pod.IsLive && pod.Serves(endpoint) && pod.Access!.IsLooserThan(endpoint.Spec);
+    }
 
     /// <summary>Removes what the resource no longer wants.</summary>
     public async Task RemoveAsync(PicoEndpoint endpoint, CancellationToken stop)

@@ -48,7 +48,8 @@ internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook
         {
             // An endpoint has many upstreams, which only the messages tell apart.
             var key = (each.Kind, IsOfUpstream(each.Kind) ? each.Message : each.Subject);
-            if (IsNoticedByAll(each.Kind) && last.TryGetValue(key, out var first) && first.Node != each.Node && each.At - first.At < Echo)
+            var isEcho = last.TryGetValue(key, out var first) && first.Node != each.Node && each.At - first.At < Echo;
+            if (isEcho && IsNoticedByAll(each.Kind))
                 continue;
             if (IsKnownAlready(each, last))
                 continue;
@@ -70,8 +71,10 @@ internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook
             EventKind.EndpointAppeared => [EventKind.EndpointDisappeared],
             _ => null,
         };
-        return ends is not null && last.TryGetValue((each.Kind, each.Subject), out var came) && came.Node != each.Node
-            && !Array.Exists(ends, kind => last.TryGetValue((kind, each.Subject), out var went) && went.At >= came.At);
+        if (ends is null || !last.TryGetValue((each.Kind, each.Subject), out var came))
+            return false;
+        var hasEnded = Array.Exists(ends, kind => last.TryGetValue((kind, each.Subject), out var went) && went.At >= came.At);
+        return came.Node != each.Node && !hasEnded;
     }
 
     private static bool IsOfUpstream(EventKind kind) => kind is EventKind.UpstreamEjected or EventKind.UpstreamRecovered;
