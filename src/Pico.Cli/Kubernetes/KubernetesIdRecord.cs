@@ -32,6 +32,12 @@ internal sealed class KubernetesIdRecord(IdRecorder recorder) : IIdRecord
     public void UsePeers(Func<bool> seesOlderServer) => recorder.SeesOlderServer = seesOlderServer;
 
     /// <inheritdoc/>
+    public void UseRules(Func<string, string, bool> mayReserve) => recorder.MayReserve = mayReserve;
+
+    /// <inheritdoc/>
+    public void NoteOlderAgent() => recorder.NoteOlderAgent();
+
+    /// <inheritdoc/>
     public string? FindRolloutObstacle() => recorder.FindRolloutObstacle();
 
     /// <inheritdoc/>

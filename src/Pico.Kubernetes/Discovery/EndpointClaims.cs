@@ -146,6 +146,8 @@ public sealed partial class EndpointClaims
             Renew(former);
         if (after?.Spec.EndpointId is { } present && !string.Equals(present, before?.Spec.EndpointId, StringComparison.OrdinalIgnoreCase))
             Renew(present);
+        if (after?.Spec.EndpointId is { } named && _index.IsContested(named))
+            Recorder?.Wake();
     }
 
     private static (string Uid, long? Generation, DateTime? Deleted, int? Port, DateTime? Since, string? Customer) Essence(PicoEndpoint endpoint) =>

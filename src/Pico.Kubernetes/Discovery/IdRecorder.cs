@@ -16,6 +16,7 @@ namespace Pico.Kubernetes.Discovery;
 public sealed partial class IdRecorder
 {
     private const string NoAnswer = "the API server has not responded yet";
+    private const long Never = long.MinValue;
 
     // Lets requests gather, and the other servers have their turn.
     private static readonly TimeSpan AfterWrite = TimeSpan.FromMilliseconds(200);
@@ -36,6 +37,8 @@ public sealed partial class IdRecorder
     private volatile string _readFailure = NoAnswer;
     private volatile string? _writeFailure;
     private volatile bool _hasWritten;
+    private volatile bool _hasSeenOlderAgent; // until the record shows the migration
+    private long _blankSince = Never; // if the first version was blank, and no migration has begun since
 
     internal IdRecorder(KubeClient client, ObjectKey key, EndpointIndex index, TimeProvider time, ILogger logger)
     {
@@ -57,11 +60,14 @@ public sealed partial class IdRecorder
     /// <summary>Says whether a server of 0.15.0 runs, which admits agents without the record.</summary>
     public Func<bool> SeesOlderServer { get; set; } = static () => false;
 
+    /// <summary>Says whether an ID may be recorded for a namespace whose agents have not asked for it.</summary>
+    public Func<string, string, bool> MayReserve { get; set; } = static (_, _) => false;
+
     /// <summary>Completes after the first read, also if that finds no ConfigMap.</summary>
     public Task Known => _informer.Synced;
 
     /// <summary>True while every namespace that the other rules admit is recorded.</summary>
-    public bool IsMigrating => _index.IsMigrating || SeesOlderServer();
+    public bool IsMigrating => _hasSeenOlderAgent || _index.IsMigrating || SeesOlderServer();
 
     /// <summary>Why no ID can be recorded now; null if nothing is known to prevent it.</summary>
     public string? Obstacle
@@ -104,6 +110,21 @@ public sealed partial class IdRecorder
     /// <summary>Records an ID that an agent already serves, as soon as that is possible.</summary>
     public void RecordAdmitted(string endpointId, string @namespace) => Add(endpointId, @namespace, isAdmitted: true);
 
+    /// <summary>
+    /// Notes that an agent of 0.15.0 asks for an ID. If the record is new, that agent has outlived its uninstalled servers, and a migration begins.
+    /// </summary>
+    public void NoteOlderAgent()
+    {
+        var since = Volatile.Read(ref _blankSince);
+        if (since == Never || _time.GetElapsedTime(since) >= IdRecordEdit.MigrationTail)
+            return;
+        _hasSeenOlderAgent = true;
+        Wake();
+    }
+
+    /// <summary>Has it look for something to write.</summary>
+    internal void Wake() => _work.Writer.TryWrite(true);
+
     internal Task RunAsync(CancellationToken stop) =>
         Task.WhenAll(_informer.RunAsync(stop), ProcessLoop.RunAsync("recording endpoint IDs", () => KeepWritingAsync(stop), _time, stop));
 
@@ -114,8 +135,6 @@ public sealed partial class IdRecorder
         return request;
     }
 
-    private void Wake() => _work.Writer.TryWrite(true);
-
     // 2.
     private void Note(IdRecord? record)
     {
@@ -125,7 +144,16 @@ public sealed partial class IdRecorder
             return;
         }
 
-        foreach (var endpointId in _index.NoteRecord(record))
+        if (_index.Record is null && record.IsBlank)
+            Volatile.Write(ref _blankSince, _time.GetTimestamp());
+        var changed = _index.NoteRecord(record);
+        if (_index.IsMigrating)
+        {
+            Volatile.Write(ref _blankSince, Never);
+            _hasSeenOlderAgent = false;
+        }
+
+        foreach (var endpointId in changed)
             Changed?.Invoke(endpointId);
         _requests.Settle(record);
         Wake();
@@ -177,14 +205,26 @@ public sealed partial class IdRecorder
     {
         _requests.Settle(record);
         var edit = new IdRecordEdit(record);
-        edit.FollowMigration(SeesOlderServer(), _client.ServerTime);
+        edit.FollowMigration(_hasSeenOlderAgent || SeesOlderServer(), _client.ServerTime);
         foreach (var request in _requests.All)
         {
             if (!edit.TryAdd(request.Id, request.Namespace, request.Shares, IsServed))
                 _requests.End(request, $"the ConfigMap {_key} is full; remove the entries that are no longer needed");
         }
 
+        if (!IsMigrating)
+            Reserve(edit);
         return edit;
+    }
+
+    // The owner's agents may never register. After a typo in its resource, the waiting one would get the ID for good. No entry gives way for this.
+    private void Reserve(IdRecordEdit edit)
+    {
+        foreach (var endpointId in _index.FindContested())
+        {
+            if (_index.Owner(endpointId)?.Key.Namespace is { } owner && MayReserve(endpointId, owner))
+                edit.TryAdd(endpointId.ToLowerInvariant(), owner, shares: false, isServed: static _ => true);
+        }
     }
 
     private void NoteFailure(Exception failure, int failures)

@@ -109,6 +109,16 @@ internal sealed class EndpointIndex(string home = "")
     public IReadOnlyList<ObjectKey> Rivals(PicoEndpoint? endpoint) =>
         endpoint?.Spec.EndpointId is { } id ? [.. Claimants(id).Where(k => k != endpoint.Key)] : [];
 
+    /// <summary>True if resources of several namespaces name the ID.</summary>
+    public bool IsContested(string endpointId) => Claimants(endpointId).DistinctBy(static key => key.Namespace).Skip(1).Any();
+
+    /// <summary>The IDs that resources of several namespaces name.</summary>
+    public IReadOnlyList<string> FindContested()
+    {
+        lock (_lock)
+            return [.. _claims.Where(claims => claims.Value.Count > 1 && IsContested(claims.Key)).Select(static claims => claims.Key)];
+    }
+
     /// <summary>The resource that has the ID; null if nobody claims it. A remote one keeps its ID while it is invalid.</summary>
     public PicoEndpoint? Owner(string endpointId)
     {

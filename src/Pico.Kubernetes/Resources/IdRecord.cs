@@ -18,7 +18,6 @@ internal sealed class IdRecord
     private const StringSplitOptions ListItems = StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries;
 
     private readonly Dictionary<string, IdEntry> _entries = new(StringComparer.OrdinalIgnoreCase);
-    private readonly bool _isBlank;
 
     /// <summary>Reads <paramref name="map"/>.</summary>
     /// <param name="map">The ConfigMap.</param>
@@ -30,7 +29,7 @@ internal sealed class IdRecord
         IsUnused = obeysUnused && map.GetAnnotation(UnusedAnnotation) is not null;
         if (IsUnused)
             return;
-        _isBlank = map.Data is not { Count: > 0 } && map.GetAnnotation(WrittenAnnotation) is null;
+        IsBlank = map.Data is not { Count: > 0 } && map.GetAnnotation(WrittenAnnotation) is null;
         foreach (var (id, namespaces) in map.Data ?? new Dictionary<string, string>())
             _entries.TryAdd(id, new(id, namespaces.ToLowerInvariant().Split(',', ListItems)));
         if (map.GetAnnotation(MigrationAnnotation) is { } text)
@@ -43,6 +42,9 @@ internal sealed class IdRecord
         (_entries, MigratesUntil) = (former._entries, former.MigratesUntil);
         IsLost = true;
     }
+
+    /// <summary>True for the chart's version, which has never had an entry.</summary>
+    public bool IsBlank { get; }
 
     /// <summary>True if the ConfigMap has lost these entries, so that the next write must bring them back.</summary>
     public bool IsLost { get; }
@@ -71,7 +73,7 @@ internal sealed class IdRecord
         + $$$"""'{"data":{"{{{endpointId.ToLowerInvariant()}}}":"{{{string.Join(',', namespaces)}}}"}}'""";
 
     /// <summary>This version, with the entries of <paramref name="former"/> if a tool has replaced the ConfigMap with the chart's blank one.</summary>
-    public IdRecord After(IdRecord? former) => _isBlank && former is { Entries.Count: > 0 } ? new(this, former) : this;
+    public IdRecord After(IdRecord? former) => IsBlank && former is { Entries.Count: > 0 } ? new(this, former) : this;
 
     /// <summary>The entry of <paramref name="endpointId"/>, in either case; null if there is none.</summary>
     public IdEntry? Find(string endpointId) => _entries.GetValueOrDefault(endpointId);

@@ -44,6 +44,7 @@ internal sealed partial class RegistrationKeeper(
             claims.Changed += Note;
             claims.Record?.Changed += Note;
             claims.Record?.UseRoutes(endpointId => routes.TryGet(endpointId, out _));
+            claims.Record?.UseRules(admission.MayReserve);
             ProcessLoop.Start("watching PicoEndpoints", () => claims.RunAsync(stop), time, stop);
         }
 

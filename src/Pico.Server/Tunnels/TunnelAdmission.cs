@@ -146,13 +146,20 @@ internal sealed class TunnelAdmission(
     /// <summary>Records a new ID before it is registered. Gives the refusal, or null if the registration is to be judged now. A known ID never waits.</summary>
     public Task<string?> RecordAsync(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol)
     {
-        if (!NeedsRecord(tunnel, endpointId) || ownership.Record is not { IsMigrating: false } record)
+        if (!NeedsRecord(tunnel, endpointId) || ownership.Record is not { } record)
+            return NeedsNoRecord;
+        if (EndpointOwnership.PredatesRecord(tunnel.Connection.Remote.Software))
+            record.NoteOlderAgent();
+        if (record.IsMigrating)
             return NeedsNoRecord;
         if (JudgeRegistration(tunnel, endpointId, protocol) is not { } refusal)
             return AwaitRecordAsync(endpointId, record.RecordAsync(endpointId, tunnel.Token.Namespace));
-        ownership.RecordClaim(tunnel.Token, endpointId);
+        ownership.RecordClaim(endpointId);
         return Task.FromResult<string?>(refusal);
     }
+
+    /// <inheritdoc cref="EndpointOwnership.MayReserve"/>
+    public bool MayReserve(string endpointId, string namespaceName) => ownership.MayReserve(endpointId, namespaceName);
 
     /// <summary>Null if the agent of <paramref name="tunnel"/> may have that endpoint at this moment, else the reason.</summary>
     public string? JudgeOwner(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol) => ownership.Judge(tunnel.Token, endpointId, protocol);

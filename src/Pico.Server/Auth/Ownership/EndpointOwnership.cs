@@ -16,6 +16,8 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
 {
     private const string Code = "endpoint_not_permitted";
 
+    private static readonly Version FirstWithRecord = new(0, 16);
+
     /// <summary>True if the node can have customers' entries or clusters' items.</summary>
     public bool HasRecords => entries is { IsEnabled: true };
 
@@ -79,17 +81,24 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         token.Namespace.Length > 0 && Record is { } record && record.NamespacesOf(endpointId)?.Contains(token.Namespace) != true;
 
     /// <summary>
-    /// Records the namespace of the PicoEndpoint that has kept <paramref name="endpointId"/> from <paramref name="refused"/>.
+    /// Records the namespace of the PicoEndpoint that has kept <paramref name="endpointId"/> from an agent.
     /// Its own agents may never do that, and after a typo in the resource, the waiting agent would have the ID for good.
     /// </summary>
-    public void RecordClaim(VerifiedToken refused, string endpointId)
+    public void RecordClaim(string endpointId)
     {
-        if (knownClaims?.OwnerOf(endpointId) is not { } owner)
-            return;
-        var ofOwner = refused with { Namespace = owner };
-        if (IsUnrecorded(ofOwner, endpointId) && Judge(ofOwner, endpointId) is null)
+        if (knownClaims?.OwnerOf(endpointId) is { } owner && MayReserve(endpointId, owner))
             Record!.RecordAdmitted(endpointId, owner);
     }
+
+    /// <summary>True if the record lacks <paramref name="namespaceName"/> for the ID, although its ServiceAccounts would be admitted.</summary>
+    public bool MayReserve(string endpointId, string namespaceName)
+    {
+        var account = VerifiedToken.Anonymous with { Namespace = namespaceName };
+        return IsUnrecorded(account, endpointId) && Judge(account, endpointId) is null;
+    }
+
+    /// <summary>True for a server or an agent of a version before the record.</summary>
+    public static bool PredatesRecord(string software) => AgentVersions.Of(software) is { } version && version < FirstWithRecord;
 
     /// <summary>The refusal of an ID that cannot be recorded now, because of <paramref name="obstacle"/>.</summary>
     public static string ExplainUnrecorded(string endpointId, string? obstacle) =>

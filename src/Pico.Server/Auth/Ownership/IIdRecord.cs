@@ -24,6 +24,12 @@ public interface IIdRecord
     /// <summary>Tells it how to find out whether a server runs that does not know the record.</summary>
     void UsePeers(Func<bool> seesOlderServer);
 
+    /// <summary>Tells it how to find out whether an ID may be recorded for a namespace whose agents have not asked for it.</summary>
+    void UseRules(Func<string, string, bool> mayReserve);
+
+    /// <summary>Notes that an agent from before the record asks for an ID. If the record is new, that begins a migration.</summary>
+    void NoteOlderAgent();
+
     /// <summary>Why this server must not replace another yet; null if it may.</summary>
     string? FindRolloutObstacle();
 

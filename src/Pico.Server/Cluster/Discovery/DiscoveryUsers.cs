@@ -1,5 +1,4 @@
 using Pico.Gossip;
-using Pico.Model;
 using Pico.Server.Auth.Ownership;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
@@ -10,8 +9,6 @@ namespace Pico.Server.Cluster.Discovery;
 internal sealed class DiscoveryUsers(
     NodeIdentity node, RolloutGate rollout, MissingServers missing, NodeSeeker seeker, NodeEvictor evictor, PeerDirectory peers, EndpointOwnership ownership)
 {
-    private static readonly Version FirstWithIdRecord = new(0, 16);
-
     /// <summary>Starts them. Call it before the server can have joined.</summary>
     public void Start(GossipNode gossip)
     {
@@ -24,8 +21,7 @@ internal sealed class DiscoveryUsers(
     }
 
     /// <summary>True for a server of a version before the record of IDs, unless it only lingers, which can take hours.</summary>
-    public static bool AdmitsWithoutRecord(NodeFacts? server) =>
-        server is { Lingering: null } && AgentVersions.Of(server.Software) is { } version && version < FirstWithIdRecord;
+    public static bool AdmitsWithoutRecord(NodeFacts? server) => server is { Lingering: null } && EndpointOwnership.PredatesRecord(server.Software);
 
     /// <inheritdoc cref="MissingServers.Find"/>
     public IReadOnlyList<MissingServer> FindMissing() => missing.Find();

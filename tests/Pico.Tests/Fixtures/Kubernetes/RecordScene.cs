@@ -67,10 +67,14 @@ internal sealed class RecordScene : IAsyncDisposable
     public Task<TestAgent> ConnectAsync(TestServer server, string @namespace, string name = "test", bool isDry = false) =>
         ConnectByTokenAsync(server, _accounts.Token(PacedClock.Shared.GetUtcNow(), @namespace), name, isDry);
 
+    /// <summary>Connects such an agent that says it is of <paramref name="version"/>.</summary>
+    public Task<TestAgent> ConnectVersionAsync(TestServer server, string @namespace, string version) =>
+        ConnectByTokenAsync(server, _accounts.Token(PacedClock.Shared.GetUtcNow(), @namespace), software: $"pico-agent/{version}");
+
     /// <summary>Connects an agent with any credential.</summary>
-    public async Task<TestAgent> ConnectByTokenAsync(TestServer server, string token, string name = "test", bool isDry = false)
+    public async Task<TestAgent> ConnectByTokenAsync(TestServer server, string token, string name = "test", bool isDry = false, string software = "test/1")
     {
-        var hello = new TunnelHello { Id = $"{Guid.NewGuid():N}", Name = name, Software = "test/1", IsDry = isDry };
+        var hello = new TunnelHello { Id = $"{Guid.NewGuid():N}", Name = name, Software = software, IsDry = isDry };
         return Keep(await TestAgent.ConnectAsync(server, hello, token: token));
     }
 

@@ -205,6 +205,25 @@ public sealed class IdRecorderTests : IAsyncDisposable
         Assert.Equal("orders=shop", _scene.Entries);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task Reservation_ThatAnotherNamespaceWaitsFor_OutlastsATypo_AlsoIfNoAgentHasAsked()
+    {
+        var server = await _scene.StartAsync(new() { ["store"] = ["catalog"] });
+        foreach (var id in (string[])["alone", "twice", "catalog", "orders"])
+            Api.Put($"{Resources}shop/picoendpoints/{id}", Manifests.ForPods(id, "web"));
+        Api.Now += TimeSpan.FromMinutes(1);
+        Api.Put(Resources + "shop/picoendpoints/again", Manifests.ForPods("twice", "web"));
+        Api.Put(Resources + "other/picoendpoints/catalog", Manifests.ForPods("catalog", "web"));
+        Api.Put(Resources + "other/picoendpoints/orders", Manifests.ForPods("orders", "web"));
+        await Eventually.TrueAsync(() => RecordOf(server).NamespacesOf("orders") is not null);
+
+        Api.Put(Resources + "shop/picoendpoints/orders", Manifests.ForPods("orders", "web", more: "  access: {netwroks: [10.0.0.0/8]}"));
+        await Eventually.TrueAsync(() => server.Get<UpstreamOptions>().Claims!.OwnerOf("orders") is null);
+
+        Assert.EndsWith(OfShop, await (await _scene.ConnectAsync(server, "other")).RegisterAsync("orders"), StringComparison.Ordinal);
+        Assert.Equal("orders=shop", _scene.Entries);
+    }
+
     [Theory(Timeout = 120_000)]
     [InlineData(CheckEndpoint.Name, false)]
     [InlineData("test", true)]
@@ -280,6 +299,37 @@ public sealed class IdRecorderTests : IAsyncDisposable
         Assert.Equal(("orders=shop,other", null), (_scene.Entries, _scene.FindDeadline()));
         Assert.EndsWith($"{OfShop}, other", await (await _scene.ConnectAsync(server, "third")).RegisterAsync("orders"), StringComparison.Ordinal);
         Assert.DoesNotContain(agents, agent => agent.Handler.RegistrationEnded.Task.IsCompleted);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task NewRecord_AndSidecarsThatOutlivedTheirServers_BeginOneMigration()
+    {
+        var server = await _scene.StartAsync();
+        await RecordOf(server).Known;
+        Assert.Null(await (await _scene.ConnectVersionAsync(server, "shop", "0.16.0")).RegisterAsync("orders"));
+
+        Assert.Null(await (await _scene.ConnectVersionAsync(server, "other", "0.15.0")).RegisterAsync("orders"));
+        await Api.WaitAsync(_ => _scene.Entries == "orders=shop,other" && _scene.FindDeadline() is not null, "both are recorded");
+
+        Api.Now += TimeSpan.FromMinutes(13);
+        Assert.Null(await (await _scene.ConnectAsync(server, "shop")).RegisterAsync("later")); // its write shows the API server's time
+        await Eventually.TrueAsync(() => !RecordOf(server).IsMigrating);
+        Assert.NotNull(await (await _scene.ConnectVersionAsync(server, "third", "0.15.0")).RegisterAsync("orders"));
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("", "0.16.0")]
+    [InlineData("kept: shop", "0.15.0")]
+    public async Task NewSidecars_OrARecordThatWasKept_BeginNoMigration(string entries, string version)
+    {
+        _scene.Edit(entries);
+        var server = await _scene.StartAsync();
+        await RecordOf(server).Known;
+
+        Assert.Null(await (await _scene.ConnectVersionAsync(server, "shop", version)).RegisterAsync("orders"));
+
+        Assert.EndsWith(OfShop, await (await _scene.ConnectVersionAsync(server, "other", version)).RegisterAsync("orders"), StringComparison.Ordinal);
+        Assert.Null(_scene.FindDeadline());
     }
 
     [Fact(Timeout = 120_000)]
