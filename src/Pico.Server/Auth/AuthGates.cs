@@ -16,6 +16,7 @@ internal sealed class AuthGates : IAsyncDisposable
 {
     private readonly ILogger _logger;
     private readonly bool _agentsNeedCertificates;
+    private readonly bool _closesStatusToController;
     private int _hasWarnedOfClients;
 
     /// <summary>Reads nothing yet.</summary>
@@ -23,6 +24,7 @@ internal sealed class AuthGates : IAsyncDisposable
     {
         _logger = logger;
         _agentsNeedCertificates = settings.AgentsNeedCertificates;
+        _closesStatusToController = settings.ClosesStatusToController;
         Refusals = new(time, logger);
         var local = new LocalNetworks(time);
         AnonymousClients = new("proxy", settings.AnonymousFrom.Proxy, local);
@@ -85,7 +87,7 @@ internal sealed class AuthGates : IAsyncDisposable
     /// <summary>Each gate's keys from the cluster's issuer. Empty if the API server lists the key that signs the cluster's tokens.</summary>
     public IEnumerable<DiscoveredKeySource> DiscoveredKeys => KeySources.OfType<DiscoveredKeySource>().Where(static source => source.IsActive);
 
-    private IEnumerable<KeySource> KeySources => All.SelectMany(static gate => gate.Issuers.Issuers).SelectMany(static issuer => issuer.Keys.Sources);
+    private IEnumerable<KeySource> KeySources => All.SelectMany(KeySourcesOf);
 
     private IEnumerable<TokenGate> All => new[] { Upstream, Proxy, Admin, Controller, Accounts?.Gate }.OfType<TokenGate>();
 
@@ -99,14 +101,10 @@ internal sealed class AuthGates : IAsyncDisposable
     public bool HaveIssuerKeys() => DiscoveredKeys.Any() && ExplainMissingIssuerKeys() is null;
 
     /// <summary>Why a gate lacks the keys of the cluster's issuer, or cannot tell yet whether it needs them; otherwise null.</summary>
-    public string? ExplainMissingIssuerKeys() => KeySources
-        .Select(static source => source switch
-        {
-            ApiServerKeySource listed => listed.ExplainLack(),
-            DiscoveredKeySource { IsActive: true, HasKeys: false } discovered => discovered.ExplainLack(),
-            _ => null,
-        })
-        .FirstOrDefault(static cause => cause is not null);
+    public string? ExplainMissingIssuerKeys() => ExplainLack(KeySources);
+
+    /// <summary>Why the closed status cannot verify the controller's token; null if it can, or need not.</summary>
+    public string? ExplainLockedOutController() => _closesStatusToController ? ExplainLack(KeySourcesOf(Controller)) : null;
 
     /// <summary>Reads the keys of all. Throws <see cref="ServerStartException"/> that names the option when one is wrong.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -148,6 +146,17 @@ internal sealed class AuthGates : IAsyncDisposable
         foreach (var gate in All)
             await gate.DisposeAsync();
     }
+
+    private static IEnumerable<KeySource> KeySourcesOf(TokenGate gate) => gate.Issuers.Issuers.SelectMany(static issuer => issuer.Keys.Sources);
+
+    private static string? ExplainLack(IEnumerable<KeySource> sources) => sources
+        .Select(static source => source switch
+        {
+            ApiServerKeySource listed => listed.ExplainLack(),
+            DiscoveredKeySource { IsActive: true, HasKeys: false } discovered => discovered.ExplainLack(),
+            _ => null,
+        })
+        .FirstOrDefault(static cause => cause is not null);
 
     private void WarnOfListedClients(string endpointId)
     {

@@ -51,27 +51,40 @@ internal sealed partial class RolloutGate(
             var isEarly = time.GetElapsedTime(first.At) < options.JoinTimeout;
             var members = peers.All.Where(static peer => peer.IsUsable).Select(GossipMember.Of).ToList();
             var missingKeys = auth.ExplainMissingIssuerKeys();
-            var recordObstacle = _record?.FindRolloutObstacle();
+            var obstacle = FindObstacle();
             if (!watch.HasListed)
             {
                 // Earlier failures do not count: the server may have waited for the same API server, which has just come back.
                 var mayBeListedSoon = options.Discovery is not null && isEarly && watch.Failures == first.Failures;
-                var isMet = recordObstacle is null && RolloutRule.IsMetWithoutPods(members, missingKeys);
+                var isMet = obstacle is null && RolloutRule.IsMetWithoutPods(members, missingKeys);
                 if (mayBeListedSoon && !isMet)
                     return AwaitsPods;
-                if (recordObstacle is not null && peers.Count > members.Count)
+                if (obstacle is not null && peers.Count > members.Count)
                     return AwaitsProbe; // a peer has not said yet whether it is ready
-                return RolloutRule.FindHoldWithoutPods(members, recordObstacle) is { } obstacle ? Hold(obstacle, isEarly) : Open();
+                return RolloutRule.FindHoldWithoutPods(members, obstacle) is { } hold ? Hold(hold, isEarly) : Open();
             }
 
             var listed = pods.All;
             var isStale = watch.DownSince is { } since && time.GetElapsedTime(since) >= MaxListAge;
-            if (isStale || RolloutRule.FindHold(self, listed, members, missingKeys, recordObstacle) is not { } reason)
+            if (isStale || RolloutRule.FindHold(self, listed, members, missingKeys, obstacle) is not { } reason)
                 return Open();
             if (RolloutRule.AwaitsProbe(listed, members))
                 return _logged is null ? AwaitsProbe : new(_logged, IsObstacle: true); // a reported cause stands until the probe has ended
             return Hold(reason, isEarly);
         }
+    }
+
+    private string? FindObstacle()
+    {
+        if (_record?.FindRolloutObstacle() is { } cause)
+            return $"this server cannot record endpoint IDs: {cause}";
+
+        // A server of 0.15.0 shows its status to the controller without a token. The cause comes last, since gossip shortens a long text.
+        var replacesOpenStatus = peers.All.Any(static peer => DiscoveryUsers.AdmitsWithoutRecord(peer.Facts));
+        return replacesOpenStatus && auth.ExplainLockedOutController() is { } lack
+            ? "this server cannot verify the controller's token. Let it get this cluster's ServiceAccount keys, "
+                + $"or set the chart's server.servicePorts to \"\" if you have no customers, workload clusters or remote endpoints. {lack}"
+            : null;
     }
 
     private RolloutHold Hold(string reason, bool isEarly)

@@ -4,13 +4,14 @@ namespace Pico.Server.Cluster.Discovery;
 
 /// <summary>
 /// A rollout does not replace better servers. While its Deployment has a ready, non-terminating pod of another revision, a new server waits until
-/// (1) it has joined a ready server and reaches it over TCP, (2) it has its issuer's keys, if a ready server has them, and (3) it can record endpoint IDs.
+/// (1) it has joined a ready server and reaches it over TCP, (2) it has its issuer's keys, if a ready server has them,
+/// and (3) it can record endpoint IDs, and admits a controller that an older server admits.
 /// Pods of the same revision hold up nobody, because after a power cut, dead pods can count as ready for a long time.
 /// </summary>
 internal static class RolloutRule
 {
     private const string OpenPort = "Allow TCP and UDP on the gossip port between the server pods.";
-    private const string CannotRecord = "The rollout is paused: this server cannot record endpoint IDs: ";
+    private const string Paused = "The rollout is paused: ";
     private const string Override = "To override this check, delete all old server pods.";
 
     /// <summary>Returns why the server must stay unready, or null.</summary>
@@ -18,9 +19,9 @@ internal static class RolloutRule
     /// <param name="pods">All pods that the selector matches.</param>
     /// <param name="members">The servers that it has joined.</param>
     /// <param name="missingKeys">Why it lacks its issuer's keys; null if it has them, or needs none.</param>
-    /// <param name="recordObstacle">Why it cannot record endpoint IDs; null if it can, or need not.</param>
+    /// <param name="obstacle">Why it cannot record endpoint IDs, or would lock the controller out; otherwise null.</param>
     public static string? FindHold(
-        GossipMember self, IReadOnlyList<DiscoveredNode> pods, IReadOnlyList<GossipMember> members, string? missingKeys, string? recordObstacle = null)
+        GossipMember self, IReadOnlyList<DiscoveredNode> pods, IReadOnlyList<GossipMember> members, string? missingKeys, string? obstacle = null)
     {
         if (pods.FirstOrDefault(self.RunsIn) is not { Revision.Length: > 0 } own)
             return null;
@@ -44,8 +45,8 @@ internal static class RolloutRule
             return $"The rollout is paused: this server gossips with server {name} over UDP, but cannot connect to it over TCP. {OpenPort} {Override}";
         }
 
-        if (recordObstacle is not null) // 3
-            return CannotRecord + recordObstacle;
+        if (obstacle is not null) // 3
+            return Paused + obstacle;
 
         var better = ready.Where(static member => member.HasIssuerKeys).MinBy(static member => member.NodeId, StringComparer.Ordinal);
         if (missingKeys is null || better is null) // 2
@@ -56,8 +57,8 @@ internal static class RolloutRule
     }
 
     /// <summary>The third condition for a server that does not know the pods. Any ready server may then be one that it would replace.</summary>
-    public static string? FindHoldWithoutPods(IReadOnlyList<GossipMember> members, string? recordObstacle) =>
-        recordObstacle is not null && members.Any(static member => member.IsReady) ? CannotRecord + recordObstacle : null;
+    public static string? FindHoldWithoutPods(IReadOnlyList<GossipMember> members, string? obstacle) =>
+        obstacle is not null && members.Any(static member => member.IsReady) ? Paused + obstacle : null;
 
     /// <summary>True if the members' own announcements meet the first two conditions, so that a slow list of pods is not worth waiting for.</summary>
     public static bool IsMetWithoutPods(IReadOnlyList<GossipMember> members, string? missingKeys) =>

@@ -33,13 +33,14 @@ internal sealed class LinkedNode : IAsyncDisposable
 
     public LinkedNode(
         string id, string zone = "", IPeerAnswers? answers = null, INodeDiscovery? discovery = null, TimeProvider? time = null, IPEndPoint? advertised = null,
-        ILoggerFactory? loggers = null, IEndpointClaims? claims = null)
+        ILoggerFactory? loggers = null, IEndpointClaims? claims = null, Action<ServerOptions>? configure = null)
     {
         var options = new ServerOptions { NodeId = id };
         options.Cluster.Join = ["127.0.0.1"];
         options.Cluster.Zone = zone;
         options.Cluster.Discovery = discovery;
         options.Upstream.Claims = claims;
+        configure?.Invoke(options);
         _services = new ServiceCollection()
             .AddSingleton(options)
             .AddSingleton(options.Proxy)
@@ -86,11 +87,11 @@ internal sealed class LinkedNode : IAsyncDisposable
         where T : notnull => _services.GetRequiredService<T>();
 
     /// <summary>Tells this node of another.</summary>
-    public void Meet(LinkedNode other, string? fingerprint = null, string zone = "", bool draining = false, string place = "")
+    public void Meet(LinkedNode other, string? fingerprint = null, string zone = "", bool draining = false, string place = "", string software = "test")
     {
         if (!Get<PeerDirectory>().TryGet(other.Life, out _))
             Observer.OnMemberUp(other.Member);
-        var facts = new NodeFacts(fingerprint ?? other.Fingerprint, "test", zone, draining, "", null, place) { Ready = !draining };
+        var facts = new NodeFacts(fingerprint ?? other.Fingerprint, software, zone, draining, "", null, place) { Ready = !draining };
         Observer.OnValueSet(other.Member, ".node"u8, facts.Encode());
     }
 
