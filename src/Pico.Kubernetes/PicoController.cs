@@ -71,6 +71,7 @@ public sealed partial class PicoController : IAsyncDisposable
             var injector = new PodInjector(options.Agent, InjectionPolicy.Of(options), rules, static () => RandomHex(16), new(options.ClusterName))
             {
                 WritesReadiness = options.TouchPods,
+                Release = _releases.Own,
             };
             _webhook = new WebhookHost(options.Webhook, injector, _version, _certificate, _admin.Metrics, time, loggers) { Namespaces = new(_client, time, _logger), Serves = _releases.Serves };
         }

@@ -31,6 +31,10 @@ automountServiceAccountToken: false
 {{- if include "pico.controller.isClusterWide" . }}
 {{- $rules = append $rules (dict "apiGroups" (list "admissionregistration.k8s.io") "resources" (list "mutatingwebhookconfigurations") "verbs" (list "list")) }}
 {{- $rules = append $rules (dict "apiGroups" (list "rbac.authorization.k8s.io") "resources" (list "clusterroles") "verbs" (list "list")) }}
+{{- if .Values.injector.enabled }}
+{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list")) }}
+{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "namespaces") "verbs" (list "get" "patch")) }}
+{{- end }}
 {{- /* A Role cannot be created in a watched namespace that has been deleted. */}}
 {{- $namespaces = list }}
 {{- end }}

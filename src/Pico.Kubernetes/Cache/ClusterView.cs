@@ -186,10 +186,14 @@ internal sealed class ClusterView
             : null;
 
     /// <summary>The release that looks after the endpoint.</summary>
-    public string OwnerOf(PicoEndpoint endpoint) =>
-        endpoint.IsRemote ? Releases.OwnerOfRemote(endpoint.Key.Namespace, endpoint.Status?.Release)
-        : GatewayOf(endpoint) is var gateway && (gateway is not null || endpoint.IsForService) ? Releases.OwnerOf(endpoint.Key.Namespace, MarkOf(gateway, endpoint))
-        : OwnerOfConfigMap(endpoint.Key.Namespace);
+    public string OwnerOf(PicoEndpoint endpoint)
+    {
+        if (endpoint.IsRemote)
+            return Releases.OwnerOfRemote(endpoint.Key.Namespace, endpoint.Status?.Release);
+        var gateway = GatewayOf(endpoint);
+        var hasOwnAgents = gateway is not null || endpoint.IsForService;
+        return hasOwnAgents ? Releases.OwnerOf(endpoint.Key.Namespace, MarkOf(gateway, endpoint)) : OwnerOfConfigMap(endpoint.Key.Namespace);
+    }
 
     /// <summary>True if the own release looks after the endpoint.</summary>
     public bool IsOurs(PicoEndpoint endpoint) => OwnerOf(endpoint) == Releases.Own;
@@ -203,13 +207,17 @@ internal sealed class ClusterView
         [.. LocalEndpoints.In(@namespace).Where(e => e.IsForSidecars && e.Metadata.DeletionTimestamp is null && Verdict.Of(e, Claims).IsServed)];
 
     // A release that has only Roles sees no other and is seen by none. The server in an unmarked Deployment still shows that it is another's.
-    private string? MarkOf(GatewayState? gateway, PicoEndpoint endpoint) =>
-        gateway is { Mark: "" } && endpoint.Spec.Server is null && gateway.ConnectsTo != _connectsTo ? gateway.ConnectsTo
-        : gateway?.Mark ?? endpoint.Status?.Release;
+    private string? MarkOf(GatewayState? gateway, PicoEndpoint endpoint)
+    {
+        if (gateway is null)
+            return Releases.MarkOf(endpoint);
+        var connectsElsewhere = endpoint.Spec.Server is null && gateway.ConnectsTo != _connectsTo;
+        return gateway.Mark.Length == 0 && connectsElsewhere ? gateway.ConnectsTo : gateway.Mark;
+    }
 
     // An uninstallation removes the marked objects, and leaves the resources.
     private string? MarkInStatus(string @namespace) =>
-        LocalEndpoints.In(@namespace).Where(e => e.IsForSidecars).Select(e => e.Status?.Release).Min(StringComparer.Ordinal);
+        LocalEndpoints.In(@namespace).Where(e => e.IsForSidecars).Select(Releases.MarkOf).Min(StringComparer.Ordinal);
 
     private static PicoEndpoint Read(PicoEndpoint endpoint, ClusterName clusterName)
     {

@@ -17,6 +17,9 @@ internal sealed record Release(string Name, DateTime Created, IReadOnlyList<stri
     /// <summary>The label that every namespace has from Kubernetes 1.21 on.</summary>
     public const string NamespaceLabel = "kubernetes.io/metadata.name";
 
+    /// <summary>The reason in the conditions of a resource whose release was uninstalled.</summary>
+    public const string Uninstalled = "Uninstalled";
+
     private const int MaxLabel = 63;
     private const string OfController = "-controller";
     private const string OfInjector = "-injector";

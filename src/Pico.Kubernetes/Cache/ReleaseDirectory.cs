@@ -4,6 +4,7 @@ using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.Watching;
+using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Cache;
 
@@ -12,7 +13,7 @@ namespace Pico.Kubernetes.Cache;
 /// (2) the release that has marked the object, even if it is gone or has stopped watching, since another would publish it to other clients;
 /// (3) the oldest release whose webhook selects the namespace; (4) the oldest that watches it. From any thread.
 /// </summary>
-internal sealed class ReleaseDirectory
+internal sealed partial class ReleaseDirectory
 {
     /// <summary>Finds the webhook configurations and ClusterRoles of all releases.</summary>
     public static readonly ListQuery Query = new(LabelSelector: $"{PicoNames.Component}=controller");
@@ -23,14 +24,19 @@ internal sealed class ReleaseDirectory
     private readonly ObjectStore<Release> _roles = new();
     private readonly ObjectStore<Dictionary<string, string>> _labels = new();
     private readonly Release _own;
+    private readonly Func<CancellationToken, Task> _readDeployment = static _ => Task.CompletedTask;
     private volatile Release[] _oldestFirst; // written under _lock
+    private volatile V1ObjectMeta? _deployment; // the own one; read only if the release has only Roles
 
     public ReleaseDirectory(KubeClient client, ControllerOptions options, TimeProvider time, ILogger logger)
     {
         _own = new(Release.NameOf(options), DateTime.MaxValue, options.WatchNamespaces, null) { Home = options.Namespace };
         _oldestFirst = [_own];
         // Without its name a controller could take its own webhook for another's. One that has only Roles may not read the cluster.
-        if (options.Release.Length == 0 || (options.WatchNamespaces.Count > 0 && options.Webhook.BindAddress.Length == 0))
+        var hasOnlyRoles = options.WatchNamespaces.Count > 0 && options.Webhook.BindAddress.Length == 0;
+        if (hasOnlyRoles && options.Deployment.Length > 0)
+            _readDeployment = stop => ProcessLoop.RunAsync("reading the controller's Deployment", () => ReadDeploymentAsync(stop), time, stop);
+        if (options.Release.Length == 0 || hasOnlyRoles)
             return;
         _webhooks.Changed += (_, _, _) => Sort();
         _roles.Changed += (_, _, _) => Sort();
@@ -38,6 +44,14 @@ internal sealed class ReleaseDirectory
         _informers.Add(new Informer<V1MutatingWebhookConfiguration, Release>(client, ResourceTypes.MutatingWebhooks, Query, Release.Of, _webhooks, time, logger) { IsOptional = true });
         _informers.Add(new Informer<V1ClusterRole, Release>(client, ResourceTypes.ClusterRoles, Query, Release.Of, _roles, time, logger) { IsOptional = true });
         _informers.Add(new Informer<V1Namespace, Dictionary<string, string>>(client, ResourceTypes.Namespaces, new(), LabelsOf, _labels, time, logger) { IsOptional = true });
+
+        async Task ReadDeploymentAsync(CancellationToken stop)
+        {
+            var deployment = await KubeRetries.Asking.Pipeline(time, (e, _) => LogUnread(logger, options.Deployment, e.Message)).ExecuteAsync(
+                async token => await client.GetAsync(ResourceTypes.Deployments, options.Namespace, options.Deployment, token), stop);
+            _deployment = deployment?.Metadata;
+            Changed?.Invoke(null);
+        }
     }
 
     /// <summary>The answer may have changed for a namespace; null: for all.</summary>
@@ -59,7 +73,17 @@ internal sealed class ReleaseDirectory
     public DateTime? CreationOfWebhook(string name) => _webhooks.Get(new("", name))?.Created;
 
     /// <summary>Follows the cluster until <paramref name="stop"/>.</summary>
-    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)));
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)).Append(_readDeployment(stop)));
+
+    /// <summary>
+    /// The release that the endpoint's status names. A release that has only Roles cannot read the label by which it would be given the namespace.
+    /// So it ignores a release that was uninstalled before its own installation.
+    /// </summary>
+    public string? MarkOf(PicoEndpoint endpoint)
+    {
+        var uninstalled = endpoint.Status?.Conditions?.FirstOrDefault(static c => c.Reason == Release.Uninstalled)?.LastTransitionTime;
+        return uninstalled <= _deployment?.CreationTimestamp ? null : endpoint.Status?.Release;
+    }
 
     /// <summary>True if the own release looks after the pods of the namespace.</summary>
     public bool Serves(string @namespace) => _own.Watches(@namespace) && OwnerOfPods(@namespace) == Own;
@@ -130,4 +154,7 @@ internal sealed class ReleaseDirectory
 
         Changed?.Invoke(null);
     }
+
+    [LoggerMessage(6548, LogLevel.Warning, "Cannot read the Deployment {Deployment}; will retry: {Reason}")]
+    private static partial void LogUnread(ILogger logger, string deployment, string reason);
 }

@@ -52,7 +52,9 @@ public sealed partial class ControllerCleanup : IDisposable
     internal ControllerCleanup(ControllerOptions options, string deployment, KubeClient client, TimeProvider time, ILogger logger) =>
         (_options, _deployment, _client, _time, _logger) = (options, deployment, client, time, logger);
 
-    private Verdict Uninstalled => new(false, "Uninstalled", $"The Pico release {Release.NameOf(_options)}, which managed this resource, was uninstalled.");
+    private Verdict Uninstalled => new(false, Release.Uninstalled, $"The Pico release {Release.NameOf(_options)}, which managed this resource, was uninstalled.");
+
+    private IReadOnlyList<string?> Scopes => _options.WatchNamespaces.Count > 0 ? _options.WatchNamespaces : (IReadOnlyList<string?>)[null];
 
     /// <summary>Does it; gives how many objects were removed. Throws <see cref="IOException"/> at the end if the API server refused a step.</summary>
     public async Task<int> RunAsync(CancellationToken cancellationToken)
@@ -66,12 +68,16 @@ public sealed partial class ControllerCleanup : IDisposable
                 $"nothing was removed from the cluster at {_client.Address}, because a controller may still be running: {string.Join("; ", _failures)}");
         var own = Release.NameOf(_options);
         var others = new List<Release?>();
+        var hasListedOthers = false;
         await TryAsync("look for other releases", FindOthersAsync, isOptional: true);
         var knowsOthers = _failures.Count == 0;
-        // A release that may not list the others counts as the last. Its successor may have only Roles too, and then cannot read a namespace's label.
-        var isLast = knowsOthers && others.OfType<Release>().All(release => release.Name == own);
+        var hasOthers = others.OfType<Release>().Any(release => release.Name != own);
+        var isLast = hasListedOthers && !hasOthers;
+        var marker = new NamespaceMarker(_client, own, _logger);
+        foreach (var @namespace in hasOthers ? Scopes : [])
+            await TryAsync("label the namespaces with sidecars", () => marker.MarkAsync(@namespace, cancellationToken), isOptional: true);
         var removed = new List<ObjectKey>();
-        foreach (var @namespace in _options.WatchNamespaces.Count > 0 ? _options.WatchNamespaces : (IReadOnlyList<string?>)[null])
+        foreach (var @namespace in Scopes)
         {
             // 2. Another release may take an unmarked endpoint over as soon as its Deployment is gone, so the ServiceAccount goes first.
             var managed = new ListQuery(@namespace, LabelSelector: PicoNames.ManagedSelector);
@@ -101,6 +107,7 @@ public sealed partial class ControllerCleanup : IDisposable
         {
             others.AddRange((await _client.ListAllAsync(ResourceTypes.MutatingWebhooks, ReleaseDirectory.Query, cancellationToken)).Select(Release.Of));
             others.AddRange((await _client.ListAllAsync(ResourceTypes.ClusterRoles, ReleaseDirectory.Query, cancellationToken)).Select(Release.Of));
+            hasListedOthers = true;
         }
 
         async Task FindMakersAsync(ListQuery managed) => others.AddRange((await _client.ListAllAsync(ResourceTypes.Deployments, managed, cancellationToken))
@@ -207,8 +214,9 @@ public sealed partial class ControllerCleanup : IDisposable
             var wasServed = endpoint.Status?.Release == Release.NameOf(_options) || (!endpoint.IsRemote && removed.Contains(agents));
             if (!wasServed)
                 continue;
+            endpoint.Status?.Conditions = null; // so that they get the time of the uninstallation
             var status = StatusWriter.Write(
-                endpoint, Uninstalled, new Programming(false, reason, message), new EndpointReadiness(reason, message, 0, 0), "", _time.GetUtcNow());
+                endpoint, Uninstalled, new Programming(false, reason, message), new EndpointReadiness(reason, message, 0, 0), "", _client.ServerTime);
             // The mark keeps the remaining releases from publishing the endpoint. After the last one, a release of any name may begin anew.
             status.Release = endpoint.IsRemote || isLast ? null : Release.NameOf(_options);
             await _client.MergeAsync(ResourceTypes.PicoEndpoints, endpoint.Key, "status", StatusWriter.Patch(status), cancellationToken);

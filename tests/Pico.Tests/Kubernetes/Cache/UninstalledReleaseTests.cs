@@ -5,7 +5,7 @@ using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Cache;
 
-/// <summary>Who serves the PicoEndpoints of an unlabelled namespace after their release was uninstalled.</summary>
+/// <summary>Who serves the PicoEndpoints and pods of an unlabelled namespace after their release was uninstalled.</summary>
 public sealed class UninstalledReleaseTests : IDisposable
 {
     private const string Agents = "/apis/apps/v1/namespaces/shop/deployments/pico-agent-orders";
@@ -46,18 +46,83 @@ public sealed class UninstalledReleaseTests : IDisposable
         await UntilServedAsync(made, name);
     }
 
-    [Fact]
-    public async Task NewRelease_AfterOneThatMayNotListOthers_ServesThem()
+    [Theory]
+    [InlineData(Agents)]
+    [InlineData(Map)]
+    public async Task RemainingRelease_AfterOneThatHadOnlyRoles_LeavesThemAlone(string made)
     {
-        _api.Intercept = static request => request.RequestUri!.Segments[^1] is "clusterroles" or "mutatingwebhookconfigurations"
-            ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "Forbidden")
-            : null;
-        await ServeAndUninstallAsync(Agents, remaining: null);
+        ForbidListingReleases();
+        await ServeAndUninstallAsync(made, remaining: "public");
+        _api.Intercept = static _ => null;
 
-        await using var leader = new RunningLeader(_api, new() { Release = "renamed" });
+        await using var leader = new RunningLeader(_api, new() { Release = "public" });
 
-        await UntilServedAsync(Agents, "renamed");
+        Assert.Contains("belongs to the release inner (not found)", await leader.EventAsync("orders", "OtherRelease"), StringComparison.Ordinal);
+        Assert.Null(_api.Get(made));
     }
+
+    [Theory]
+    [InlineData(Agents)]
+    [InlineData(Map)]
+    public async Task Release_WithOnlyRoles_ServesThem_OnlyIfItWasInstalledAfterwards(string made)
+    {
+        const string Controllers = "/apis/apps/v1/namespaces/pico/deployments/";
+        ForbidListingReleases();
+        _api.Put(Controllers + "older-controller", "{}");
+        _api.Now += TimeSpan.FromHours(1);
+        await ServeAndUninstallAsync(made, remaining: null);
+        _api.Now += TimeSpan.FromHours(1);
+        _api.Put(Controllers + "renamed-controller", "{}");
+
+        await using (var older = LeadWithRoles("older"))
+            await older.EventAsync("orders", "OtherRelease");
+        Assert.Null(_api.Get(made));
+
+        await using var renamed = LeadWithRoles("renamed");
+        await UntilServedAsync(made, "renamed");
+
+        RunningLeader LeadWithRoles(string name) =>
+            new(_api, new() { Release = name, Deployment = $"{name}-controller", WatchNamespaces = ["shop"], Webhook = { BindAddress = "" } });
+    }
+
+    [Theory]
+    [InlineData("labels: {pico.dev/agent: sidecar, pico.dev/release: inner}", "wss://agents.example.com")]
+    [InlineData("labels: {pico.dev/agent: sidecar}", "ws://inner-upstream.inner.svc:8001")] // as 0.15.0 injects it
+    public async Task RemainingRelease_InjectsNoPods_WhereTheUninstalledOneHadSidecars(string metadata, string server)
+    {
+        ReleaseTests.Install(_api, "public");
+        foreach (var name in (string[])["shop", "shared", "empty"])
+            _api.Put($"/api/v1/namespaces/{name}", "{}");
+        _api.Put("/api/v1/namespaces/moved", Manifests.Parse("metadata: {labels: {pico.dev/release: public}}"));
+        foreach (var name in (string[])["shop", "shared", "moved"])
+            PutSidecar($"{name}/pods/a", metadata, server);
+        PutSidecar("shared/pods/b", "labels: {pico.dev/agent: sidecar, pico.dev/release: public}", "");
+
+        await UninstallAsync();
+
+        await using var leader = new RunningLeader(_api, new() { Release = "public" });
+        await leader.Releases.Synced;
+        Assert.Equal(["shared", "empty", "moved"], ((string[])["shop", "shared", "empty", "moved"]).Where(leader.Releases.Serves));
+    }
+
+    [Fact]
+    public async Task LastRelease_LabelsNoNamespace()
+    {
+        _api.Put("/api/v1/namespaces/shop", "{}");
+        PutSidecar("shop/pods/a", "labels: {pico.dev/agent: sidecar, pico.dev/release: inner}", "");
+
+        await UninstallAsync();
+
+        Assert.Null(_api.Get("/api/v1/namespaces/shop")!["metadata"]!["labels"]);
+    }
+
+    private void PutSidecar(string path, string metadata, string server) => _api.Put($"/api/v1/namespaces/{path}", Manifests.Parse($$"""
+        metadata: { {{metadata}} }
+        spec: {containers: [{name: web}], initContainers: [{name: pico-agent, env: [{name: PICO_SERVER, value: '{{server}}'}]}]}
+        """));
+
+    private void ForbidListingReleases() => _api.Intercept = static request =>
+        request.RequestUri!.Segments[^1] is "clusterroles" or "mutatingwebhookconfigurations" ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "Forbidden") : null;
 
     private async Task ServeAndUninstallAsync(string made, string? remaining)
     {
@@ -68,10 +133,15 @@ public sealed class UninstalledReleaseTests : IDisposable
         if (remaining is not null)
             ReleaseTests.Install(_api, remaining);
 
+        await UninstallAsync();
+        Assert.Null(_api.Get(made));
+    }
+
+    private async Task UninstallAsync()
+    {
         using var cleanup = new ControllerCleanup(
             new() { Namespace = "pico", Release = "inner" }, "", _api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance);
         await cleanup.RunAsync(TestContext.Current.CancellationToken);
-        Assert.Null(_api.Get(made));
     }
 
     private async Task UntilServedAsync(string made, string release)
