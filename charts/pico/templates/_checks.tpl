@@ -23,13 +23,11 @@
 
 {{/* Fails if a port is published without a credential, unless the user has said who needs none. */}}
 {{- define "pico.checkPublishedPorts" -}}
-{{- $given := include "pico.server.variables" . | fromJson -}}
 {{- $dangers := dict "proxy" "whoever reaches it could use your HTTP endpoints" "upstream" "a stranger could register any endpoint" -}}
 {{- $remedies := dict "proxy" "auth.clients (docs/ingress.md)" "upstream" "auth.serviceAccounts.enabled or auth.agents" -}}
 {{- range $name, $danger := $dangers -}}
 {{- $port := dict "root" $ "port" $name -}}
-{{- $hasConsent := get $given (printf "PICO_%s_ALLOW_UNAUTHENTICATED_FROM" (upper $name)) -}}
-{{- if and (include "pico.isPublished" $port) (not (or $hasConsent (include "pico.hasCredentials" $port))) -}}
+{{- if and (include "pico.isPublished" $port) (not (include "pico.isPublishable" $port)) -}}
 {{- $problem := printf "the %s port is published by its Service's type, an Ingress or a route, but asks for no credential, so %s" $name $danger -}}
 {{- $consent := printf "list your clients' networks in server.config.%s.allow-unauthenticated-from" $name -}}
 {{- fail (printf "%s: set %s, or require client certificates. To publish it without credentials, %s" $problem (get $remedies $name) $consent) -}}

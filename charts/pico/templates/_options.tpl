@@ -61,6 +61,12 @@
 {{- if or (include "pico.hasTokens" .) (include "pico.requiresClientCertificates" $port) }}true{{ end -}}
 {{- end -}}
 
+{{/* Whether a port asks for a credential, or the user has said who needs none: dict root, port. */}}
+{{- define "pico.isPublishable" -}}
+{{- $hasConsent := get (include "pico.server.variables" .root | fromJson) (printf "PICO_%s_ALLOW_UNAUTHENTICATED_FROM" (upper .port)) -}}
+{{- if or $hasConsent (include "pico.hasCredentials" .) }}true{{ end -}}
+{{- end -}}
+
 {{/*
 Whether a requireEndpoints of false is a default of 0.15.0, where it meant "unset". helm upgrade --reuse-values keeps all defaults of the installed chart.
 Those have a boolean for both ports, and lack today's defaults of allowLessProtection and injector.failurePolicy.

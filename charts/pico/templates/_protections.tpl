@@ -107,6 +107,17 @@ the network policies of networkPolicy.{{ . }}
 {{- uniq $lost | join ", " }}
 {{- end -}}
 
+{{/*
+Fails an upgrade that has kept the defaults of 0.15.0, which has no allowLessProtection.
+A template cannot tell those defaults from the user's own values, so it cannot replace them.
+*/}}
+{{- define "pico.checkDefaults" -}}
+{{- if and .Release.IsUpgrade (not (hasKey .Values "allowLessProtection")) }}
+{{- $problem := "--reuse-values keeps the installed chart's defaults, such as injector.failurePolicy: Ignore and the servers' memory limit of 1Gi" }}
+{{- fail (printf "%s. Pass your values files instead, or use --reset-then-reuse-values, which keeps only your own values" $problem) }}
+{{- end }}
+{{- end -}}
+
 {{/* Fails an upgrade that opens access. The consent names a revision, so it has no effect if it stays in a values file. */}}
 {{- define "pico.checkProtections" -}}
 {{- if ne (int .Values.allowLessProtection) (int .Release.Revision) }}
@@ -115,6 +126,38 @@ the network policies of networkPolicy.{{ . }}
 {{- fail (printf "this upgrade removes %s. %s. Otherwise, add --set allowLessProtection=%d" . $remedy $.Release.Revision) }}
 {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/* Whether this revision publishes a port in a way in which it is not published now: dict root, port, service (the live one). */}}
+{{- define "pico.isNewlyPublished" -}}
+{{- $values := .root.Values -}}
+{{- $name := .service.metadata.name -}}
+{{- $namespace := .root.Release.Namespace -}}
+{{- $byType := and (eq .service.spec.type "ClusterIP") (ne (get $values.server.services .port).type "ClusterIP") -}}
+{{- $byIngress := and (get $values.ingress .port).enabled (not (lookup "networking.k8s.io/v1" "Ingress" $namespace $name)) -}}
+{{- $routes := "gateway.networking.k8s.io/v1" -}}
+{{- $byRoute := and (get $values.gateway .port).enabled (not (and (.root.Capabilities.APIVersions.Has $routes) (lookup $routes "HTTPRoute" $namespace $name))) -}}
+{{- if or $byType $byIngress $byRoute }}true{{ end -}}
+{{- end -}}
+
+{{/*
+Whether a port's Service selects only the servers that may be published: dict root, port. Helm publishes at once, but old servers run until they have rolled.
+Servers of 0.15.0 lack the label, so it is not selected if they are published already, or ask for a credential. Once it is selected, it stays.
+*/}}
+{{- define "pico.excludesOpenServers" -}}
+{{- $prefix := include "pico.fullname" .root -}}
+{{- $namespace := .root.Release.Namespace -}}
+{{- $label := printf "pico.dev/publishable-%s" .port -}}
+{{- $service := and (include "pico.isPublished" .) (lookup "v1" "Service" $namespace (printf "%s-%s" $prefix .port)) -}}
+{{- $servers := and $service (lookup "apps/v1" "Deployment" $namespace (printf "%s-server" $prefix)) -}}
+{{- if $servers -}}
+{{- $config := dig "data" "server.yaml" "" (lookup "v1" "ConfigMap" $namespace (printf "%s-server" $prefix)) -}}
+{{- $protections := include "pico.accessProtections" (dict "deployment" $servers "config" $config) -}}
+{{- $hasCredentials := regexMatch (printf "the %s port's [a-z ]+ authentication" .port) $protections -}}
+{{- $lacksOnlyLabel := and $hasCredentials (not (hasKey $servers.spec.template.metadata.labels $label)) -}}
+{{- $begins := and (not $lacksOnlyLabel) (include "pico.isNewlyPublished" (dict "root" .root "port" .port "service" $service)) -}}
+{{- if or $begins (hasKey (default dict $service.spec.selector) $label) }}true{{ end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "pico.warnings.lostPlacement" -}}

@@ -1,2 +1,3 @@
 {{- /* Renders nothing. The check renders both Deployments, so it cannot stand in their files. */ -}}
+{{- include "pico.checkDefaults" . -}}
 {{- include "pico.checkProtections" . -}}

@@ -39,6 +39,11 @@ spec:
         # Services of remote endpoints select this.
         pico.dev/service-ports: "true"
         {{- end }}
+        {{- range $port := list "proxy" "upstream" }}
+        {{- if include "pico.isPublishable" (dict "root" $ "port" $port) }}
+        pico.dev/publishable-{{ $port }}: "true"
+        {{- end }}
+        {{- end }}
         {{- with $server.podLabels }}
         {{- include "pico.strings" . | nindent 8 }}
         {{- end }}

@@ -29,6 +29,9 @@ spec:
   {{- end }}
   selector:
     {{- include "pico.selectorLabels" (dict "root" $ "component" "server") | nindent 4 }}
+    {{- if include "pico.excludesOpenServers" (dict "root" $ "port" $port) }}
+    pico.dev/publishable-{{ $port }}: "true"
+    {{- end }}
   ports:
     - name: {{ $port }}
       port: {{ $service.port }}

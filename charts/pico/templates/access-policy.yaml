@@ -1,0 +1,32 @@
+{{- if and .Values.crd.install (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) }}
+{{- $name := printf "%s-blank-access" (include "pico.clusterName" .) }}
+# The CRDs refuse a blank access, but kubectl apply removes the key before it sends the resource. Only its annotation still shows it.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  {{- include "pico.metadata" (dict "root" . "component" "crd" "name" $name "clusterScoped" true) | nindent 2 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [pico.dev], apiVersions: ["*"], resources: [picoendpoints, picocustomers], operations: [CREATE, UPDATE]}
+  variables:
+    - name: applied
+      expression: object.metadata.?annotations['kubectl.kubernetes.io/last-applied-configuration'].orValue('')
+    # A stored resource can still be labeled, patched and deleted.
+    - name: isStored
+      expression: >-
+        oldObject != null && oldObject.metadata.?annotations['kubectl.kubernetes.io/last-applied-configuration'].orValue('') == variables.applied
+  validations:
+    - expression: >-
+        variables.isStored || !variables.applied.matches('"spec":.*[{,]"access":null')
+      message: "access is blank, which would leave the endpoint open: indent its settings below it, such as 'token: true', or remove the key"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  {{- include "pico.metadata" (dict "root" . "component" "crd" "name" $name "clusterScoped" true) | nindent 2 }}
+spec:
+  policyName: {{ $name }}
+  validationActions: [Deny]
+{{- end }}

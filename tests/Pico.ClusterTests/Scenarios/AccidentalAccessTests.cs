@@ -1,0 +1,64 @@
+using Pico.ClusterTests.Charts;
+using Pico.ClusterTests.Fixtures;
+
+namespace Pico.ClusterTests.Scenarios;
+
+/// <summary>Neither a blank field nor the order of an upgrade's steps opens access.</summary>
+public sealed class AccidentalAccessTests(PicoRelease pico)
+{
+    private const string Tokens = "server.config.proxy.auth.jwks-url=https://example.com/keys";
+    private const string NodePort = "server.services.proxy.type=NodePort";
+    private const string Ingress = "ingress.proxy.enabled=true,ingress.proxy.hosts={web.example.com}";
+    private const string Open = "server.log.level=info";
+
+    [Theory]
+    [InlineData("PicoEndpoint", "endpointId: a, selector: {matchLabels: {app: a}}, port: 80, ACCESS")]
+    [InlineData("PicoCustomer", "endpoints: [{name: web, ACCESS}]")]
+    public async Task BlankAccess_IsRefusedUnderClientSideApply_ButAccessCanBeRemoved(string kind, string spec)
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+
+        var created = await ApplyAsync("access: null");
+        (await ApplyAsync("access: {basic: true}")).Succeeded();
+        var blanked = await ApplyAsync("access: null");
+        var removed = await ApplyAsync("protocol: HTTP");
+
+        Assert.All([created, blanked], refusal => Assert.Matches("access is blank|access: Unsupported value", refusal.Error));
+        Assert.DoesNotContain("access", removed.Succeeded().Text, StringComparison.Ordinal);
+
+        Task<CommandResult> ApplyAsync(string access) => pico.Kubectl.TryApplyAsync(
+            scene.Name,
+            $"apiVersion: pico.dev/v1alpha1\nkind: {kind}\nmetadata: {{name: a}}\nspec: {{ {spec.Replace("ACCESS", access, StringComparison.Ordinal)} }}",
+            "--output=jsonpath={.spec}");
+    }
+
+    [Theory]
+    [InlineData(false, Open, NodePort, true)]
+    [InlineData(false, Open, Ingress, true)]
+    [InlineData(true, Open, NodePort, true)]
+    [InlineData(true, NodePort, NodePort, false)]
+    [InlineData(true, Tokens, Ingress, false)]
+    public async Task Upgrade_ThatAddsTokensAndPublishes_SelectsNoOpenServer_ButKeepsThoseThatWerePublishedOrProtected(
+        bool isFromLastRelease, string before, string publishing, bool excludesOld)
+    {
+        using var folder = new TempFolder();
+        await pico.ClusterAsync();
+        await using var scene = await TestNamespace.CreateAsync(pico);
+        await using var release = new SmallRelease(scene) { Chart = isFromLastRelease ? await Helm.ExportReleasedAsync(folder) : Helm.Chart };
+        (await release.UpgradeAsync([.. SmallRelease.NoPods, before])).Succeeded();
+        var old = await ReadLabelsAsync();
+        release.Chart = Helm.Chart;
+
+        // The second upgrade may come before the servers have rolled.
+        for (var upgrade = 0; upgrade < 2; upgrade++)
+        {
+            (await release.UpgradeAsync([.. SmallRelease.NoPods, Tokens, publishing])).Succeeded();
+
+            var selector = KubeObject.Text((await scene.Kubectl.FindAsync(scene.Name, "service/pico-proxy"))!["spec"]!["selector"]);
+            Assert.Equal((!excludesOld, true), (KubeObject.Selects(selector, old), KubeObject.Selects(selector, await ReadLabelsAsync())));
+        }
+
+        async Task<IReadOnlyDictionary<string, string>> ReadLabelsAsync() =>
+            KubeObject.Text((await scene.Kubectl.FindAsync(scene.Name, "deployment/pico-server"))!["spec"]!["template"]!["metadata"]!["labels"]);
+    }
+}
