@@ -88,10 +88,11 @@ public sealed class ChartGuardTests(PicoRelease pico)
         Assert.Matches("^WARNING: .*is removed with the servers", await NotesAsync("server.enabled=false", "injector.agent.server=wss://a.example.com"));
         Assert.Matches("^WARNING: This upgrade changes injector.agent.server. ", await NotesAsync("injector.agent.server=wss://b.example.com"));
         Assert.Matches("^WARNING: This upgrade changes injector.agent.config. ", await NotesAsync("injector.agent.config.http-proxy=none"));
-        Assert.Matches("^Pico .* Set injector.failurePolicy to Fail", await NotesAsync());
+        Assert.Matches("^Pico .* Set injector.failurePolicy to Fail", await NotesAsync("injector.failurePolicy=Ignore"));
         Assert.DoesNotMatch("WARNING|failurePolicy", await NotesAsync("injector.failurePolicy=Fail"));
 
-        async Task<string> NotesAsync(params string[] values) => Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values, "--reuse-values")));
+        async Task<string> NotesAsync(params string[] values) =>
+            Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values, "--reset-then-reuse-values")));
     }
 
     [Fact]

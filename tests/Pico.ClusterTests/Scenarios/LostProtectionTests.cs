@@ -59,12 +59,12 @@ public sealed class LostProtectionTests(PicoRelease pico)
         await FindLossAsync(release, "--set=server.config.proxy.auth.jwks-url=https://example.com/keys");
         release.Chart = Helm.Chart;
 
-        foreach (var change in (string[])["server.log.level=info", "allowLessProtection=3"])
-        {
-            var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync([change], "--reuse-values")));
-            Assert.Contains("looks like a reused default", notes, StringComparison.Ordinal);
-            Assert.DoesNotContain("require-endpoints", await ReadAsync(scene, "pico-server"), StringComparison.Ordinal);
-        }
+        Assert.Contains("--reset-then-reuse-values", (await release.UpgradeAsync([], "--reuse-values")).Error, StringComparison.Ordinal);
+
+        // This value hides the sign by which the chart refuses.
+        var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(["allowLessProtection=2"], "--reuse-values")));
+        Assert.Contains("looks like a reused default", notes, StringComparison.Ordinal);
+        Assert.DoesNotContain("require-endpoints", await ReadAsync(scene, "pico-server"), StringComparison.Ordinal);
     }
 
     [Theory]

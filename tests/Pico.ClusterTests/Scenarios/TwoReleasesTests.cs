@@ -35,8 +35,9 @@ public sealed class TwoReleasesTests(PicoRelease pico)
             events.Any(e => $"{e["message"]}".Contains($"{Second}-pico (not found)", StringComparison.Ordinal)));
         Assert.Empty(await pico.Kubectl.ListAsync(second.Name, "deployments,configmaps,serviceaccounts -l pico.dev/release"));
         Assert.All(await pico.Kubectl.ListAsync(second.Name, "pep"), pep => Assert.True(Conditions.IsFalse(pep, "Ready", "Uninstalled")));
+        Assert.DoesNotContain("pico-upstream", await NewPodAsync(second), StringComparison.Ordinal);
 
-        await pico.Kubectl.RunAsync("label", "namespace", second.Name, $"pico.dev/release={PicoRelease.Name}");
+        await pico.Kubectl.RunAsync("label", "namespace", second.Name, $"pico.dev/release={PicoRelease.Name}", "--overwrite");
         await second.UntilAllServeAsync(second.Endpoint("service"), Patience);
     }
 

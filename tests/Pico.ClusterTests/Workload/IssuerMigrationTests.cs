@@ -75,7 +75,8 @@ public sealed class IssuerMigrationTests(PicoRelease pico)
 
     private async Task<string> UpgradeAsync(params string[] options)
     {
-        var notes = Helm.NotesIn(await pico.HelmAsync(["upgrade", PicoRelease.Name, Helm.Chart, "--namespace", Home, "--reuse-values", "--wait", .. options]));
+        string[] upgrade = ["upgrade", PicoRelease.Name, Helm.Chart, "--namespace", Home, "--reset-then-reuse-values", "--wait"];
+        var notes = Helm.NotesIn(await pico.HelmAsync([.. upgrade, .. options]));
         await pico.UntilServersAsync(Servers);
         return Helm.Unwrapped(notes);
     }
