@@ -12,6 +12,7 @@ using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Hosting;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Node;
 using Pico.Server.Observing;
 using Pico.Server.Relays;
@@ -52,6 +53,7 @@ internal sealed class LinkedNode : IAsyncDisposable
             .AddSingleton(TestMetrics.Create())
             .AddSingleton(options.CreateIdentity())
             .AddSingleton<NodeLifecycle>()
+            .AddSingleton(new MemoryLedger(MemoryPlan.OfProcess))
             .AddSingleton(new AuthGates(options.Auth, time ?? PacedClock.Shared, NullLogger<AuthGates>.Instance))
             .AddUpstreams(options.Upstream, options.Proxy.Defaults with { RestartWait = TimeSpan.Zero })
             .AddObserving(options.Tracing, options.Proxy.AccessLog)
