@@ -7,7 +7,8 @@ namespace Pico.Tunnel.Relaying;
 /// <code>
 ///   | growth: receive buffers of fast readers | each open connection | the rest: backlogs, as they are measured |
 /// </code>
-/// (1) A receive buffer starts small, and grows while its reader is fast. Idle connections give their growth back when others need it.
+/// (1) A receive buffer starts small, and grows while its reader is fast. When others need growth, idle connections give theirs back,
+///     and busy ones what exceeds an equal share.
 /// (2) Backlogs are measured whenever enough bytes have moved to matter, so sockets at rest cost nothing.
 /// (3) While backlogs are large, every socket keeps as little unsent as the kernel allows.
 /// (4) If they still do not fit, the largest stalled connections are reset.
@@ -31,11 +32,13 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
     private static readonly TimeSpan ReclaimInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
-    private readonly HashSet<SocketShare> _active = []; // sockets that may have a backlog; _lock guards this and the next three
+    private readonly HashSet<SocketShare> _active = []; // sockets that may have a backlog; _lock guards this and the next six
     private readonly HashSet<SocketShare> _grown = [];
+    private readonly HashSet<SocketShare> _starved = []; // those that were refused growth far below an equal share, since the last reclaim
     private readonly long _growth = growth;
     private long _granted;
     private long _reclaimedAt;
+    private long _maxSize = long.MaxValue; // an equal share, if some were starved at the last reclaim
     private long _open;
     private long _sinceMeasured;
     private int _isMeasuring;
@@ -51,6 +54,9 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
 
     // The memory left for backlogs. Admission already bounds the open connections, so the floor matters only under tiny limits.
     private long Room => Math.Max(total - _growth - Volatile.Read(ref _open), total / 8);
+
+    // Three more shares stay free for newcomers. The caller holds _lock.
+    private long FairSize => _growth / (_grown.Count + _starved.Count + 3);
 
     /// <summary>Gives a listener or socket a small receive buffer. Call it before connecting, because an advertised window cannot shrink.</summary>
     public static void Prepare(Socket socket) => KernelBuffer.BeginSmall(socket, LeastBuffer);
@@ -75,6 +81,7 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
             share.IsEnded = true;
             _active.Remove(share);
             _grown.Remove(share);
+            _starved.Remove(share);
             _granted -= share.Growth;
         }
 
@@ -101,9 +108,11 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
             // A small step is not worth its system calls.
             if (Math.Min(wanted, Allowed()) is var size && size > share.Size + (share.Size / 4))
                 Resize(share, (int)size);
+            else if (share.Size < FairSize / 2)
+                _starved.Add(share);
         }
 
-        long Allowed() => (_growth - _granted + share.Growth) / parts;
+        long Allowed() => Math.Min((_growth - _granted + share.Growth) / parts, _maxSize);
     }
 
     /// <summary>True while less than half of the growth is granted, so that a buffer may grow before its peer has sent anything.</summary>
@@ -116,15 +125,24 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
         }
     }
 
-    // Shrinks idle buffers. If a sender fills its old, larger window before anybody reads, the kernel drops the excess and TCP retransmits it.
+    // If a sender fills its old, larger window before anybody reads, the kernel drops the excess and TCP retransmits it.
     private void Reclaim()
     {
         var now = time.GetTimestamp();
-        if (_granted < _growth / 2 || time.GetElapsedTime(_reclaimedAt, now) < ReclaimInterval)
+        if (time.GetElapsedTime(_reclaimedAt, now) < ReclaimInterval)
+            return;
+        _maxSize = long.MaxValue;
+        if (_granted < _growth / 2)
             return;
         _reclaimedAt = now;
         foreach (var idle in _grown.Where(share => share.IsIdleFor(IdleAfter, now)).ToArray())
             Resize(idle, idle.LeastSize);
+        if (_starved.Count == 0)
+            return;
+        _maxSize = FairSize;
+        _starved.Clear();
+        foreach (var large in _grown.Where(share => share.Size > _maxSize && share.Fits((int)_maxSize)).ToArray())
+            Resize(large, Math.Max((int)_maxSize, large.LeastSize));
     }
 
     private void Resize(SocketShare share, int size)

@@ -157,8 +157,11 @@ public sealed class SocketShare : IDisposable
     internal bool IsIdleFor(TimeSpan time, long now)
     {
         var isQuiet = !_isPaused && _budget.Time.GetElapsedTime(Volatile.Read(ref _busyAt), now) >= time;
-        return isQuiet && (KernelBuffer.MeasureReceived(_socket) ?? 0) <= LeastSize; // a stalled reader's buffer stays in use
+        return isQuiet && Fits(LeastSize);
     }
+
+    /// <summary>True if its unread bytes fit into a buffer of that <paramref name="size"/>. A stalled reader's buffer stays in use.</summary>
+    internal bool Fits(int size) => (KernelBuffer.MeasureReceived(_socket) ?? 0) <= size;
 
     internal void Resize(int size)
     {

@@ -49,6 +49,25 @@ public sealed class SocketBudgetTests : IDisposable
         Assert.All(pool.Skip(1), share => Assert.Equal(0, share.Growth));
     }
 
+    [Fact(Timeout = 60_000)]
+    public async Task Growth_OfManyBusyDistantReaders_IsSharedWithThoseThatComeLast()
+    {
+        const int Growth = 8 * MiB, Readers = 40;
+        var budget = Budget(total: 80 * MiB, Growth);
+        List<SocketShare> readers = [];
+        while (readers.Count < Readers)
+            readers.Add(ReadFast(await AddAsync(budget, TimeSpan.FromMilliseconds(80))));
+
+        for (var second = 0; second < 4; second++)
+        {
+            _clock.Advance(TimeSpan.FromSeconds(1));
+            readers.ForEach(static share => ReadFast(share));
+        }
+
+        Assert.InRange(readers.Sum(static share => share.Growth), Growth / 2, Growth);
+        Assert.All(readers, static share => Assert.InRange(share.Size, Growth / Readers / 3, 2 * Growth / Readers));
+    }
+
     [Theory(Timeout = 60_000)]
     [InlineData(20, false)]
     [InlineData(200, true)]
@@ -86,9 +105,9 @@ public sealed class SocketBudgetTests : IDisposable
 
     private SocketBudget Budget(int total, int growth) => new(total, growth, count => _reset += count, _clock);
 
-    private async Task<SocketShare> AddAsync(SocketBudget budget)
+    private async Task<SocketShare> AddAsync(SocketBudget budget, TimeSpan roundTrip = default)
     {
         _pairs.Add(await ConnectAsync(SocketBudget.Prepare));
-        return budget.Add(new RelayedSocket(_pairs[^1].Near), _pairs[^1].Near, roundTrip: TimeSpan.Zero, ownBytes: 0);
+        return budget.Add(new RelayedSocket(_pairs[^1].Near), _pairs[^1].Near, roundTrip, ownBytes: 0);
     }
 }
