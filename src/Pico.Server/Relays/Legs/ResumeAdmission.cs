@@ -21,6 +21,7 @@ namespace Pico.Server.Relays.Legs;
 /// <code>
 ///   OPEN ─1▶ check the tokens ─2▶ ask the session's agent ─3▶ count against limits, without refusing ─▶ the relay checks access, as for any open stream
 /// </code>
+/// Of all limits, only the server's memory refuses it.
 /// Only the agent can tell the session's client from a stranger. So a refusal by an access rule is sent after the agent's ACCEPT, unless the client may know of
 /// the endpoint anyway. Either way the agent is notified, and closes its connection to the service at once. No data passes.
 /// </summary>
@@ -34,7 +35,7 @@ internal sealed class ResumeAdmission(
         var client = caller.Admitted;
         if (failures.IsPaused(ticket.Agent))
         {
-            Refuse(stream, ticket, StreamError.TooManyStreams);
+            Refuse(stream, ticket, StreamError.TooManyStreams, "too many recent attempts to resume have failed");
             return null;
         }
 
@@ -163,7 +164,7 @@ internal sealed class ResumeAdmission(
             StreamError.CustomerSuspended => (ResumeOutcome.Withdrawn, Withdrawal.Suspended.Reason),
             StreamError.OtherAgent => (ResumeOutcome.NoAgent, SessionRules.Of(refusal).Reason),
             StreamError.Draining => (ResumeOutcome.Draining, "the server is draining"),
-            StreamError.TooManyStreams => (ResumeOutcome.Limited, "too many recent attempts to resume have failed"),
+            StreamError.TooManyStreams => (ResumeOutcome.Limited, "a server on its route has no memory left for it"),
             _ => (ResumeOutcome.NoAgent, "there is no route to its agent"),
         };
         if (!ticket.IsReset) // such a ticket only confirms that the client reset its connection, so it is not counted as a resume

@@ -5,7 +5,7 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Server.Relays.Legs;
 
 /// <summary>
-/// Keeps a session counted against its limits while its client has left it without a leg. Limits never refuse a resume, so a client could otherwise park its
+/// Keeps a session counted against its limits while its client has left it without a leg. These never refuse a resume, so a client could otherwise park its
 /// sessions, open more, and resume them all. Only sessions with a token or endpoint limit keep a permit this way. Thread-safe.
 /// </summary>
 internal sealed class SessionPlaces(TimeProvider time)

@@ -21,6 +21,6 @@ internal enum ResumeOutcome
     /// <summary>The session tried to move to this node, which is draining.</summary>
     Draining,
 
-    /// <summary>Too many of the forwarder's resumes have failed recently.</summary>
+    /// <summary>Too many of the forwarder's resumes have failed recently, or a server has no memory left.</summary>
     Limited,
 }

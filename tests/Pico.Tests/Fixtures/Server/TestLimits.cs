@@ -19,4 +19,14 @@ internal static class TestLimits
     }
 
     public static LimitMetrics Metrics(TimeProvider time) => new(TestMetrics.Meters(), time, NullLogger<LimitMetrics>.Instance);
+
+    /// <summary>Takes all the memory that is left, as a crowd of other clients would.</summary>
+    public static MemoryCharge FillMemory(TestServer server, MemoryPriority priority)
+    {
+        var ledger = server.Get<MemoryLedger>();
+        MemoryCharge charge;
+        while (!ledger.TryTake(new(Heap: 0, Native: ledger.LimitOf(priority) - ledger.HeldByClients), priority, out charge))
+            TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
+        return charge;
+    }
 }

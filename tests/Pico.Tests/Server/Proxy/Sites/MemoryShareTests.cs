@@ -24,7 +24,7 @@ public sealed class MemoryShareTests
         await using var kept = await ConnectAsync(server.Server.ProxyAddress.Port);
         await AskAsync(kept, "HTTP/1.1 200");
 
-        var others = Fill(server, MemoryPriority.NewClient);
+        var others = TestLimits.FillMemory(server, MemoryPriority.NewClient);
 
         await AssertTurnedAwayAsync(port, "ping");
         await using (var refused = await ConnectAsync(server.Server.ProxyAddress.Port))
@@ -49,7 +49,7 @@ public sealed class MemoryShareTests
         Assert.Equal(".", await http2.GetStringAsync($"http://{proxy}/", Stop));
         await Eventually.TrueAsync(() => HeldByStreams(scene.OfClients, "big-quick") == 0);
 
-        var others = Fill(scene.OfClients, MemoryPriority.OpenConnection);
+        var others = TestLimits.FillMemory(scene.OfClients, MemoryPriority.OpenConnection);
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http2.GetAsync($"http://{proxy}/", Stop)).StatusCode);
         await AskAsync(kept, "HTTP/1.1 503");
@@ -90,7 +90,7 @@ public sealed class MemoryShareTests
         await using var forwarder = await TestAgent.ConnectAsync(scene.OfClients.Server.ProxyAddress, path: "/pico/v1/forward");
         await using var open = await forwarder.Tunnel.OpenAsync(Database, Stop);
 
-        var others = Fill(isClientsServer ? scene.OfClients : scene.OfAgents, MemoryPriority.NewClient);
+        var others = TestLimits.FillMemory(isClientsServer ? scene.OfClients : scene.OfAgents, MemoryPriority.NewClient);
 
         var refusal = await Assert.ThrowsAsync<StreamException>(async () => await forwarder.Tunnel.OpenAsync(Database, Stop));
         Assert.Equal(StreamError.TooManyStreams, refusal.Error);
@@ -129,16 +129,6 @@ public sealed class MemoryShareTests
         await scene.ServeAsync("big", "big-quick", TestService.Answering("."));
         await scene.ServeAsync("big", "big-db", TestAgent.EchoAsync, EndpointProtocol.Tcp);
         return scene;
-    }
-
-    /// <summary>Takes all that is left, as a crowd of other clients would.</summary>
-    private static MemoryCharge Fill(TestServer server, MemoryPriority priority)
-    {
-        var ledger = server.Get<MemoryLedger>();
-        MemoryCharge charge;
-        while (!ledger.TryTake(new(Heap: 0, Native: ledger.LimitOf(priority) - ledger.HeldByClients), priority, out charge))
-            Stop.ThrowIfCancellationRequested();
-        return charge;
     }
 
     private static long HeldByStreams(TestServer server, string endpointId) =>

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using System.Text.RegularExpressions;
+using Pico.Server.Limits.Memory;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Fixtures.Server.PortClients;
@@ -52,6 +54,24 @@ public sealed class SurvivalTests
         Assert.Equal(served, scene.Served);
         if (lost != clientsNode)
             Assert.Equal("node_lost", (await scene.FirstLineAsync(clientsNode)).Error);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Session_WhoseAgentsNewServerIsFull_CountsAsLimited_AndResumesOnceThereIsRoom()
+    {
+        await using var scene = await LegScene.StartAsync(1);
+        await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
+        var others = TestLimits.FillMemory(scene.Nodes[LegScene.Spare], MemoryPriority.OpenConnection);
+
+        await scene.LoseAsync(0);
+
+        await Eventually.TrueAsync(async () =>
+        {
+            using var metrics = await scene.Nodes[1].AdminAsync("/metrics");
+            return Regex.IsMatch(await metrics.Content.ReadAsStringAsync(Stop), """pico_session_resumes_total\{[^}]*result="limited"[^}]*\} [1-9]""");
+        });
+        others.Release();
+        await client.EchoAsync();
     }
 
     /// <summary>300 sessions, or 2,000 with PICO_TEST_FULL_SIZE.</summary>
