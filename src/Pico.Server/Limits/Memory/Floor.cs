@@ -43,6 +43,9 @@ internal readonly record struct Floor(long Heap, long Native)
     /// <summary>A request to an HTTP/2 service: the least window in .NET's client, YARP's buffer, Kestrel's copy of that, and the start of the body.</summary>
     public static Floor Http2Call { get; } = InKiB(heap: 208, native: 0);
 
+    /// <summary>The same bytes, for a connection inside a tunnel. Windows and pipes take the place of its socket's buffers.</summary>
+    public Floor WithoutSocket => new(Heap + Native, 0);
+
     public static Floor operator +(Floor one, Floor other) => new(one.Heap + other.Heap, one.Native + other.Native);
 
     private static Floor InKiB(int heap, int native) => new(heap * 1024L, native * 1024L);

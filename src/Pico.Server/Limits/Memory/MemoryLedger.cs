@@ -26,6 +26,7 @@ internal sealed class MemoryLedger(MemoryPlan plan)
     private long _uploads; // the cost of HTTP/2 uploads beyond their own part
     private long _unread;
     private long _pools;
+    private long _keptForAgents = plan.Floors / 32; // what agents had and were promised when clients last had room
 
     /// <summary>How the memory is divided.</summary>
     public MemoryPlan Plan => plan;
@@ -48,12 +49,17 @@ internal sealed class MemoryLedger(MemoryPlan plan)
     /// <summary>The bytes of the heap that unread HTTP/2 uploads can take: their own part, and what no stream was promised.</summary>
     public long RoomForUploads => plan.Uploads + plan.HeapOf(Math.Max(0, LimitOf(MemoryPriority.OpenConnection) - Volatile.Read(ref _clients)));
 
-    /// <summary>What clients may hold. Agents keep room for half as many again, which arrive when one of three servers fails.</summary>
+    /// <summary>Agents want room for half as many again, which arrive when one of three servers fails.</summary>
+    private long WantedForAgents => HeldByAgents + Math.Max(_floors / 32, HeldByAgents / 2);
+
+    /// <summary>What clients may hold.</summary>
     public long LimitOf(MemoryPriority priority)
     {
-        var agents = HeldByAgents;
-        var limit = _floors - agents - Math.Max(_floors / 32, agents / 2);
-        return priority == MemoryPriority.NewClient ? limit / 10 * 9 : limit;
+        var wanted = WantedForAgents;
+        if (priority == MemoryPriority.NewClient)
+            return (_floors - wanted) / 10 * 9;
+        // Agents that return to a full server use the room that was kept for them. Further room would come out of the last tenth.
+        return _floors - Math.Clamp(Volatile.Read(ref _keptForAgents), Math.Min(HeldByAgents, wanted), wanted);
     }
 
     /// <summary>True if a client could take <paramref name="floor"/> now.</summary>
@@ -67,16 +73,20 @@ internal sealed class MemoryLedger(MemoryPlan plan)
         charge = new(this, cost);
         if (!fits)
             charge.Release();
+        else if (priority == MemoryPriority.NewClient)
+            KeepRoomForAgents();
         return fits;
     }
 
     /// <summary>Gives an agent's connection its floor, if that fits. A success is paired with <see cref="ReleaseAgent"/>.</summary>
     public bool TryTakeAgent()
     {
-        if (Interlocked.Add(ref _agents, plan.CostOf(Floor.Agent)) + Volatile.Read(ref _clients) <= _floors)
-            return true;
-        ReleaseAgent();
-        return false;
+        var fits = Interlocked.Add(ref _agents, plan.CostOf(Floor.Agent)) + Volatile.Read(ref _clients) <= _floors;
+        if (!fits)
+            ReleaseAgent();
+        else if (HeldByClients <= LimitOf(MemoryPriority.NewClient))
+            KeepRoomForAgents();
+        return fits;
     }
 
     /// <summary>An agent's connection has ended.</summary>
@@ -100,4 +110,6 @@ internal sealed class MemoryLedger(MemoryPlan plan)
 
     /// <summary>Only for <see cref="MemoryCharge"/>.</summary>
     internal void Return(long cost) => Interlocked.Add(ref _clients, -cost);
+
+    private void KeepRoomForAgents() => Volatile.Write(ref _keptForAgents, WantedForAgents);
 }

@@ -18,9 +18,14 @@ internal sealed class ConnectionMemory(MemoryShare memory, ClientSockets sockets
     {
         var isProxyPort = connection.Features.Get<ServerPort>() == ServerPort.Proxy;
         var hasTls = connection.Features.Get<PortOptions>()?.Tls ?? (isProxyPort && options.Tls.IsEnabled);
-        if (!memory.TryTake(hasTls ? Floor.Connection + Floor.Tls : Floor.Connection, MemoryPriority.NewClient, out charge))
+        var (idle, stream) = connection switch
+        {
+            DirectConnection => (Floor.Connection, Floor.SocketStream),
+            StreamConnection => (Floor.Connection.WithoutSocket, Floor.PipedStream.WithoutSocket),
+            _ => (Floor.Connection, Floor.PipedStream),
+        };
+        if (!memory.TryTake(hasTls ? idle + Floor.Tls : idle, MemoryPriority.NewClient, out charge))
             return null;
-        var stream = connection is DirectConnection ? Floor.SocketStream : Floor.PipedStream;
         return new() { Cost = charge.Cost, StreamFloor = hasTls ? stream + Floor.TlsRecords : stream };
     }
 

@@ -19,7 +19,10 @@ internal sealed class PoolMemory(MemoryLedger ledger)
         var cost = capacity * ledger.Plan.CostOf(pool.IsRelayed ? Floor.RelayedStream : Floor.IdleStream);
         lock (_lock)
         {
-            if (!ledger.TryChangePools(cost - _pools.GetValueOrDefault(pool)))
+            var growth = cost - _pools.GetValueOrDefault(pool);
+            // Relayed pools cost much, and must not keep local ones from growing.
+            var isForLocalPools = growth > 0 && ledger.RoomForPools - growth < ledger.Plan.Floors / 16;
+            if ((pool.IsRelayed && isForLocalPools) || !ledger.TryChangePools(growth))
                 return false;
             if (capacity == 0)
                 _pools.Remove(pool);

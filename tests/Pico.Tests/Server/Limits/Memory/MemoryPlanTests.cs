@@ -92,6 +92,20 @@ public sealed class MemoryPlanTests
     }
 
     [Fact]
+    public void Agents_ThatReturnToAFullServer_LeaveOpenConnectionsTheirTenth()
+    {
+        const int Agents = 2000;
+        var ledger = Of(1024 * MiB);
+        Assert.All(Enumerable.Range(0, Agents), _ => Assert.True(ledger.TryTakeAgent()));
+        Fill(ledger, Floor.Connection, MemoryPriority.NewClient);
+        var before = ledger.LimitOf(MemoryPriority.OpenConnection);
+
+        Assert.All(Enumerable.Range(0, Agents / 2), _ => Assert.True(ledger.TryTakeAgent()));
+
+        Assert.InRange(ledger.LimitOf(MemoryPriority.OpenConnection), before - MiB, before);
+    }
+
+    [Fact]
     public void Uploads_BeyondTheirPart_TakeRoomFromClients_UntilTheyAreRead()
     {
         var ledger = Of(1024 * MiB);
