@@ -137,9 +137,8 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
         _reclaimedAt = now;
         foreach (var idle in _grown.Where(share => share.IsIdleFor(IdleAfter, now)).ToArray())
             Resize(idle, idle.LeastSize);
-        if (_starved.Count == 0)
-            return;
-        _maxSize = FairSize;
+        if (_starved.Count > 0 && _granted >= _growth / 2)
+            _maxSize = FairSize;
         _starved.Clear();
         foreach (var large in _grown.Where(share => share.Size > _maxSize && share.Fits((int)_maxSize)).ToArray())
             Resize(large, Math.Max((int)_maxSize, large.LeastSize));

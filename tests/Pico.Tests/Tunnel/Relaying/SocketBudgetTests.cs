@@ -65,7 +65,7 @@ public sealed class SocketBudgetTests : IDisposable
         }
 
         Assert.InRange(readers.Sum(static share => share.Growth), Growth / 2, Growth);
-        Assert.All(readers, static share => Assert.InRange(share.Size, Growth / Readers / 3, 2 * Growth / Readers));
+        Assert.All(readers, static share => Assert.InRange(share.Size, Growth / Readers / 3, Growth / 4));
     }
 
     [Theory(Timeout = 60_000)]
