@@ -1369,3 +1369,47 @@ spec:
     storage: true
     subresources:
       status: {}
+---
+# The CRDs refuse a blank access, but kubectl apply removes the key before it sends the resource. Only its annotation still shows it.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: pico-blank-access
+  labels:
+    app.kubernetes.io/name: pico
+    app.kubernetes.io/instance: pico
+    app.kubernetes.io/component: crd
+    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/part-of: pico
+    pico.dev/component: crd
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [pico.dev], apiVersions: ["*"], resources: [picoendpoints, picocustomers], operations: [CREATE, UPDATE]}
+  variables:
+    - name: applied
+      expression: object.metadata.?annotations['kubectl.kubernetes.io/last-applied-configuration'].orValue('')
+    # A stored resource can still be labeled, patched and deleted.
+    - name: isStored
+      expression: >-
+        oldObject != null && oldObject.metadata.?annotations['kubectl.kubernetes.io/last-applied-configuration'].orValue('') == variables.applied
+  validations:
+    - expression: >-
+        variables.isStored || !variables.applied.matches('"spec":.*[{,]"access":null')
+      message: "access is blank, which would leave the endpoint open: indent its settings below it, such as 'token: true', or remove the key"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pico-blank-access
+  labels:
+    app.kubernetes.io/name: pico
+    app.kubernetes.io/instance: pico
+    app.kubernetes.io/component: crd
+    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/part-of: pico
+    pico.dev/component: crd
+spec:
+  policyName: pico-blank-access
+  validationActions: [Deny]

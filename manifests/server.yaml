@@ -413,6 +413,7 @@ spec:
         pico.dev/component: server
         # Services of remote endpoints select this.
         pico.dev/service-ports: "true"
+        pico.dev/publishable-upstream: "true"
       annotations:
         # Another configuration is taken up by new servers, one at a time.
         checksum/config: 5047dd7b7283f52e57fdf78bf23ec2872cb658a474614987e70591a9ef8019c7
@@ -504,7 +505,7 @@ spec:
             failureThreshold: 1
           resources:
             limits:
-              memory: 1Gi
+              memory: 2Gi
             requests:
               cpu: 100m
               memory: 128Mi
