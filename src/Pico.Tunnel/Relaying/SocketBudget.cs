@@ -96,8 +96,8 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
         Record(bytes);
     }
 
-    /// <summary>Grows a receive buffer towards <paramref name="wanted"/>, up to 1/<paramref name="parts"/> of the available growth budget.</summary>
-    internal void Grow(SocketShare share, int wanted, int parts) // 1
+    /// <summary>Grows a receive buffer towards <paramref name="wanted"/>, up to its part of the growth that is left.</summary>
+    internal void Grow(SocketShare share, int wanted) // 1
     {
         lock (_lock)
         {
@@ -112,7 +112,7 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
                 _starved.Add(share);
         }
 
-        long Allowed() => Math.Min((_growth - _granted + share.Growth) / parts, _maxSize);
+        long Allowed() => Math.Min(PartOf(_growth - _granted + share.Growth, share.IsNear), _maxSize);
     }
 
     /// <summary>True while less than half of the growth is granted, so that a buffer may grow before its peer has sent anything.</summary>
@@ -124,6 +124,9 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
             return _granted < _growth / 2;
         }
     }
+
+    // Nearby peers are numerous, and need little. A distant one's part shrinks with what is left, or twenty that stall would leave nothing.
+    private long PartOf(long left, bool isNear) => isNear ? left / 32 : (long)(left / 4.0 * left / Math.Max(_growth, 1));
 
     // If a sender fills its old, larger window before anybody reads, the kernel drops the excess and TCP retransmits it.
     private void Reclaim()

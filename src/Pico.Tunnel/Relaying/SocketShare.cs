@@ -21,17 +21,12 @@ public sealed class SocketShare : IDisposable
     /// <summary>The largest buffer for a distant peer. It exceeds any stream's window under a memory limit.</summary>
     private const int FarBuffer = 8 * 1024 * 1024;
 
-    // A buffer gets at most 1/N of the available growth budget. Nearby peers are numerous, and need little buffer.
-    private const int NearParts = 32;
-    private const int FarParts = 4;
-
     private static readonly TimeSpan ShortestPeriod = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongestPeriod = TimeSpan.FromSeconds(1);
 
     private readonly SocketBudget _budget;
     private readonly RelayedSocket _owner;
     private readonly Socket _socket;
-    private readonly bool _isNear;
     private readonly TimeSpan _period;
     private volatile int _size;
     private volatile int _maxSize;
@@ -52,12 +47,12 @@ public sealed class SocketShare : IDisposable
     internal SocketShare(SocketBudget budget, RelayedSocket owner, Socket socket, TimeSpan roundTrip)
     {
         (_budget, _owner, _socket) = (budget, owner, socket);
-        _isNear = roundTrip <= RelayedSocket.NearRoundTrip;
+        IsNear = roundTrip <= RelayedSocket.NearRoundTrip;
         _period = TimeSpan.FromTicks(Math.Clamp(2 * roundTrip.Ticks, ShortestPeriod.Ticks, LongestPeriod.Ticks));
         var least = KernelBuffer.TakeOver(socket, Math.Min(KernelBuffer.SizeOf(socket) ?? DefaultBuffer, DefaultBuffer));
         IsSteered = least is not null;
         _size = LeastSize = least ?? DefaultBuffer;
-        var wanted = _isNear ? RelayedSocket.NearBuffer : FarBuffer;
+        var wanted = IsNear ? RelayedSocket.NearBuffer : FarBuffer;
         _maxSize = IsSteered ? wanted : LeastSize;
     }
 
@@ -71,6 +66,8 @@ public sealed class SocketShare : IDisposable
 
     /// <summary>False if the kernel tunes the receive buffer. Its size is then only a guess.</summary>
     internal bool IsSteered { get; }
+
+    internal bool IsNear { get; }
 
     internal int LeastSize { get; }
 
@@ -126,18 +123,18 @@ public sealed class SocketShare : IDisposable
         if (_receivedInPeriod >= size / 8)
             Volatile.Write(ref _busyAt, now);
         // A distant peer's first flight fills less than half of a small buffer, and the next would wait for the window.
-        if (_receivedInPeriod < (_isNear || size >= DefaultBuffer ? size / 2 : size / 4))
+        if (_receivedInPeriod < (IsNear || size >= DefaultBuffer ? size / 2 : size / 4))
             return;
         (_periodBegan, _receivedInPeriod) = (now, 0);
         if (size < _maxSize)
-            _budget.Grow(this, Math.Min(size * (size < DefaultBuffer ? 4 : 2), _maxSize), _isNear ? NearParts : FarParts);
+            _budget.Grow(this, Math.Min(size * (size < DefaultBuffer ? 4 : 2), _maxSize));
     }
 
     /// <summary>Grows a new connection's buffer to Linux's default, so that a distant peer's slow start never waits for the window.</summary>
     internal void GrowEarly()
     {
         Volatile.Write(ref _busyAt, _budget.Time.GetTimestamp());
-        _budget.Grow(this, DefaultBuffer, FarParts);
+        _budget.Grow(this, DefaultBuffer);
     }
 
     /// <summary>Records that back-pressure has paused the reader, so the receive buffer may fill.</summary>

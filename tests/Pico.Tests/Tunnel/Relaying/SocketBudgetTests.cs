@@ -68,6 +68,18 @@ public sealed class SocketBudgetTests : IDisposable
         Assert.All(readers, static share => Assert.InRange(share.Size, Growth / Readers / 3, Growth / 4));
     }
 
+    [Fact(Timeout = 60_000)]
+    public async Task Growth_ThatTwentyDistantReadersHold_LeavesSomeForTheNext()
+    {
+        var budget = Budget(total: 80 * MiB, growth: 48 * MiB);
+        for (var i = 0; i < 20; i++)
+            ReadFast(await AddAsync(budget, TimeSpan.FromMilliseconds(80)));
+
+        var next = ReadFast(await AddAsync(budget, TimeSpan.FromMilliseconds(80)));
+
+        Assert.InRange(next.Size, RelayedSocket.NearBuffer, MiB);
+    }
+
     [Theory(Timeout = 60_000)]
     [InlineData(20, false)]
     [InlineData(200, true)]
