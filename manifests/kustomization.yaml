@@ -4,6 +4,7 @@ kind: Kustomization
 resources:
   - namespace.yaml
   - crd.yaml
+  - access-policy.yaml
   - server.yaml
   - controller.yaml
   - users.yaml

@@ -143,6 +143,7 @@ A template cannot tell those defaults from the user's own values, so it cannot r
 {{/*
 Whether a port's Service selects only the servers that may be published: dict root, port. Helm publishes at once, but old servers run until they have rolled.
 Servers of 0.15.0 lack the label, so it is not selected if they are published already, or ask for a credential. Once it is selected, it stays.
+If the new servers ask for no credential either, the Service keeps the old ones, since it would have no endpoints until the first has rolled.
 */}}
 {{- define "pico.excludesOpenServers" -}}
 {{- $prefix := include "pico.fullname" .root -}}
@@ -155,7 +156,7 @@ Servers of 0.15.0 lack the label, so it is not selected if they are published al
 {{- $protections := include "pico.accessProtections" (dict "deployment" $servers "config" $config) -}}
 {{- $hasCredentials := regexMatch (printf "the %s port's [a-z ]+ authentication" .port) $protections -}}
 {{- $lacksOnlyLabel := and $hasCredentials (not (hasKey $servers.spec.template.metadata.labels $label)) -}}
-{{- $begins := and (not $lacksOnlyLabel) (include "pico.isNewlyPublished" (dict "root" .root "port" .port "service" $service)) -}}
+{{- $begins := and (include "pico.hasCredentials" .) (not $lacksOnlyLabel) (include "pico.isNewlyPublished" (dict "root" .root "port" .port "service" $service)) -}}
 {{- if or $begins (hasKey (default dict $service.spec.selector) $label) }}true{{ end -}}
 {{- end -}}
 {{- end -}}

@@ -17,9 +17,13 @@ spec:
     - name: isStored
       expression: >-
         oldObject != null && oldObject.metadata.?annotations['kubectl.kubernetes.io/last-applied-configuration'].orValue('') == variables.applied
+    # A backup has the annotation too. Backup tools name no field manager, whereas kubectl apply and the GitOps tools built on it do.
+    - name: isRestored
+      expression: >-
+        oldObject == null && request.options.?fieldManager.orValue('') in ['', 'kubectl-create']
   validations:
     - expression: >-
-        variables.isStored || !variables.applied.matches('"spec":.*[{,]"access":null')
+        variables.isStored || variables.isRestored || !variables.applied.matches('"spec":.*[{,]"access":null')
       message: "access is blank, which would leave the endpoint open: indent its settings below it, such as 'token: true', or remove the key"
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -33,7 +33,9 @@ automountServiceAccountToken: false
 {{- $rules = append $rules (dict "apiGroups" (list "rbac.authorization.k8s.io") "resources" (list "clusterroles") "verbs" (list "list")) }}
 {{- if .Values.injector.enabled }}
 {{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list")) }}
-{{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "namespaces") "verbs" (list "get" "patch")) }}
+{{- $labeling := dict "apiGroups" (list "") "resources" (list "namespaces") "verbs" (list "get" "patch") }}
+{{- with $namespaces }}{{ $_ := set $labeling "resourceNames" . }}{{ end }}
+{{- $rules = append $rules $labeling }}
 {{- end }}
 {{- /* A Role cannot be created in a watched namespace that has been deleted. */}}
 {{- $namespaces = list }}

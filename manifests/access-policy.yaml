@@ -1,0 +1,49 @@
+# Rendered from charts/pico by `make manifests`.
+---
+# The CRDs refuse a blank access, but kubectl apply removes the key before it sends the resource. Only its annotation still shows it.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: blank-access.pico.dev
+  labels:
+    app.kubernetes.io/name: pico
+    app.kubernetes.io/instance: pico
+    app.kubernetes.io/component: crd
+    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/part-of: pico
+    pico.dev/component: crd
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [pico.dev], apiVersions: ["*"], resources: [picoendpoints, picocustomers], operations: [CREATE, UPDATE]}
+  variables:
+    - name: applied
+      expression: object.metadata.?annotations['kubectl.kubernetes.io/last-applied-configuration'].orValue('')
+    # A stored resource can still be labeled, patched and deleted.
+    - name: isStored
+      expression: >-
+        oldObject != null && oldObject.metadata.?annotations['kubectl.kubernetes.io/last-applied-configuration'].orValue('') == variables.applied
+    # A backup has the annotation too. Backup tools name no field manager, whereas kubectl apply and the GitOps tools built on it do.
+    - name: isRestored
+      expression: >-
+        oldObject == null && request.options.?fieldManager.orValue('') in ['', 'kubectl-create']
+  validations:
+    - expression: >-
+        variables.isStored || variables.isRestored || !variables.applied.matches('"spec":.*[{,]"access":null')
+      message: "access is blank, which would leave the endpoint open: indent its settings below it, such as 'token: true', or remove the key"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: blank-access.pico.dev
+  labels:
+    app.kubernetes.io/name: pico
+    app.kubernetes.io/instance: pico
+    app.kubernetes.io/component: crd
+    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/part-of: pico
+    pico.dev/component: crd
+spec:
+  policyName: blank-access.pico.dev
+  validationActions: [Deny]
