@@ -17,12 +17,34 @@ public sealed partial class ManifestTests
             (await Command.RunAsync(new("bash", "bash"), Path.Combine(Folder, "render"), rendered.FullName)).Succeeded();
             Assert.All(rendered.GetFiles(), file => Assert.True(
                 Objects(file.FullName).SequenceEqual(Objects(Path.Combine(Folder, file.Name))), $"manifests/{file.Name} is not in step with the chart: run `make manifests`."));
-            Assert.Equal(5, rendered.GetFiles().Length);
+            Assert.Equal(6, rendered.GetFiles().Length);
         }
         finally
         {
             rendered.Delete(recursive: true);
         }
+    }
+
+    [Fact]
+    public async Task Manifests_ForKubernetesWithoutAdmissionPolicies_HaveNone()
+    {
+        using var folder = new TempFolder();
+
+        (await Command.RunAsync(new("bash", "bash"), Path.Combine(Folder, "render"), folder.Path, "1.27.0")).Succeeded();
+
+        Assert.All(await File.ReadAllLinesAsync(folder.File("access-policy.yaml")), line => Assert.StartsWith("#", line, StringComparison.Ordinal));
+    }
+
+    /// <summary>The policy is applied for a release with <c>crd.install: false</c>, and Helm adopts no object that it has not made.</summary>
+    [Fact]
+    public async Task PolicyBesideTheCrds_HasNoNameOfARelease()
+    {
+        var applied = Rendering.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, "access-policy.yaml")));
+        var release = await Helm.RenderAsync(ValueSets.Default, "1.34.0");
+
+        var (policy, binding) = (applied.Of("ValidatingAdmissionPolicy").Single(), applied.Of("ValidatingAdmissionPolicyBinding").Single());
+        Assert.Equal(policy.Name, (string?)binding.Spec["policyName"]);
+        Assert.DoesNotContain(release.Objects, o => o.Name == policy.Name || o.Name == binding.Name);
     }
 
     [Fact]

@@ -44,6 +44,15 @@ public sealed partial class PermissionTests
     }
 
     [Fact]
+    public async Task Cleanup_MayLabelOnlyTheWatchedNamespaces()
+    {
+        var rendering = await Helm.RenderWithAsync("controller: {watchNamespaces: [shop, billing]}");
+
+        var rules = rendering.Of("ClusterRole").Single(role => role.Name == "pico-cleanup").Json["rules"]!.AsArray();
+        Assert.Equal(Watched, Texts(rules.Single(rule => Texts(rule!["resources"]).Contains("namespaces"))!["resourceNames"]));
+    }
+
+    [Fact]
     public async Task People_GetPicoEndpoints_WithTheRolesThatTheyHave()
     {
         var roles = (await Helm.RenderAsync(ValueSets.Default, "1.34.0")).Of("ClusterRole").Where(r => r.Name.Contains("picoendpoints", StringComparison.Ordinal)).ToArray();
@@ -82,7 +91,7 @@ public sealed partial class PermissionTests
     private static IEnumerable<Permission> Permissions(JsonNode rule, string place) =>
         from api in rule["nonResourceURLs"] is null ? Texts(rule["apiGroups"]) : ["URL"]
         from resource in Texts(rule["nonResourceURLs"] ?? rule["resources"])
-        from name in rule["resourceNames"] is { } names ? Texts(names) : [""]
+        from name in resource != "namespaces" && rule["resourceNames"] is { } names ? Texts(names) : [""]
         from verb in Texts(rule["verbs"])
         select new Permission(resource is "mutatingwebhookconfigurations" or "clusterroles" ? "cluster" : place, api, resource, name, verb);
 

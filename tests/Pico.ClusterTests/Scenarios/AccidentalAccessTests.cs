@@ -7,6 +7,7 @@ namespace Pico.ClusterTests.Scenarios;
 public sealed class AccidentalAccessTests(PicoRelease pico)
 {
     private const string Tokens = "server.config.proxy.auth.jwks-url=https://example.com/keys";
+    private const string Consent = "server.config.proxy.allow-unauthenticated-from={0.0.0.0/0}";
     private const string NodePort = "server.services.proxy.type=NodePort";
     private const string Ingress = "ingress.proxy.enabled=true,ingress.proxy.hosts={web.example.com}";
     private const string Open = "server.log.level=info";
@@ -32,14 +33,38 @@ public sealed class AccidentalAccessTests(PicoRelease pico)
             "--output=jsonpath={.spec}");
     }
 
+    [Fact]
+    public async Task Backup_OfAResourceThatWasAppliedWithBlankAccess_IsRestored()
+    {
+        await using var scene = await pico.CreateNamespaceAsync();
+        using var folder = new TempFolder();
+
+        (await pico.Kubectl.TryCreateAsync(scene.Name, Saved("by-kubectl"))).Succeeded();
+
+        // Like a backup tool, this names no field manager.
+        var path = $"/apis/pico.dev/v1alpha1/namespaces/{scene.Name}/picoendpoints";
+        await File.WriteAllTextAsync(folder.File("saved.json"), Saved("by-tool"));
+        (await pico.Kubectl.TryAsync("create", "--raw", path, "--filename", folder.File("saved.json"))).Succeeded();
+
+        string Saved(string name) => $$"""
+            {
+              "apiVersion": "pico.dev/v1alpha1", "kind": "PicoEndpoint",
+              "metadata": {"name": "{{name}}", "annotations": {"kubectl.kubernetes.io/last-applied-configuration": "{\"spec\":{\"access\":null} }"} },
+              "spec": {"endpointId": "{{scene.Endpoint(name)}}", "selector": {"matchLabels": {"app": "a"} }, "port": 80}
+            }
+            """;
+    }
+
     [Theory]
     [InlineData(false, Open, NodePort, true)]
     [InlineData(false, Open, Ingress, true)]
     [InlineData(true, Open, NodePort, true)]
     [InlineData(true, NodePort, NodePort, false)]
     [InlineData(true, Tokens, Ingress, false)]
-    public async Task Upgrade_ThatAddsTokensAndPublishes_SelectsNoOpenServer_ButKeepsThoseThatWerePublishedOrProtected(
-        bool isFromLastRelease, string before, string publishing, bool excludesOld)
+    [InlineData(false, Open, NodePort, false, Consent)]
+    [InlineData(true, Open, Ingress, false, Consent)]
+    public async Task Upgrade_ThatPublishes_ExcludesOldServers_OnlyIfTheyAreOpenAndTheNewOnesAreNot(
+        bool isFromLastRelease, string before, string publishing, bool excludesOld, string access = Tokens)
     {
         using var folder = new TempFolder();
         await pico.ClusterAsync();
@@ -52,7 +77,7 @@ public sealed class AccidentalAccessTests(PicoRelease pico)
         // The second upgrade may come before the servers have rolled.
         for (var upgrade = 0; upgrade < 2; upgrade++)
         {
-            (await release.UpgradeAsync([.. SmallRelease.NoPods, Tokens, publishing])).Succeeded();
+            (await release.UpgradeAsync([.. SmallRelease.NoPods, access, publishing])).Succeeded();
 
             var selector = KubeObject.Text((await scene.Kubectl.FindAsync(scene.Name, "service/pico-proxy"))!["spec"]!["selector"]);
             Assert.Equal((!excludesOld, true), (KubeObject.Selects(selector, old), KubeObject.Selects(selector, await ReadLabelsAsync())));
