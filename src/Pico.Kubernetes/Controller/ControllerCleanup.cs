@@ -71,9 +71,10 @@ public sealed partial class ControllerCleanup : IDisposable
         var hasListedOthers = false;
         await TryAsync("look for other releases", FindOthersAsync, isOptional: true);
         var knowsOthers = _failures.Count == 0;
-        var hasOthers = others.OfType<Release>().Any(release => release.Name != own);
+        var remaining = others.OfType<Release>().Where(release => release.Name != own).ToList();
+        var hasOthers = remaining.Count > 0;
         var isLast = hasListedOthers && !hasOthers;
-        var marker = new NamespaceMarker(_client, own, _logger);
+        var marker = new NamespaceMarker(_client, own, remaining, _logger);
         foreach (var @namespace in hasOthers ? Scopes : [])
             await TryAsync("label the namespaces with sidecars", () => marker.MarkAsync(@namespace, cancellationToken), isOptional: true);
         var removed = new List<ObjectKey>();
@@ -207,7 +208,6 @@ public sealed partial class ControllerCleanup : IDisposable
 
     private async Task MarkUnservedAsync(string? @namespace, HashSet<ObjectKey> removed, bool isLast, CancellationToken cancellationToken)
     {
-        var (_, reason, message) = Uninstalled;
         foreach (var endpoint in await _client.ListAllAsync(ResourceTypes.PicoEndpoints, new(@namespace), cancellationToken))
         {
             var agents = endpoint.Key with { Name = endpoint.IsForService ? GatewayNames.NameFor(endpoint.Key.Name) : PicoNames.ConfigMap };
@@ -215,10 +215,15 @@ public sealed partial class ControllerCleanup : IDisposable
             if (!wasServed)
                 continue;
             endpoint.Status?.Conditions = null; // so that they get the time of the uninstallation
-            var status = StatusWriter.Write(
-                endpoint, Uninstalled, new Programming(false, reason, message), new EndpointReadiness(reason, message, 0, 0), "", _client.ServerTime);
             // The mark keeps the remaining releases from publishing the endpoint. After the last one, a release of any name may begin anew.
-            status.Release = endpoint.IsRemote || isLast ? null : Release.NameOf(_options);
+            var keepsMark = !endpoint.IsRemote && !isLast;
+            var (_, reason, message) = Uninstalled;
+            if (keepsMark)
+                message += $" To assign it to another release, run: kubectl label namespace {endpoint.Key.Namespace} {PicoNames.Release}=RELEASE --overwrite";
+            var verdict = new Verdict(false, reason, message);
+            var status = StatusWriter.Write(
+                endpoint, verdict, new Programming(false, reason, message), new EndpointReadiness(reason, message, 0, 0), "", _client.ServerTime);
+            status.Release = keepsMark ? Release.NameOf(_options) : null;
             await _client.MergeAsync(ResourceTypes.PicoEndpoints, endpoint.Key, "status", StatusWriter.Patch(status), cancellationToken);
         }
     }

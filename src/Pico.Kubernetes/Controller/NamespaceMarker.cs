@@ -14,8 +14,9 @@ namespace Pico.Kubernetes.Controller;
 /// </summary>
 /// <param name="client">The API server.</param>
 /// <param name="release">The uninstalled release.</param>
+/// <param name="remaining">The other releases. A namespace that none of them watches needs no label, which would keep it from a successor.</param>
 /// <param name="logger">Where logs go.</param>
-internal sealed partial class NamespaceMarker(KubeClient client, string release, ILogger logger)
+internal sealed partial class NamespaceMarker(KubeClient client, string release, IReadOnlyList<Release> remaining, ILogger logger)
 {
     private const int PageSize = 200;
 
@@ -31,7 +32,10 @@ internal sealed partial class NamespaceMarker(KubeClient client, string release,
 
         var shared = users.Where(user => user.Release != release).Select(static user => user.Namespace);
         foreach (var name in users.Select(static user => user.Namespace).Except(shared))
-            await LabelAsync(name, cancellationToken);
+        {
+            if (remaining.Any(other => other.Watches(name)))
+                await LabelAsync(name, cancellationToken);
+        }
     }
 
     // A sidecar of 0.15.0 has no mark, but its server shows a release that has servers.

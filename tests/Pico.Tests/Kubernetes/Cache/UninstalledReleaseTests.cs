@@ -116,6 +116,36 @@ public sealed class UninstalledReleaseTests : IDisposable
         Assert.Null(_api.Get("/api/v1/namespaces/shop")!["metadata"]!["labels"]);
     }
 
+    [Fact]
+    public async Task Namespace_ThatNoRemainingReleaseWatches_IsNotLabeled()
+    {
+        ReleaseTests.Install(_api, "public", "matchExpressions: [{key: kubernetes.io/metadata.name, operator: In, values: [watched]}]");
+        foreach (var name in (string[])["shop", "watched"])
+        {
+            _api.Put($"/api/v1/namespaces/{name}", "{}");
+            PutSidecar($"{name}/pods/a", "labels: {pico.dev/agent: sidecar, pico.dev/release: inner}", "");
+        }
+
+        await UninstallAsync();
+
+        Assert.Null(_api.Get("/api/v1/namespaces/shop")!["metadata"]!["labels"]);
+        Assert.Equal("inner", (string?)_api.Get("/api/v1/namespaces/watched")!["metadata"]!["labels"]!["pico.dev/release"]);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Status_NamesTheLabel_OnlyIfASuccessorNeedsIt(bool hadOnlyRoles)
+    {
+        if (hadOnlyRoles)
+            ForbidListingReleases();
+
+        await ServeAndUninstallAsync(Map, remaining: null);
+
+        var status = _api.Get(RunningLeader.Orders)!["status"]!.ToJsonString();
+        Assert.Equal(hadOnlyRoles, status.Contains("kubectl label namespace shop pico.dev/release=RELEASE", StringComparison.Ordinal));
+    }
+
     private void PutSidecar(string path, string metadata, string server) => _api.Put($"/api/v1/namespaces/{path}", Manifests.Parse($$"""
         metadata: { {{metadata}} }
         spec: {containers: [{name: web}], initContainers: [{name: pico-agent, env: [{name: PICO_SERVER, value: '{{server}}'}]}]}
