@@ -35,7 +35,7 @@ internal sealed class KubernetesIdRecord(IdRecorder recorder) : IIdRecord
     public void UseRules(Func<string, string, bool> mayReserve) => recorder.MayReserve = mayReserve;
 
     /// <inheritdoc/>
-    public void NoteOlderAgent() => recorder.NoteOlderAgent();
+    public void NoteOlderAgent(DateTimeOffset? tokenIssued) => recorder.NoteOlderAgent(tokenIssued);
 
     /// <inheritdoc/>
     public string? FindRolloutObstacle() => recorder.FindRolloutObstacle();

@@ -111,12 +111,14 @@ public sealed partial class IdRecorder
     public void RecordAdmitted(string endpointId, string @namespace) => Add(endpointId, @namespace, isAdmitted: true);
 
     /// <summary>
-    /// Notes that an agent of 0.15.0 asks for an ID. If the record is new, that agent has outlived its uninstalled servers, and a migration begins.
+    /// Notes that an agent of 0.15.0 asks for an ID. If its token predates a new record, it has outlived its uninstalled servers, and a migration begins.
     /// </summary>
-    public void NoteOlderAgent()
+    /// <param name="tokenIssued">When the API server issued the agent's token.</param>
+    public void NoteOlderAgent(DateTimeOffset? tokenIssued)
     {
         var since = Volatile.Read(ref _blankSince);
-        if (since == Never || _time.GetElapsedTime(since) >= IdRecordEdit.MigrationTail)
+        var predatesRecord = tokenIssued < _index.Record?.Created;
+        if (!predatesRecord || since == Never || _time.GetElapsedTime(since) >= IdRecordEdit.MigrationTail)
             return;
         _hasSeenOlderAgent = true;
         Wake();

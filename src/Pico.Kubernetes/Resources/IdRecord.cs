@@ -26,6 +26,7 @@ internal sealed class IdRecord
     {
         Key = ObjectKey.Of(map.Metadata);
         Version = map.Metadata.ResourceVersion;
+        Created = map.Metadata.CreationTimestamp;
         IsUnused = obeysUnused && map.GetAnnotation(UnusedAnnotation) is not null;
         if (IsUnused)
             return;
@@ -38,7 +39,7 @@ internal sealed class IdRecord
 
     private IdRecord(IdRecord blank, IdRecord former)
     {
-        (Key, Version) = (blank.Key, blank.Version);
+        (Key, Version, Created) = (blank.Key, blank.Version, blank.Created);
         (_entries, MigratesUntil) = (former._entries, former.MigratesUntil);
         IsLost = true;
     }
@@ -57,6 +58,9 @@ internal sealed class IdRecord
 
     /// <summary>Its resource version.</summary>
     public string Version { get; }
+
+    /// <summary>When the ConfigMap was created, by the API server's clock.</summary>
+    public DateTimeOffset? Created { get; }
 
     /// <summary>When the migration ends; null if there is none. A time that cannot be read has passed.</summary>
     public DateTimeOffset? MigratesUntil { get; }

@@ -27,8 +27,8 @@ public interface IIdRecord
     /// <summary>Tells it how to find out whether an ID may be recorded for a namespace whose agents have not asked for it.</summary>
     void UseRules(Func<string, string, bool> mayReserve);
 
-    /// <summary>Notes that an agent from before the record asks for an ID. If the record is new, that begins a migration.</summary>
-    void NoteOlderAgent();
+    /// <summary>Notes that an agent from before the record asks for an ID. If the record is new, and its token is older, that begins a migration.</summary>
+    void NoteOlderAgent(DateTimeOffset? tokenIssued);
 
     /// <summary>Why this server must not replace another yet; null if it may.</summary>
     string? FindRolloutObstacle();

@@ -41,6 +41,9 @@ internal sealed class RecordScene : IAsyncDisposable
     /// <summary>Replaces the entries, as an administrator would.</summary>
     public void Edit(string entries) => Api.Put(Path, Manifests.Parse($"data: {{{entries}}}"));
 
+    /// <summary>Makes the record blank, and a minute older than a new token.</summary>
+    public void Install() => Api.Put(Path, Manifests.Parse($"metadata: {{creationTimestamp: '{PacedClock.Shared.GetUtcNow().AddMinutes(-1):s}Z'}}"));
+
     /// <summary>Answers each write with <paramref name="status"/> from now on; null ends that.</summary>
     public void FailWrites(HttpStatusCode? status) =>
         Api.Intercept = request => status is { } code && request.Method == HttpMethod.Patch ? FakeApiServer.Fail(code, "no") : null;
@@ -67,9 +70,9 @@ internal sealed class RecordScene : IAsyncDisposable
     public Task<TestAgent> ConnectAsync(TestServer server, string @namespace, string name = "test", bool isDry = false) =>
         ConnectByTokenAsync(server, _accounts.Token(PacedClock.Shared.GetUtcNow(), @namespace), name, isDry);
 
-    /// <summary>Connects such an agent that says it is of <paramref name="version"/>.</summary>
-    public Task<TestAgent> ConnectVersionAsync(TestServer server, string @namespace, string version) =>
-        ConnectByTokenAsync(server, _accounts.Token(PacedClock.Shared.GetUtcNow(), @namespace), software: $"pico-agent/{version}");
+    /// <summary>Connects such an agent that says it is of <paramref name="version"/>. Its token is <paramref name="minutesOld"/>.</summary>
+    public Task<TestAgent> ConnectVersionAsync(TestServer server, string @namespace, string version, int minutesOld) =>
+        ConnectByTokenAsync(server, _accounts.Token(PacedClock.Shared.GetUtcNow().AddMinutes(-minutesOld), @namespace), software: $"pico-agent/{version}");
 
     /// <summary>Connects an agent with any credential.</summary>
     public async Task<TestAgent> ConnectByTokenAsync(TestServer server, string token, string name = "test", bool isDry = false, string software = "test/1")

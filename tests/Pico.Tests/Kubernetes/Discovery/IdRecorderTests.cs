@@ -304,31 +304,35 @@ public sealed class IdRecorderTests : IAsyncDisposable
     [Fact(Timeout = 120_000)]
     public async Task NewRecord_AndSidecarsThatOutlivedTheirServers_BeginOneMigration()
     {
+        _scene.Install();
         var server = await _scene.StartAsync();
         await RecordOf(server).Known;
-        Assert.Null(await (await _scene.ConnectVersionAsync(server, "shop", "0.16.0")).RegisterAsync("orders"));
+        Assert.Null(await (await _scene.ConnectVersionAsync(server, "shop", "0.16.0", minutesOld: 0)).RegisterAsync("orders"));
 
-        Assert.Null(await (await _scene.ConnectVersionAsync(server, "other", "0.15.0")).RegisterAsync("orders"));
+        Assert.Null(await (await _scene.ConnectVersionAsync(server, "other", "0.15.0", minutesOld: 5)).RegisterAsync("orders"));
         await Api.WaitAsync(_ => _scene.Entries == "orders=shop,other" && _scene.FindDeadline() is not null, "both are recorded");
 
         Api.Now += TimeSpan.FromMinutes(13);
         Assert.Null(await (await _scene.ConnectAsync(server, "shop")).RegisterAsync("later")); // its write shows the API server's time
         await Eventually.TrueAsync(() => !RecordOf(server).IsMigrating);
-        Assert.NotNull(await (await _scene.ConnectVersionAsync(server, "third", "0.15.0")).RegisterAsync("orders"));
+        Assert.NotNull(await (await _scene.ConnectVersionAsync(server, "third", "0.15.0", minutesOld: 5)).RegisterAsync("orders"));
     }
 
     [Theory(Timeout = 120_000)]
-    [InlineData("", "0.16.0")]
-    [InlineData("kept: shop", "0.15.0")]
-    public async Task NewSidecars_OrARecordThatWasKept_BeginNoMigration(string entries, string version)
+    [InlineData("", "0.16.0", 5)]
+    [InlineData("", "0.15.0", 0)] // a new pod with a pinned image
+    [InlineData("kept: shop", "0.15.0", 5)]
+    public async Task NewSidecars_OrARecordThatWasKept_BeginNoMigration(string entries, string version, int minutesOld)
     {
+        _scene.Install();
         _scene.Edit(entries);
         var server = await _scene.StartAsync();
         await RecordOf(server).Known;
 
-        Assert.Null(await (await _scene.ConnectVersionAsync(server, "shop", version)).RegisterAsync("orders"));
+        Assert.Null(await (await _scene.ConnectVersionAsync(server, "shop", version, minutesOld)).RegisterAsync("orders"));
 
-        Assert.EndsWith(OfShop, await (await _scene.ConnectVersionAsync(server, "other", version)).RegisterAsync("orders"), StringComparison.Ordinal);
+        var other = await _scene.ConnectVersionAsync(server, "other", version, minutesOld);
+        Assert.EndsWith(OfShop, await other.RegisterAsync("orders"), StringComparison.Ordinal);
         Assert.Null(_scene.FindDeadline());
     }
 
