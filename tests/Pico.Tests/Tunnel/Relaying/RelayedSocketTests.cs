@@ -1,9 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
-using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Relaying;
-using Pico.Tunnel.Transports;
 using static Pico.Tests.Fixtures.Tunnel.SocketPair;
 
 namespace Pico.Tests.Tunnel.Relaying;
