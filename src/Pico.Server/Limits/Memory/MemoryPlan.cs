@@ -27,6 +27,9 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     /// <summary>The empty server, its caches, and the garbage between two collections.</summary>
     public long Program => Math.Min(EmptyServer, Limit / 3) + (Limit / 16);
 
+    /// <summary>The part of <see cref="Program"/> for HTTP/2 streams that were refused, and are not forgotten yet.</summary>
+    public long RefusedStreams => Limit / 24;
+
     /// <summary>The receive windows of agents' and forwarders' tunnels, and of HTTP/2 services.</summary>
     public long Windows => Share(11);
 

@@ -53,19 +53,20 @@ internal static class GrpcStatus
         return true;
     }
 
-    /// <summary>True for a call whose client is still sending.</summary>
-    public static bool IsUnfinishedCall(HttpContext context) =>
-        IsCall(context.Request) && !context.Request.CheckTrailersAvailable() && !context.RequestAborted.IsCancellationRequested;
+    /// <summary>True for an HTTP/2 request whose client is still sending.</summary>
+    public static bool IsUnfinished(HttpContext context) => !context.Request.CheckTrailersAvailable() && !context.RequestAborted.IsCancellationRequested;
 
     /// <summary>Ends the response at once, and then discards the rest of the request for at most <see cref="ResetDelay"/>. Never throws.</summary>
+    /// <returns>True if the client has neither ended nor reset its request meanwhile.</returns>
     /// <remarks>
     /// Kestrel resets a stream whose request outlasts its handler.
     /// If that reset arrives together with the status, HAProxy drops the status and cancels the call.
     /// </remarks>
-    public static async Task DelayResetAsync(HttpContext context, TimeProvider time)
+    public static async Task<bool> DelayResetAsync(HttpContext context, TimeProvider time)
     {
         using var deadline = new CancellationTokenSource(ResetDelay, time);
         await DiscardAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return deadline.IsCancellationRequested;
 
         async Task DiscardAsync()
         {
