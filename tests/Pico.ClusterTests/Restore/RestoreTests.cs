@@ -79,6 +79,9 @@ public sealed class RestoreTests(PicoRelease pico)
         await _scene.InstallAsync();
 
         await _home.RestoreAsync([.. Backup.BuiltIn, .. Backup.Resources], keepsOwners: true);
+        // The pull secret is collected too, and its operator makes it again. The controller may delete the restored copy before a pod needs it.
+        await Kubectl.UntilGoneAsync(Home, "secret/agents", Patience);
+        (await Kubectl.TryCreateAsync(Home, Backup.Fresh(_home.Find("Secret", "agents")).ToJsonString())).Succeeded();
         await _shop.RestoreAsync([.. Backup.BuiltIn.Except(["Pod"]), .. Backup.Resources], keepsOwners: true);
 
         await UntilServedAsync();
