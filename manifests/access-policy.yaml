@@ -14,9 +14,13 @@ metadata:
     pico.dev/component: crd
 spec:
   failurePolicy: Fail
+  # The defaults are spelled out. This field is atomic, so a server-side apply would conflict with those that the API server adds.
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
-      - {apiGroups: [pico.dev], apiVersions: ["*"], resources: [picoendpoints, picocustomers], operations: [CREATE, UPDATE]}
+      - {apiGroups: [pico.dev], apiVersions: ["*"], resources: [picoendpoints, picocustomers], operations: [CREATE, UPDATE], scope: "*"}
   variables:
     - name: applied
       expression: object.metadata.?annotations['kubectl.kubernetes.io/last-applied-configuration'].orValue('')

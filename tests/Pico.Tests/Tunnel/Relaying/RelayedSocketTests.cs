@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net.Sockets;
-using Pico.Tunnel;
 using Pico.Tunnel.Relaying;
 using static Pico.Tests.Fixtures.Tunnel.SocketPair;
 
