@@ -64,7 +64,14 @@ public sealed class ClientBuffers : IDisposable
     /// <summary>The writer is about to send <paramref name="bytes"/>.</summary>
     public void BeginSend(long bytes)
     {
-        if (bytes >= LargeSend && !_keepsMuch)
+        if (bytes >= LargeSend)
+            WidenUnsent();
+    }
+
+    /// <summary>Lets the kernel hold more unsent bytes, if there is room. What it holds reaches the client even if the server stops.</summary>
+    public void WidenUnsent()
+    {
+        if (!_keepsMuch)
             _sockets.LendUnsent(this);
     }
 
