@@ -14,12 +14,13 @@ internal static class KernelBuffer
     private const int ReceivedAt = 0;    // SK_MEMINFO_RMEM_ALLOC
     private const int SizeAt = 1;        // SK_MEMINFO_RCVBUF
     private const int QueuedAt = 5;      // SK_MEMINFO_WMEM_QUEUED
+    private const int SegmentAt = 21;    // tcpi_advmss
 
     /// <summary>What <c>SO_RCVBUF</c> gives at most where <c>rmem_max</c> has its usual value.</summary>
     public const int UsualMax = 416 * 1024;
 
-    /// <summary>A small buffer holds so many segments. Loopback's 64 KiB segments would not fit the window, so the sender would wait for a timer.</summary>
-    private const int LeastSegments = 5;
+    /// <summary>A buffer that has shrunk must hold so many segments, or the sender waits for a timer. Loopback's have 64 KiB.</summary>
+    public const int LeastSegments = 3;
 
     /// <summary>
     /// Sets the initial receive buffer to <paramref name="size"/>. Call it before connecting, or on a listener.
@@ -31,7 +32,6 @@ internal static class KernelBuffer
             return false;
         socket.TrySet(LinuxOptions.ReceiveBuffer, size / 2);
         socket.TrySet(LinuxOptions.BufferLock, Unlocked);
-        socket.TrySet(LinuxOptions.MaxSegment, size / LeastSegments);
         return true;
     }
 
@@ -87,6 +87,13 @@ internal static class KernelBuffer
     {
         Span<int> memory = stackalloc int[ReceivedAt + 1];
         return socket.TryRead(LinuxOptions.MemoryInfo, memory) ? memory[ReceivedAt] : null;
+    }
+
+    /// <summary>The largest segment that the peer may send; null if the kernel does not tell.</summary>
+    public static int? SegmentOf(Socket socket)
+    {
+        Span<int> state = stackalloc int[SegmentAt + 1];
+        return socket.TryRead(LinuxOptions.State, state) ? state[SegmentAt] : null;
     }
 
     // gVisor accepts the option and ignores it. Reading it back detects that.

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Pico.Tunnel.Transports;
 
 namespace Pico.Tunnel.Relaying;
 
@@ -59,7 +60,12 @@ public sealed class SocketBudget(long total, long growth, Action<int>? onReset, 
     private long FairSize => _growth / (_grown.Count + _starved.Count + 3);
 
     /// <summary>Gives a listener or socket a small receive buffer. Call it before connecting, because an advertised window cannot shrink.</summary>
-    public static void Prepare(Socket socket) => KernelBuffer.BeginSmall(socket, LeastBuffer);
+    /// <remarks>Small segments let the buffer return to that size. They cost CPU on loopback, so a server's clients do without them.</remarks>
+    public static void Prepare(Socket socket)
+    {
+        if (KernelBuffer.BeginSmall(socket, LeastBuffer))
+            socket.TrySet(LinuxOptions.MaxSegment, LeastBuffer / 5);
+    }
 
     /// <summary>Charges a fixed cost, such as a listener's, to the budget. Negative <paramref name="bytes"/> release it.</summary>
     public void Reserve(int bytes) => Interlocked.Add(ref _open, bytes);

@@ -163,6 +163,10 @@ public sealed class SocketShare : IDisposable
     internal void Resize(int size)
     {
         var before = _size;
+        if (size < before)
+            size = Math.Clamp(KernelBuffer.LeastSegments * (KernelBuffer.SegmentOf(_socket) ?? 0), size, before);
+        if (size == before)
+            return;
         _size = KernelBuffer.Resize(_socket, size);
         // An old kernel gives no more than rmem_max allows, so stop asking once the buffer fails to grow.
         if (size > before && _size <= before)

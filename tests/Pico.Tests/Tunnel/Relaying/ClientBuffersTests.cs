@@ -55,6 +55,19 @@ public sealed class ClientBuffersTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
+    public async Task ReceiveBuffer_OnLoopback_ShrinksNoFurtherThanItsSegmentsAllow()
+    {
+        var sockets = new ClientSockets(receiving: 32 * MiB, sending: 0, _clock);
+        var (pair, _) = await AcceptAsync(sockets);
+        var share = sockets.Receiving.Add(new(pair.Near), pair.Near, TimeSpan.Zero, 0);
+        share.Resize(RelayedSocket.NearBuffer);
+
+        share.Resize(share.LeastSize);
+
+        Assert.InRange(share.Size, 2 * Piece, RelayedSocket.NearBuffer - 1);
+    }
+
+    [Fact(Timeout = 60_000)]
     public async Task LargeUnsentLimit_GoesFromASocketThatHasSentAll_ButNotFromAStalledOne()
     {
         var sockets = new ClientSockets(receiving: 0, sending: 2 * RelayedSocket.MaxUnsent, _clock);
