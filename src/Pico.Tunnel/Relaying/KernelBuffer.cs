@@ -14,7 +14,6 @@ internal static class KernelBuffer
     private const int ReceivedAt = 0;    // SK_MEMINFO_RMEM_ALLOC
     private const int SizeAt = 1;        // SK_MEMINFO_RCVBUF
     private const int QueuedAt = 5;      // SK_MEMINFO_WMEM_QUEUED
-    private const int SegmentAt = 21;    // tcpi_advmss
 
     /// <summary>What <c>SO_RCVBUF</c> gives at most where <c>rmem_max</c> has its usual value.</summary>
     public const int UsualMax = 416 * 1024;
@@ -87,13 +86,6 @@ internal static class KernelBuffer
     {
         Span<int> memory = stackalloc int[ReceivedAt + 1];
         return socket.TryRead(LinuxOptions.MemoryInfo, memory) ? memory[ReceivedAt] : null;
-    }
-
-    /// <summary>The largest segment that the peer may send; null if the kernel does not tell.</summary>
-    public static int? SegmentOf(Socket socket)
-    {
-        Span<int> state = stackalloc int[SegmentAt + 1];
-        return socket.TryRead(LinuxOptions.State, state) ? state[SegmentAt] : null;
     }
 
     // gVisor accepts the option and ignores it. Reading it back detects that.

@@ -164,7 +164,7 @@ public sealed class SocketShare : IDisposable
     {
         var before = _size;
         if (size < before)
-            size = Math.Clamp(KernelBuffer.LeastSegments * (KernelBuffer.SegmentOf(_socket) ?? 0), size, before);
+            size = Math.Clamp(KernelBuffer.LeastSegments * (TcpState.ReadSegmentSize(_socket) ?? 0), size, before);
         if (size == before)
             return;
         _size = KernelBuffer.Resize(_socket, size);

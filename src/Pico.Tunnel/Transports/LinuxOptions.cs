@@ -67,9 +67,6 @@ public static class LinuxOptions
     /// <summary><c>TCP_MAXSEG</c>.</summary>
     public static Option MaxSegment => new(TcpLevel, 2);
 
-    /// <summary><c>TCP_INFO</c>.</summary>
-    public static Option State => new(TcpLevel, 11);
-
     /// <summary><c>TCP_CONGESTION</c>: the algorithm's name.</summary>
     public static Option Congestion => new(TcpLevel, 13);
 

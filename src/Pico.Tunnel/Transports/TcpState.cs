@@ -26,6 +26,7 @@ public static class TcpState
     private const int SinceLastAcknowledgedAt = 56;
     private const int RoundTripAt = 68;
     private const int JitterAt = 72;
+    private const int AdvertisedSegmentAt = 84;
     private const int RetransmissionsAt = 100;
     private const int AcknowledgedAt = 120;
     private const int ReceivedAt = 128;
@@ -57,6 +58,13 @@ public static class TcpState
         Span<byte> info = stackalloc byte[Size];
         // A half-close is enough to make Connected false, so it is asked only where the kernel does not tell.
         return TryRead(socket, info) ? IsClosed(info) : !socket.Connected;
+    }
+
+    /// <summary>The largest segment that the peer may send; null if the kernel does not tell.</summary>
+    internal static int? ReadSegmentSize(Socket socket)
+    {
+        Span<byte> info = stackalloc byte[Size];
+        return TryRead(socket, info) ? BinaryPrimitives.ReadInt32LittleEndian(info[AdvertisedSegmentAt..]) : null;
     }
 
     /// <summary>True if the peer will send nothing more: it has closed or reset the connection. False if the kernel does not tell.</summary>
