@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Server.Auth.Minting;
@@ -112,15 +113,15 @@ public sealed class SecretsTests
         await using var forward = PicoProgram.Start(
             "forward", $"{port}", "db", "--server", $"wss://{server.Proxy.Authority}", "--server-tls.ca-file", tls.Certificate, "--token-file", token, "--log.level", "trace");
         await forward.WaitUntilAsync("the forwarder listens", () => TcpProbe.Listens(port));
-        await using var connection = await RawConnection.ConnectAsync(new Uri($"http://127.0.0.1:{port}/"));
         try
         {
+            await using var connection = await RawConnection.ConnectAsync(new Uri($"http://127.0.0.1:{port}/"));
             await connection.SendAsync("ping");
             await connection.ReadToEndAsync();
         }
-        catch (IOException)
+        catch (Exception e) when (e is IOException or SocketException)
         {
-            // Refused.
+            // The refusal is a reset, which can overtake the end of the connect.
         }
 
         _said[$"forward with {Path.GetFileName(token)}"] = forward.Log;
