@@ -14,7 +14,8 @@ public sealed class ObjectSchemaTests
         foreach (var values in ValueSets.Names)
             objects.AddRange((await Helm.RenderAsync(values, kubernetes)).Objects);
 
-        var faults = await ValidateAsync(objects);
+        // The schemas lack the admission policy's kinds. AccidentalAccessTests has an API server enforce it.
+        var faults = await ValidateAsync(objects.Where(static each => each.Kind is not ("ValidatingAdmissionPolicy" or "ValidatingAdmissionPolicyBinding")));
 
         Assert.True(faults.Length == 0, faults);
     }
