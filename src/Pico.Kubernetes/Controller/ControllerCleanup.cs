@@ -52,7 +52,8 @@ public sealed partial class ControllerCleanup : IDisposable
     internal ControllerCleanup(ControllerOptions options, string deployment, KubeClient client, TimeProvider time, ILogger logger) =>
         (_options, _deployment, _client, _time, _logger) = (options, deployment, client, time, logger);
 
-    private Verdict Uninstalled => new(false, Release.Uninstalled, $"The Pico release {Release.NameOf(_options)}, which managed this resource, was uninstalled.");
+    private Verdict Uninstalled =>
+        new(false, Release.Uninstalled, $"The Pico release {Release.NameOf(_options)}, which managed this resource, was uninstalled.");
 
     private IReadOnlyList<string?> Scopes => _options.WatchNamespaces.Count > 0 ? _options.WatchNamespaces : (IReadOnlyList<string?>)[null];
 

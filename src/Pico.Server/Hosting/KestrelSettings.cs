@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.General.Uploads;
-using Pico.Tunnel.Buffers;
 
 namespace Pico.Server.Hosting;
 
@@ -28,7 +28,7 @@ internal static class KestrelSettings
 
         limits.Http2.MaxStreamsPerConnection = 256;
         limits.Http2.InitialStreamWindowSize = StallRules.StreamWindow;
-        limits.Http2.InitialConnectionWindowSize = StallRules.ConnectionWindow(MemoryReserve.Limit);
+        limits.Http2.InitialConnectionWindowSize = StallRules.ConnectionWindow(MemoryPlan.OfProcess.Heap);
         limits.Http2.MaxRequestHeaderFieldSize = options.MaxRequestHeadSize;
         limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30); // under the idle limits of common load balancers
         // A ping waits behind all data that a slow client has not read, also in a balancer's buffers. So TCP finds a dead client, as for HTTP/1.1.

@@ -48,7 +48,7 @@ internal static partial class ProxyServices
         services.AddSingleton<ClientAccess>();
         services.AddHttp1();
         services.AddSingleton<GeneralPath>();
-        services.AddSingleton<RefusedStreams>();
+        services.AddSingleton<AnsweredStreams>();
         services.AddSingleton<Http2FaultLog>();
         services.AddSingleton<UploadWatcher>();
 

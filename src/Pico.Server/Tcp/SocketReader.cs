@@ -38,7 +38,7 @@ internal sealed class SocketReader(Socket socket, ClientBuffers? buffers) : Pipe
             await socket.ReceiveAsync(Memory<byte>.Empty, SocketFlags.None, cancellationToken);
             if ((Destination?.CountCredit() ?? long.MaxValue) is > Small and var credit)
             {
-                _large = TransportMemory.RentForRead();
+                _large = TransportMemory.Pool.Rent();
                 buffer = _large.Memory[..(int)Math.Min(credit, _large.Memory.Length)];
             }
         }

@@ -46,14 +46,11 @@ public sealed class BlockPool : MemoryPool<byte>
     /// <summary>Blocks of 128 KiB: what a tunnel sends and receives at once. Keeps 20 MiB, as much as an agent holds for a resume.</summary>
     public static BlockPool Large { get; } = new(128 * 1024, 160);
 
-    /// <summary>Blocks of 32 KiB for the pipes of a server's clients. Its borrowers bound it by <see cref="LentBytes"/>, so it keeps all.</summary>
-    public static BlockPool Pipes { get; } = new(32 * 1024, int.MaxValue) { CountsLoans = true };
-
-    /// <summary>The same with 64 KiB, for reads from a server's TCP clients.</summary>
-    public static BlockPool Reads { get; } = new(64 * 1024, int.MaxValue) { CountsLoans = true };
+    /// <summary>Blocks of 64 KiB for the pipes and reads of a server's clients. Its borrowers bound it by <see cref="LentBytes"/>, so it keeps all.</summary>
+    public static BlockPool Clients { get; } = new(64 * 1024, int.MaxValue) { CountsLoans = true };
 
     /// <summary>The size of the unused blocks in the shared pools. They count toward the heap even after <see cref="TrimAll"/>.</summary>
-    public static long TotalUnusedBytes => Small.UnusedBytes + Medium.UnusedBytes + Large.UnusedBytes + Pipes.UnusedBytes + Reads.UnusedBytes;
+    public static long TotalUnusedBytes => Small.UnusedBytes + Medium.UnusedBytes + Large.UnusedBytes + Clients.UnusedBytes;
 
     /// <inheritdoc/>
     public override int MaxBufferSize => _blockSize;
@@ -91,7 +88,7 @@ public sealed class BlockPool : MemoryPool<byte>
     /// Gives the memory of blocks back to the system that no borrower needed since the last call; gives how many bytes that were. For a process whose memory counts, now and
     /// then, one call at a time. Small blocks, which fill no page, stay.
     /// </summary>
-    public static long TrimAll() => Medium.Trim() + Large.Trim() + Pipes.Trim() + Reads.Trim();
+    public static long TrimAll() => Medium.Trim() + Large.Trim() + Clients.Trim();
 
     /// <summary>Lends a block; a new one if none is kept.</summary>
     public Block Rent()

@@ -3,13 +3,24 @@ using System.Buffers.Binary;
 namespace Pico.Tunnel.Http2;
 
 /// <summary>The frame types of RFC 9113 6 that flow control needs.</summary>
-internal enum Http2FrameType : byte
+public enum Http2FrameType : byte
 {
+    /// <summary>A part of a body.</summary>
     Data = 0,
+
+    /// <summary>The start of a block of headers.</summary>
     Headers = 1,
+
+    /// <summary>The end of a stream by an error.</summary>
     Reset = 3,
+
+    /// <summary>Settings, or their acknowledgement.</summary>
     Settings = 4,
+
+    /// <summary>Credit for a stream or the connection.</summary>
     WindowUpdate = 8,
+
+    /// <summary>A further part of a block of headers.</summary>
     Continuation = 9,
 }
 
@@ -19,7 +30,7 @@ internal enum Http2FrameType : byte
 ///   | length (24) | type (8) | flags (8) | reserved (1) | stream (31) |
 /// </code>
 /// </summary>
-internal readonly record struct Http2Frame(int Length, Http2FrameType Type, byte Flags, int StreamId)
+public readonly record struct Http2Frame(int Length, Http2FrameType Type, byte Flags, int StreamId)
 {
     /// <summary>The header's size in bytes.</summary>
     public const int Size = 9;

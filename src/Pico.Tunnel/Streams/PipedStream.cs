@@ -20,14 +20,20 @@ namespace Pico.Tunnel.Streams;
 /// <param name="pool">Where the pipes get their buffers. An empty pipe holds none.</param>
 /// <param name="closed">Cancelled when the peer has ended its side, or the stream has broken.</param>
 /// <param name="asReset">Converts a failure to the exception that the server treats as a reset.</param>
-public sealed class PipedStream(TunnelStream stream, MemoryPool<byte> pool, CancellationTokenSource closed, Func<Exception, Exception> asReset) : IDuplexPipe
+/// <param name="capacity">A pipe takes no more while it holds so many bytes. The stream's window then slows the sender.</param>
+public sealed class PipedStream(
+    TunnelStream stream, MemoryPool<byte> pool, CancellationTokenSource closed, Func<Exception, Exception> asReset, int capacity = PipedStream.Piece)
+    : IDuplexPipe
 {
-    /// <summary>A pipe takes no more while it holds so many bytes. The stream's window then slows the sender.</summary>
-    public const int Capacity = 64 * 1024;
+    /// <summary>The most that is copied into the input at once.</summary>
+    public const int Piece = 64 * 1024;
 
     // The server's continuations run on the thread pool, since they may block the tunnel's shared read loop. The tunnel's side only copies, so it runs inline.
-    private readonly Pipe _input = Create(pool, reader: PipeScheduler.ThreadPool, writer: PipeScheduler.Inline);
-    private readonly Pipe _output = Create(pool, reader: PipeScheduler.Inline, writer: PipeScheduler.ThreadPool);
+    private readonly Pipe _input = Create(pool, capacity, reader: PipeScheduler.ThreadPool, writer: PipeScheduler.Inline);
+    private readonly Pipe _output = Create(pool, capacity, reader: PipeScheduler.Inline, writer: PipeScheduler.ThreadPool);
+
+    /// <summary>Gets <see cref="Piece"/>, and returns less while memory is short.</summary>
+    public Func<int, int> LimitPiece { get; init; } = static usual => usual;
 
     /// <inheritdoc/>
     public PipeReader Input => _input.Reader;
@@ -61,8 +67,8 @@ public sealed class PipedStream(TunnelStream stream, MemoryPool<byte> pool, Canc
         await _output.Writer.CompleteAsync();
     }
 
-    private static Pipe Create(MemoryPool<byte> pool, PipeScheduler reader, PipeScheduler writer) =>
-        new(new(pool, reader, writer, pauseWriterThreshold: Capacity, resumeWriterThreshold: Capacity / 2, useSynchronizationContext: false));
+    private static Pipe Create(MemoryPool<byte> pool, int capacity, PipeScheduler reader, PipeScheduler writer) =>
+        new(new(pool, reader, writer, pauseWriterThreshold: capacity, resumeWriterThreshold: capacity / 2, useSynchronizationContext: false));
 
     private async Task ReceiveAsync(Action<long> count)
     {
@@ -72,7 +78,7 @@ public sealed class PipedStream(TunnelStream stream, MemoryPool<byte> pool, Canc
             for (var isOver = false; !isOver;)
             {
                 var read = await stream.Input.ReadAsync();
-                var taken = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, Capacity));
+                var taken = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, LimitPiece(Piece)));
                 isOver = read.IsCompleted && taken.Length == read.Buffer.Length;
                 foreach (var segment in taken)
                     _input.Writer.Write(segment.Span); // (1)

@@ -7,7 +7,7 @@ internal static class LostBlocks
 {
     private const int Rounds = 100;
 
-    private static readonly BlockPool[] Pools = [BlockPool.Small, BlockPool.Medium, BlockPool.Large, BlockPool.Pipes, BlockPool.Reads];
+    private static readonly BlockPool[] Pools = [BlockPool.Small, BlockPool.Medium, BlockPool.Large, BlockPool.Clients];
 
     /// <summary>Repeats <paramref name="round"/>, and fails if the pools have to make new blocks again and again.</summary>
     public static async Task AssertNoneAsync(Func<CancellationToken, Task> round)

@@ -23,7 +23,7 @@ internal sealed class MemoryMetrics
             new("link_windows", () => LinkOptions.Windows.Held + LinkOptions.Windows.Free, () => LinkOptions.Windows.Held),
             new("replays", () => tunnels.Replays, () => tunnels.OfAgents.ReplayBudget.Held),
             new("uploads", () => plan.Uploads, () => ledger.HeldByUploads),
-            new("blocks", () => plan.PipeBlocks + plan.Reads, () => BlockPool.Pipes.LentBytes + BlockPool.Reads.LentBytes),
+            new("blocks", () => plan.Blocks, () => BlockPool.Clients.LentBytes),
             new("sockets", () => plan.ReceiveBuffers + plan.SendBuffers, () => sockets.Lent),
         ];
         var meter = ServerMeter.Of(meters);

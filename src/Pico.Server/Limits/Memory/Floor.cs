@@ -43,6 +43,9 @@ internal readonly record struct Floor(long Heap, long Native)
     /// <summary>A request to an HTTP/2 service: the least window in .NET's client, YARP's buffer, Kestrel's copy of that, and the start of the body.</summary>
     public static Floor Http2Call { get; } = InKiB(heap: 208, native: 0);
 
+    /// <summary>An HTTP/2 stream that has its response, and that Kestrel keeps because its client has not ended it.</summary>
+    public static Floor AnsweredStream { get; } = InKiB(heap: 8, native: 0);
+
     /// <summary>The same bytes, for a connection inside a tunnel. Windows and pipes take the place of its socket's buffers.</summary>
     public Floor WithoutSocket => new(Heap + Native, 0);
 

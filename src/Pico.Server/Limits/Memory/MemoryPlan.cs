@@ -42,11 +42,8 @@ internal sealed record MemoryPlan(long Heap, bool IsLimited)
     /// <summary>The unread data of HTTP/2 uploads. More of it counts against <see cref="Floors"/>.</summary>
     public long Uploads => Share(3);
 
-    /// <summary>The large blocks in clients' pipes.</summary>
-    public long PipeBlocks => Share(4);
-
-    /// <summary>The largest reads from TCP clients.</summary>
-    public long Reads => Share(1);
+    /// <summary>The large blocks in clients' pipes and reads.</summary>
+    public long Blocks => Share(5);
 
     /// <summary>The growth of the kernel's receive buffers for clients.</summary>
     public long ReceiveBuffers => Share(3);

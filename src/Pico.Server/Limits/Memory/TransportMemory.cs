@@ -5,7 +5,7 @@ using Pico.Tunnel.Buffers;
 namespace Pico.Server.Limits.Memory;
 
 /// <summary>
-/// The blocks of Kestrel's pipes and of reads from clients. They have 32 KiB, since Kestrel's own of 4 KiB make a bulk transfer eight times as many
+/// The blocks of Kestrel's pipes and of reads from clients. They have 64 KiB, since Kestrel's own of 4 KiB make a bulk transfer 16 times as many
 /// receives. Idle connections hold none, but stalled ones do. So large blocks are borrowed from the process's plan, and small ones follow when that is used up.
 /// </summary>
 internal sealed class TransportMemory : MemoryPool<byte>, IMemoryPoolFactory<byte>
@@ -13,27 +13,23 @@ internal sealed class TransportMemory : MemoryPool<byte>, IMemoryPoolFactory<byt
     /// <summary>The most that a stream's floor lets it copy into a pipe at once.</summary>
     private const int LeastPiece = 16 * 1024;
 
-    private static readonly long PipeBlocks = MemoryPlan.OfProcess.PipeBlocks;
-    private static readonly long Reads = MemoryPlan.OfProcess.Reads;
+    private static readonly long Budget = MemoryPlan.OfProcess.Blocks;
 
     /// <summary>The one pool of the process.</summary>
     public static TransportMemory Pool { get; } = new();
 
     /// <inheritdoc/>
-    public override int MaxBufferSize => BlockPool.Pipes.MaxBufferSize;
+    public override int MaxBufferSize => BlockPool.Clients.MaxBufferSize;
 
     /// <summary>How much to copy into a client's pipe at once. Pieces shrink before the large blocks run out, so no large one needs small blocks.</summary>
     /// <param name="usual">The size while there are enough.</param>
-    public static int LimitPiece(int usual) => BlockPool.Pipes.LentBytes < PipeBlocks / 8 * 7 ? usual : LeastPiece;
-
-    /// <summary>Lends the largest block that is left for a read from a socket.</summary>
-    public static IMemoryOwner<byte> RentForRead() => BlockPool.Reads.LentBytes < Reads ? BlockPool.Reads.Rent() : Pool.Rent();
+    public static int LimitPiece(int usual) => BlockPool.Clients.LentBytes < Budget / 8 * 7 ? usual : LeastPiece;
 
     /// <inheritdoc/>
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
     {
-        var isLarge = BlockPool.Pipes.LentBytes < PipeBlocks || minBufferSize > BlockPool.Small.MaxBufferSize;
-        return (isLarge ? BlockPool.Pipes : BlockPool.Small).Rent(minBufferSize);
+        var isLarge = BlockPool.Clients.LentBytes < Budget || minBufferSize > BlockPool.Small.MaxBufferSize;
+        return (isLarge ? BlockPool.Clients : BlockPool.Small).Rent(minBufferSize);
     }
 
     /// <inheritdoc/>

@@ -65,8 +65,8 @@ internal static class ProxyPort
             listening.Protocols = HttpProtocols.Http2;
             var memory = listening.ApplicationServices.GetRequiredService<ConnectionMemory>();
             listening.Use(next => connection => memory.RunAsync(Floor.Http2, () => next(connection), refuse: static () => Task.CompletedTask));
-            var refused = listening.ApplicationServices.GetRequiredService<RefusedStreams>();
-            listening.Use(next => connection => refused.OnConnectionAsync(connection, next));
+            var answered = listening.ApplicationServices.GetRequiredService<AnsweredStreams>();
+            listening.Use(next => connection => answered.OnConnectionAsync(connection, next));
             var faults = listening.ApplicationServices.GetRequiredService<Http2FaultLog>();
             listening.Use(next => connection => faults.OnConnectionAsync(connection, next));
             var uploads = listening.ApplicationServices.GetRequiredService<UploadWatcher>();

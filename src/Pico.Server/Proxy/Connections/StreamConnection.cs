@@ -1,6 +1,7 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Pico.Server.Limits;
 using Pico.Server.Limits.Memory;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -23,7 +24,10 @@ internal sealed class StreamConnection : DefaultConnectionContext, IMemoryPoolFe
     public StreamConnection(TunnelStream stream, CancellationTokenSource closed)
     {
         _stream = stream;
-        Transport = _pipes = new PipedStream(stream, MemoryPool, closed, static e => new ConnectionResetException(e.Message, e));
+        Transport = _pipes = new PipedStream(stream, MemoryPool, closed, static e => new ConnectionResetException(e.Message, e), ProxyLimits.ReadAhead)
+        {
+            LimitPiece = TransportMemory.LimitPiece,
+        };
         ConnectionClosed = closed.Token;
         Features.Set(this);
         Features.Set<IMemoryPoolFeature>(this);

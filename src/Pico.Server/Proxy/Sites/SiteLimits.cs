@@ -21,7 +21,13 @@ internal sealed class SiteLimits(ConnectionShare connections, MemoryShare memory
     /// <param name="charge">Its floor.</param>
     public bool TryAdmit(EndpointUpstreams endpoint, ConnectionUse? use, out MemoryCharge charge)
     {
-        var floor = endpoint.Protocol == EndpointProtocol.H2C ? Floor.Http2Call + (use?.StreamFloor ?? default) : use?.StreamFloor ?? Floor.Http2Request;
+        var floor = (use, endpoint.Protocol) switch
+        {
+            (null, EndpointProtocol.H2C) => Floor.Http2Call,
+            (null, _) => Floor.Http2Request,
+            (_, EndpointProtocol.H2C) => Floor.Http2Call + use.StreamFloor,
+            _ => use.StreamFloor,
+        };
         charge = default;
         var hasConnection = use is null || connections.Admits(endpoint.EndpointId, use);
         if (hasConnection && TryTake(endpoint, floor, MemoryPriority.OpenConnection, use?.Cost ?? 0, out charge))

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Pico.Tunnel.Buffers;
+using Pico.Server.Limits.Memory;
 
 namespace Pico.Server.Proxy.General.Uploads;
 
@@ -95,7 +95,7 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
             RequestPoll();
 
         var lastReset = now - _resetAt < StallRules.RepeatPeriod ? _resetEndpoint : null;
-        foreach (var index in StallRules.ChooseForWindow(samples, MemoryReserve.Limit, window, now - _arrivalAt, lastReset))
+        foreach (var index in StallRules.ChooseForWindow(samples, MemoryPlan.OfProcess.Heap, window, now - _arrivalAt, lastReset))
         {
             uploads[index].Reset(ForWindow);
             (_resetAt, _resetEndpoint) = (now, samples[index].EndpointId);

@@ -1,33 +1,25 @@
 using System.Buffers.Binary;
+using Pico.Tunnel.Http2;
 
 namespace Pico.Server.Proxy.General.Uploads;
 
 /// <summary>
 /// Finds the frames that affect flow control in one direction of an HTTP/2 connection (RFC 9113 4.1, 6.9). It leaves all checks to Kestrel.
-/// <code>
-///   length (24) | type (8) | flags (8) | reserved (1) | stream (31) | payload
-///   payload of WINDOW_UPDATE:            reserved (1) | increment (31)
-/// </code>
 /// </summary>
 /// <remarks>Kestrel does not expose the connection's window, so it is counted from these frames.</remarks>
 internal sealed class FrameScanner
 {
     private const int PrefaceLength = 24;
-    private const int HeaderLength = 9;
     private const int IncrementLength = 4;
-    private const int TypeAt = 3;
-    private const int StreamAt = 5;
-    private const byte Data = 0;
-    private const byte WindowUpdate = 8;
 
-    private readonly byte[] _start = new byte[HeaderLength + IncrementLength];
-    private readonly byte _type;
+    private readonly byte[] _start = new byte[Http2Frame.Size + IncrementLength];
+    private readonly Http2FrameType _type;
     private readonly Action<int, int> _onFrame;
-    private int _wanted = HeaderLength;
+    private int _wanted = Http2Frame.Size;
     private int _filled;
     private int _toSkip;
 
-    private FrameScanner(byte type, int toSkip, Action<int, int> onFrame)
+    private FrameScanner(Http2FrameType type, int toSkip, Action<int, int> onFrame)
     {
         _type = type;
         _toSkip = toSkip;
@@ -35,10 +27,10 @@ internal sealed class FrameScanner
     }
 
     /// <summary>Scans a client's bytes, beginning with its preface. It reports the stream and the length of each DATA frame.</summary>
-    public static FrameScanner ForData(Action<int, int> onData) => new(Data, PrefaceLength, onData);
+    public static FrameScanner ForData(Action<int, int> onData) => new(Http2FrameType.Data, PrefaceLength, onData);
 
     /// <summary>Scans a server's bytes. It reports the stream and the increment of each WINDOW_UPDATE frame.</summary>
-    public static FrameScanner ForWindowUpdates(Action<int, int> onUpdate) => new(WindowUpdate, 0, onUpdate);
+    public static FrameScanner ForWindowUpdates(Action<int, int> onUpdate) => new(Http2FrameType.WindowUpdate, 0, onUpdate);
 
     /// <summary>Takes the next bytes, which may begin and end anywhere in a frame.</summary>
     public void Scan(ReadOnlySpan<byte> bytes)
@@ -59,20 +51,20 @@ internal sealed class FrameScanner
 
     private void ReadStart()
     {
-        var isReported = _start[TypeAt] == _type;
-        if (isReported && _type == WindowUpdate && _filled == HeaderLength)
+        var frame = Http2Frame.Read(_start);
+        var isReported = frame.Type == _type;
+        if (isReported && _type == Http2FrameType.WindowUpdate && _filled == Http2Frame.Size)
         {
             _wanted += IncrementLength;
             return;
         }
 
-        var length = BinaryPrimitives.ReadInt32BigEndian(_start) >>> 8;
-        _toSkip = HeaderLength + length - _filled;
-        _wanted = HeaderLength;
+        _toSkip = Http2Frame.Size + frame.Length - _filled;
+        _wanted = Http2Frame.Size;
         _filled = 0;
         if (isReported)
-            _onFrame(Read31Bits(StreamAt), _type == Data ? length : Read31Bits(HeaderLength));
+            _onFrame(frame.StreamId, _type == Http2FrameType.Data ? frame.Length : ReadIncrement());
     }
 
-    private int Read31Bits(int offset) => BinaryPrimitives.ReadInt32BigEndian(_start.AsSpan(offset)) & int.MaxValue;
+    private int ReadIncrement() => BinaryPrimitives.ReadInt32BigEndian(_start.AsSpan(Http2Frame.Size)) & int.MaxValue;
 }

@@ -67,7 +67,8 @@ internal static class StallRules
     /// <param name="connections">The uploads of each connection.</param>
     /// <param name="limit">The heap's limit, or less if admitted streams need that.</param>
     /// <param name="wouldRefuse">Whether the node would refuse clients with so many more bytes in use.</param>
-    public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit, Func<long, bool> wouldRefuse)
+    /// <param name="heap">The heap's limit, if <paramref name="limit"/> is less. The connections' windows follow from it.</param>
+    public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit, Func<long, bool> wouldRefuse, long? heap = null)
     {
         var held = connections.Sum(uploads => uploads.Sum(upload => upload.Unread));
         var excess = Math.Max(0, held - LowMemoryBudget(limit));
@@ -75,7 +76,7 @@ internal static class StallRules
         if (held > StalledBudget(limit / 4) && wouldRefuse(-excess))
             return ChooseOverBudget(connections, limit / 4, isMemoryLow: true);
 
-        var isMemoryLow = excess > 0 && (IsOvercommitted(connections, limit) || wouldRefuse(BytesPerPoll(limit)));
+        var isMemoryLow = excess > 0 && (IsOvercommitted(connections, ConnectionWindow(heap ?? limit), limit) || wouldRefuse(BytesPerPoll(limit)));
         return ChooseOverBudget(connections, limit, isMemoryLow);
     }
 
@@ -96,8 +97,8 @@ internal static class StallRules
     /// True if the windows granted to waiting uploads, with their overhead, reach the two thirds of the heap at which clients are refused.
     /// A window cannot be taken back, and a burst fills the rest of the heap faster than resets free it.
     /// </summary>
-    private static bool IsOvercommitted(UploadSample[][] connections, long limit) =>
-        connections.Sum(uploads => Math.Min(ConnectionWindow(limit), uploads.Sum(CountCommitted))) > limit / 5 * 3;
+    private static bool IsOvercommitted(UploadSample[][] connections, int window, long limit) =>
+        connections.Sum(uploads => Math.Min(window, uploads.Sum(CountCommitted))) > limit / 5 * 3;
 
     private static long CountCommitted(UploadSample upload) => upload switch
     {

@@ -124,7 +124,7 @@ internal sealed class UploadWatcher(MemoryLedger memory, TimeProvider time)
         var polled = connections.Select(connection => connection.Poll(_now)).ToList();
         UploadSample[][] samples = [.. polled.Select(connection => connection.Samples)];
         var (held, limit) = (samples.Sum(static uploads => uploads.Sum(static upload => upload.Unread)), Limit);
-        foreach (var (connection, index) in StallRules.ChooseForMemory(samples, limit, wouldRefuse: extra => held + extra >= limit / 3 * 2))
+        foreach (var (connection, index) in StallRules.ChooseForMemory(samples, limit, wouldRefuse: extra => held + extra >= limit / 3 * 2, memory.Plan.Heap))
         {
             polled[connection].Uploads[index].Reset(ForMemory);
             held -= samples[connection][index].Unread;

@@ -19,7 +19,7 @@ public sealed class MemoryPlanTests
         for (var round = 0; round < 10_000; round++)
         {
             var plan = new MemoryPlan(Heap: (long)Math.Pow(2, 24 + (random.NextDouble() * 16)), IsLimited: round % 2 == 0);
-            var heap = plan.Windows + plan.LinkWindows + plan.Replays + plan.Uploads + plan.PipeBlocks + plan.Reads;
+            var heap = plan.Windows + plan.LinkWindows + plan.Replays + plan.Uploads + plan.Blocks;
 
             Assert.InRange(plan.Program + heap + plan.ReceiveBuffers + plan.SendBuffers + plan.Floors, plan.Limit - MiB, plan.Limit);
             Assert.InRange(plan.HeapFloors, plan.Limit / 4, plan.Heap - heap);

@@ -1,0 +1,29 @@
+using Pico.Server.Observing;
+
+namespace Pico.Server.Proxy.General.H2c;
+
+/// <summary>A response's body that is as long as its head says, or fails. .NET's client leaves that check to others (RFC 9113 8.1.1).</summary>
+internal sealed class MeasuredStream(Stream inner, long? length, ExchangeClock clock, RequestWatch? watch) : ReadOnlyStream(inner)
+{
+    private long _read;
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        clock.WaitsForReader = false;
+        var read = await Inner.ReadAsync(buffer, cancellationToken);
+        clock.WaitsForReader = read > 0; // until the next read
+        if (buffer.IsEmpty) // waits for bytes, takes none
+            return read;
+        clock.Touch();
+        watch?.AddOut(read);
+        _read += read;
+        if (length is { } promised && (_read > promised || (read == 0 && _read < promised)))
+        {
+            throw new HttpIOException(
+                HttpRequestError.InvalidResponse,
+                $"The response's Content-Length is {promised}, but {(read == 0 ? "only " : "at least ")}{_read} bytes were received.");
+        }
+
+        return read;
+    }
+}
