@@ -36,9 +36,11 @@ public sealed class NotesTests
 
         var open = await Helm.NotesAsync(Policy + "}");
         var closed = await Helm.NotesAsync(Policy + ", proxyFrom: [{podSelector: {}}]}");
+        var certified = await Helm.NotesAsync(Policy + "}\nserver: {config: {proxy: {tls: {client-ca-file: /ca.pem}}}}");
 
         Assert.StartsWith("WARNING: Every pod can use the proxy port", open, StringComparison.Ordinal);
         Assert.StartsWith("Pico ", closed, StringComparison.Ordinal);
+        Assert.StartsWith("Pico ", certified, StringComparison.Ordinal);
         Assert.Contains("pico.dev/forward: 5432=acme-db.\nnetworkPolicy.proxyFrom must allow those pods.", closed, StringComparison.Ordinal);
     }
 
