@@ -4,6 +4,7 @@ using System.Text.Json;
 using Pico.Agent.AuditLog;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Health;
 using Pico.Agent.Serving;
 using Pico.Agent.Tunnels;
 using Pico.Options.Net;
@@ -30,6 +31,7 @@ internal sealed class AgentPages(
     private readonly ServiceProbes _probes = new(traffic, options.ServiceConnectTimeout, time);
     private readonly AgentMetrics _metrics = new(options, table, tunnels, traffic, () => IsReady(options, table, tunnels, readiness), time);
     private volatile bool _wasAccepted;
+    private volatile bool _hasPassedTls;
 
     /// <summary>The connection log; null if the agent has none.</summary>
     public ConnectionLog? Log { get; init; }
@@ -85,12 +87,23 @@ internal sealed class AgentPages(
         await CompletesAsync(Task.WhenAny(readiness.WhenReady, readiness.WhenDraining), ProbeWait, cancellationToken);
         if (readiness.IsDraining)
             return LocalServer.Text(200, "draining");
+        if (needsServer && await FindTlsFailureAsync(cancellationToken) is { } failure)
+            return LocalServer.Text(503, $"no TLS connection to the service: {failure.Text}");
         // The old agent stops only when this one is ready, and this one can register only when the old one has stopped.
         if (needsServer && Array.Exists(tunnels.Sessions, static session => session.Registrar.HasOnlyProtocolConflicts))
             return LocalServer.Text(200, "waiting for the agents with the previous protocol to stop");
         if (needsServer && !_wasAccepted && readiness.IsReady && Array.Exists(tunnels.Sessions, IsAccepted))
             _wasAccepted = true;
         return needsServer && !_wasAccepted ? LocalServer.Text(503, "no server has accepted the agent yet") : Answer("/ready");
+    }
+
+    // A wrong tls setting must not replace working agents. A later failure is the service's, and leaves the agent ready.
+    private async Task<HealthFailure?> FindTlsFailureAsync(CancellationToken cancellationToken)
+    {
+        var failure = _hasPassedTls ? null : await _probes.FindTlsFailureAsync(table.Endpoints.Values, cancellationToken);
+        if (failure is null)
+            _hasPassedTls = true;
+        return failure;
     }
 
     // It needs no registration, because an agent whose service fails its health check has none, and must not block a rollout.

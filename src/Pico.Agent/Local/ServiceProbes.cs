@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
+using Pico.Agent.Net;
 using Pico.Agent.Serving;
 using Pico.Options;
 using Pico.Tunnel.Protocol;
@@ -27,6 +28,7 @@ internal enum CheckCaller
 internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan connectTimeout, TimeProvider time)
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+    private static readonly HealthFailure Pending = new("no response yet");
 
     private readonly Lock _lock = new();
     private readonly ConditionalWeakTable<Endpoint, Probe> _probes = [];
@@ -43,6 +45,19 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
     /// <summary>Why the last finished try failed; null if it did not.</summary>
     public HealthFailure? FailureOf(Endpoint endpoint) => _probes.TryGetValue(endpoint, out var probe) ? probe.Failure : null;
 
+    /// <summary>
+    /// Tries the services that use TLS, and returns a handshake that has failed, or a first try that has not ended; otherwise null.
+    /// A service that is down or silent says nothing about the settings, so it does not count.
+    /// </summary>
+    public async Task<HealthFailure?> FindTlsFailureAsync(IEnumerable<Endpoint> endpoints, CancellationToken stop)
+    {
+        Endpoint[] secured = [.. endpoints.Where(static endpoint => endpoint.Spec.Tls is not null)];
+        await RunAsync(secured, state: "", CheckCaller.Other, stop);
+        return secured.Select(FailureOf).FirstOrDefault(static failure => ReferenceEquals(failure, Pending) || IsOfHandshake(failure));
+    }
+
+    private static bool IsOfHandshake(HealthFailure? failure) => failure is { Tls: not (null or TlsFault.Silence) };
+
     private Task<HealthFailure?> Start(Endpoint endpoint, (string, long) state, CheckCaller caller, CancellationToken stop)
     {
         if (_probes.TryGetValue(endpoint, out var last)
@@ -52,7 +67,7 @@ internal sealed class ServiceProbes(ForwardingStatistics traffic, TimeSpan conne
         }
 
         var result = ProbeAsync(endpoint, caller, hasFailedBefore: last?.Failure is not null, stop);
-        _probes.AddOrUpdate(endpoint, new(result, time.GetTimestamp(), state, last is null ? new("no response yet") : last.Failure));
+        _probes.AddOrUpdate(endpoint, new(result, time.GetTimestamp(), state, last is null ? Pending : last.Failure));
         return result;
     }
 

@@ -25,7 +25,9 @@ internal static class AgentProbes
         agent.LivenessProbe.InitialDelaySeconds = 40;
     }
 
-    /// <summary>Keeps an agent unready until a server has first accepted it, so that a rollout does not replace working agents with broken ones.</summary>
+    /// <summary>
+    /// Keeps a new agent unready until a server has accepted it, and while TLS with its service fails. So a rollout does not replace working agents with it.
+    /// </summary>
     public static void RequireServer(V1Container agent) => agent.ReadinessProbe.HttpGet.Path = "/ready?for=rollout";
 
     /// <summary>Lets the kubelet probe the agent by a command in its container, which does not cross the pod's network.</summary>

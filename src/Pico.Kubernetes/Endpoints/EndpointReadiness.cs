@@ -1,6 +1,7 @@
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
+using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Endpoints;
 
@@ -107,7 +108,11 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
         agents.Find(a => a.Fault?.Reason == Checking) ?? agents.Find(a => a.MayLackCa) ?? agents.Find(a => a.Fault is not null);
 
     private static bool IsBlocked(Judged? awaited, ClusterView view) =>
-        awaited is not null && (awaited.Fault!.Reason is Fault.Refused or ImageNotPulled || view.ReportOf(awaited.Pod) is { HasFailedBefore: true });
+        awaited is not null && (IsLasting(awaited.Fault!) || view.ReportOf(awaited.Pod) is { HasFailedBefore: true });
+
+    // Of the service's faults, only a failed TLS handshake keeps a new agent unready.
+    private static bool IsLasting(Fault fault) =>
+        fault is { Reason: Fault.Refused or ImageNotPulled } or { Reason: Fault.Unreachable, Code: not (ConnectFailure.Unreachable or ConnectFailure.Other) };
 
     private static bool IsWaitingToReplace(AgentPod pod, AgentPod old) =>
         pod is { Agent: PicoNames.Gateway, IsReady: false } && pod.Created >= old.Created && RevisionOf(pod) != RevisionOf(old);

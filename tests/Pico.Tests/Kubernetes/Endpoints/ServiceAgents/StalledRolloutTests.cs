@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Pico.Agent.Endpoints;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Kubernetes;
 
@@ -50,6 +51,17 @@ public sealed class StalledRolloutTests : IAsyncDisposable
         await using var leader = Lead("edge");
 
         await AssertStalledAsync(leader, "True", "AgentsReady", "certificate.*injector.agent.config.server-tls.ca");
+    }
+
+    [Fact]
+    public async Task TlsForAServiceWithoutIt_IsNamed()
+    {
+        using var plain = new TestService { Serve = socket => socket.SendAsync("HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray()) };
+        await using var agent = Start(_server.Url, plain.Spec("edge-kube") with { Tls = TlsSettings.Default });
+        PutPod("b", "new", agent);
+        await using var leader = Lead("edge");
+
+        await AssertStalledAsync(leader, "True", "AgentsReady", "does not speak TLS.*spec.protocol");
     }
 
     [Fact]
@@ -113,12 +125,14 @@ public sealed class StalledRolloutTests : IAsyncDisposable
 
     private RunningLeader Lead(string name) => new(_api, new() { ClusterName = name, HasLocalServers = false });
 
-    private RunningAgent Start(Uri server, string endpointId) => new(new()
+    private RunningAgent Start(Uri server, string endpointId) => Start(server, _service.Spec(endpointId));
+
+    private static RunningAgent Start(Uri server, EndpointSpec endpoint) => new(new()
     {
         Servers = [server],
         Connections = 1,
         GracePeriod = TimeSpan.Zero,
-        Endpoints = [_service.Spec(endpointId)],
+        Endpoints = [endpoint],
         BindAddress = "127.0.0.1:0",
     });
 
