@@ -1,4 +1,5 @@
 using Pico.Benchmarks.Database;
+using Pico.Benchmarks.Distance;
 using Pico.Benchmarks.Targets;
 using Pico.TestSupport.Lines;
 
@@ -17,7 +18,9 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
 
     private readonly string _password = Guid.NewGuid().ToString("N");
     private readonly List<PsqlSession> _sessions = [];
+    private readonly IdleConnections _idle = new();
     private Line? _line;
+    private SiteService? _echo;
     private PostgresService? _database;
     private RunningTarget? _target;
 
@@ -38,6 +41,8 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
     {
         _line = await Line.CreateAsync(shape, time, way.CongestionControl);
         _database = await Postgres.StartAtSiteAsync(Context, _password);
+        _echo = way.IsHalfFull ? new(_line.Cloud) : null;
+        await (_echo?.StartAsync(CancellationToken.None) ?? Task.CompletedTask);
     }
 
     /// <summary>Starts the tunnel, and opens connections. Each has answered one query.</summary>
@@ -45,6 +50,8 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
     {
         _target = way.StartTunnelAsync is { } start ? await start(Context) : new(way.Name, DatabasePort, []);
         await _target.WaitForAsync(Connected, "a query", TryOpenAsync, time, cancellationToken);
+        if (way.IsHalfFull)
+            await _idle.OpenAsync(_line!.Cloud, PicoWay.EchoPort, cancellationToken);
         await Task.WhenAll(Enumerable.Range(1, connections - 1).Select(_ => OpenAsync(cancellationToken)));
     }
 
@@ -52,6 +59,7 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
     public async Task DisconnectAsync()
     {
         CloseSessions();
+        _idle.Dispose();
         if (_target is null)
             return;
         // Only sshd has children. It ends before its clients, while it still has all of them.
@@ -69,6 +77,7 @@ internal sealed class CustomerSite(CustomerWay way, Workspace workspace, TimePro
     {
         await DisconnectAsync();
         await (_database?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_echo?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_line?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 

@@ -14,6 +14,9 @@ internal sealed record CustomerWay(string Name, string? CongestionControl, Func<
     /// <summary>The ways in the manual.</summary>
     public const string Direct = "direct", DirectBbr = "direct with BBR", Ssh = "reverse SSH", SshBbr = "reverse SSH with BBR", Forward = "forward";
 
+    /// <summary>Idle connections fill half of its server.</summary>
+    public bool IsHalfFull { get; private init; }
+
     /// <summary>Every way. <paramref name="baseline"/> adds one with another build of Pico. <paramref name="limitsAgent"/> gives the agent 128 MiB.</summary>
     public static CustomerWay[] CreateAll(PicoSetup setup, PicoExecutables? baseline, bool limitsAgent)
     {
@@ -29,8 +32,15 @@ internal sealed record CustomerWay(string Name, string? CongestionControl, Func<
 
         CustomerWay Through(string name, PicoExecutables programs)
         {
-            var pico = new PicoWay(name, programs) { IsAsChart = true, LimitsNodes = true, LimitsAgent = limitsAgent, IsRelayed = setup.Relayed };
-            return new(name, setup.WithoutBbr ? Line.Cubic : null, context => Task.FromResult(pico.Start(context)));
+            var pico = new PicoWay(name, programs)
+            {
+                IsAsChart = true,
+                LimitsNodes = true,
+                LimitsAgent = limitsAgent,
+                IsRelayed = setup.Relayed,
+                HasEcho = setup.IsHalfFull,
+            };
+            return new(name, setup.WithoutBbr ? Line.Cubic : null, context => Task.FromResult(pico.Start(context))) { IsHalfFull = setup.IsHalfFull };
         }
     }
 }

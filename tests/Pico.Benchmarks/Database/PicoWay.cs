@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Pico.Benchmarks.Distance;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
 
@@ -9,6 +10,9 @@ namespace Pico.Benchmarks.Database;
 /// <param name="Programs">The build that runs.</param>
 internal sealed record PicoWay(string Name, PicoExecutables Programs)
 {
+    /// <summary>The first node's port for <see cref="HasEcho"/>.</summary>
+    public const int EchoPort = 7003;
+
     private const string Endpoint = "db";
 
     /// <summary>The chart's memory limits, in bytes.</summary>
@@ -26,6 +30,9 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
     /// <summary>The agent has a sidecar's memory limit. An installed agent has none.</summary>
     public bool LimitsAgent { get; init; }
 
+    /// <summary>Another agent in the cloud serves a <see cref="SiteService"/>'s echo there. So its clients teach the measured tunnel nothing.</summary>
+    public bool HasEcho { get; init; }
+
     /// <summary>Starts its processes.</summary>
     public RunningTarget Start(TargetContext context)
     {
@@ -35,14 +42,17 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         var ports = new Queue<int>(Ports.Free(10));
         var (local, probe, proxy, upstream) = (ports.Dequeue(), ports.Dequeue(), ports.Dequeue(), ports.Dequeue());
         string[] tls = !IsAsChart ? ["--proxy.tls.certificate-file", clients.Certificate, "--proxy.tls.key-file", clients.Key] : [];
-        var nodes = StartNodes(context, proxy, upstream, ports, [.. tls, "--proxy.auth.public-key-files", clients.TokenKey]);
+        string[] echoPort = HasEcho ? ["--proxy.ports", $"echo=127.0.0.1:{EchoPort}?open=true"] : [];
+        var nodes = StartNodes(context, proxy, upstream, ports, [.. tls, "--proxy.auth.public-key-files", clients.TokenKey], echoPort);
 
         // In a cluster, an agent's tunnels end at different nodes. So one node has one of them.
-        string[] agent =
+        string[] tunnel =
         [
-            Programs.Agent, "agent", $"{Endpoint}/tcp://127.0.0.1:{context.ServicePort}", "--server", $"wss://{context.CloudHost}:{upstream}",
+            "--server", $"wss://{context.CloudHost}:{upstream}",
             "--connections", "1", "--server-tls.server-name", Credentials.ServerName, .. context.Workspace.Credentials.AgentArguments,
         ];
+        string[] agent = [Programs.Agent, "agent", $"{Endpoint}/tcp://127.0.0.1:{context.ServicePort}", .. tunnel];
+        string[] echo = [.. context.Line?.Cloud.Launcher ?? [], Programs.Agent, "agent", $"echo/tcp://127.0.0.1:{SiteService.EchoPort}", .. tunnel];
         string[] server = !IsAsChart
             ? ["--server", $"wss://127.0.0.1:{proxy}", .. clients.AgentArguments]
             : ["--server", $"ws://127.0.0.1:{proxy}", "--token-file", clients.Token, "--http-proxy", "none"];
@@ -53,6 +63,7 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
                 IsAsChart ? ContainerMemory.LimitTo(SidecarMemory) : null),
             BackgroundProcess.StartDaemon("agent", [.. context.Line?.Site.Launcher ?? [], .. agent],
                 LimitsAgent ? ContainerMemory.LimitTo(SidecarMemory) : null),
+            .. HasEcho ? [BackgroundProcess.StartDaemon("echo's agent", echo)] : Array.Empty<BackgroundProcess>(),
             .. nodes,
         ]);
     }
@@ -69,16 +80,16 @@ internal sealed record PicoWay(string Name, PicoExecutables Programs)
         }
     }
 
-    private BackgroundProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options)
+    private BackgroundProcess[] StartNodes(TargetContext context, int proxy, int upstream, Queue<int> ports, string[] options, string[] ofFirst)
     {
         var limit = LimitsNodes ? ContainerMemory.LimitTo(ContainerMemory.OfServer) : null;
         if (!IsRelayed)
-            return [Target.Server("node", context, limit, proxy, upstream, ports.Dequeue(), options)];
+            return [Target.Server("node", context, limit, proxy, upstream, ports.Dequeue(), [.. options, .. ofFirst])];
         var (first, second) = ($"127.0.0.1:{ports.Dequeue()}", $"127.0.0.1:{ports.Dequeue()}");
         string[] both = [.. options, "--cluster.key", Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)), "--cluster.join", $"{first},{second}"];
         return
         [
-            Target.Server("node", context, limit, proxy, ports.Dequeue(), ports.Dequeue(), [.. both, "--cluster.bind-addr", first]),
+            Target.Server("node", context, limit, proxy, ports.Dequeue(), ports.Dequeue(), [.. both, .. ofFirst, "--cluster.bind-addr", first]),
             Target.Server("second node", context, limit, ports.Dequeue(), upstream, ports.Dequeue(), [.. both, "--cluster.bind-addr", second]),
         ];
     }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Targets;
@@ -40,14 +39,11 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
 
     private const int Registrations = 8; // four endpoints on two tunnels
 
-    /// <summary>Half of what the chart's memory limit admits on dedicated ports.</summary>
-    private const int HalfOfAdmitted = 4200;
-
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly Stack<BackgroundProcess> _processes = [];
-    private readonly ConcurrentBag<Stream> _idle = [];
+    private readonly IdleConnections _idle = new();
     private HAProxy? _balancer;
 
     /// <summary>The most resident memory that the agent has had, in bytes.</summary>
@@ -77,7 +73,7 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
         await WaitForAsync(line.Cloud, HttpPort, "/1", _ => true, cancellationToken);
         await WaitForAsync(line.Cloud, TcpPort, "/1", _ => true, cancellationToken);
         if (setup.IsHalfFull)
-            await OpenIdleAsync(cancellationToken);
+            await _idle.OpenAsync(line.Cloud, EchoPort, cancellationToken);
     }
 
     /// <summary>What the processes have said last.</summary>
@@ -91,8 +87,7 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
             await process.DisposeAsync();
         }
 
-        foreach (var connection in _idle)
-            await connection.DisposeAsync();
+        _idle.Dispose();
         await (_balancer?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
@@ -111,20 +106,6 @@ internal sealed class PicoOverLine(Line line, PicoSetup setup, TimeProvider time
     private static string ListenFor(int node) => HAProxy.Listen(
         $"node-{node}", $"{Line.CloudHost}:{BalancerPort(node)}", [$"{Line.CloudHost}:{UpstreamPort(node)}"],
         "timeout connect 5s", "timeout client 5m", "timeout server 5m");
-
-    private async Task OpenIdleAsync(CancellationToken cancellationToken)
-    {
-        using var client = new LineClient(line.Cloud, "127.0.0.1", EchoPort);
-        await Parallel.ForAsync(0, HalfOfAdmitted, new ParallelOptions { MaxDegreeOfParallelism = 100, CancellationToken = cancellationToken }, OpenAsync);
-
-        async ValueTask OpenAsync(int _, CancellationToken token)
-        {
-            var connection = await client.ConnectAsync(token);
-            _idle.Add(connection);
-            await connection.WriteAsync(new byte[1], token);
-            await connection.ReadExactlyAsync(new byte[1], token);
-        }
-    }
 
     private void StartNode(int node, string gossipKey, params string[] more) => Start($"node {node}", line.Cloud, [
         "env", .. ContainerMemory.LimitTo(ContainerMemory.OfServer).Select(static variable => $"{variable.Key}={variable.Value}"),

@@ -20,7 +20,7 @@ internal static class DistanceVerb
     private static readonly Option<bool> WithoutBbr = new("--without-bbr") { Description = "The kernel refuses BBR in every case." };
     private static readonly Option<bool> HAProxy = new("--haproxy") { Description = "HAProxy stands in front of the nodes, as a TCP proxy." };
     private static readonly Option<bool> Relayed = new("--relayed") { Description = "The tunnels end at one node, and the clients use the other." };
-    private static readonly Option<bool> HalfFull = new("--half-full") { Description = "Idle connections fill half of a server. Not for `customer`." };
+    private static readonly Option<bool> HalfFull = new("--half-full") { Description = "Idle connections fill half of a server." };
     private static readonly Option<bool> LimitAgent = new("--limit-agent") { Description = "The agent of the group `customer` has a memory limit of 128 MiB." };
     private static readonly Option<bool> WriteDocs = new("--write-docs") { Description = "Write its sections of docs/benchmarks.md." };
 
