@@ -23,12 +23,15 @@ internal sealed class DistanceRun(PicoSetup setup, TimeProvider time, Action<str
     // A start takes all the CPU that it gets, so only one route starts at a time.
     private readonly SemaphoreSlim _starting = new(1);
 
+    // The idle connections of several cases would use up this process's file descriptors.
+    private double MostAtOnce => setup.IsHalfFull ? 0 : MaxTraffic;
+
     public async Task<CaseResult[]> RunAsync(IEnumerable<DistanceCase> cases, CancellationToken cancellationToken)
     {
         List<(double Traffic, Task<CaseResult> Result)> started = [];
         foreach (var next in cases)
         {
-            while (started.FindAll(run => !run.Result.IsCompleted) is { Count: > 0 } running && running.Sum(run => run.Traffic) + next.Traffic > MaxTraffic)
+            while (started.FindAll(run => !run.Result.IsCompleted) is { Count: > 0 } running && running.Sum(run => run.Traffic) + next.Traffic > MostAtOnce)
                 await Task.WhenAny(running.Select(run => run.Result));
             if (started.Exists(run => run.Result.IsFaulted))
                 break;
