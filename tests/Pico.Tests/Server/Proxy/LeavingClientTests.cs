@@ -19,7 +19,8 @@ namespace Pico.Tests.Server.Proxy;
 /// <summary>HTTP/1.1 clients that send their FIN, in front of each forwarder and a real service.</summary>
 public sealed class LeavingClientTests
 {
-    private static readonly (string Name, int Length)[] Bodies = [("none", 0), ("small", 100), ("large", 40_000)];
+    // The large body exceeds the server's read-ahead, and its rest fits into the least receive window. Otherwise the FIN could not arrive.
+    private static readonly (string Name, int Length)[] Bodies = [("none", 0), ("small", 100), ("large", 24_000)];
 
     private readonly ConcurrentBag<string> _arrived = [];
     private readonly TaskCompletionSource _serviceListens = new(TaskCreationOptions.RunContinuationsAsynchronously);
