@@ -17,11 +17,12 @@ internal sealed class MeasuredStream(Stream inner, long? length, ExchangeClock c
         clock.Touch();
         watch?.AddOut(read);
         _read += read;
-        if (length is { } promised && (_read > promised || (read == 0 && _read < promised)))
+        var isCutShort = read == 0 && _read < length;
+        if (isCutShort || _read > length)
         {
             throw new HttpIOException(
                 HttpRequestError.InvalidResponse,
-                $"The response's Content-Length is {promised}, but {(read == 0 ? "only " : "at least ")}{_read} bytes were received.");
+                $"The response's Content-Length is {length}, but {(isCutShort ? "only " : "at least ")}{_read} bytes were received.");
         }
 
         return read;

@@ -67,8 +67,8 @@ internal static class StallRules
     /// <param name="connections">The uploads of each connection.</param>
     /// <param name="limit">The heap's limit, or less if admitted streams need that.</param>
     /// <param name="wouldRefuse">Whether the node would refuse clients with so many more bytes in use.</param>
-    /// <param name="heap">The heap's limit, if <paramref name="limit"/> is less. The connections' windows follow from it.</param>
-    public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit, Func<long, bool> wouldRefuse, long? heap = null)
+    /// <param name="heap">The heap's whole limit, from which the connections' windows follow.</param>
+    public static List<(int Connection, int Upload)> ChooseForMemory(UploadSample[][] connections, long limit, Func<long, bool> wouldRefuse, long heap)
     {
         var held = connections.Sum(uploads => uploads.Sum(upload => upload.Unread));
         var excess = Math.Max(0, held - LowMemoryBudget(limit));
@@ -76,8 +76,9 @@ internal static class StallRules
         if (held > StalledBudget(limit / 4) && wouldRefuse(-excess))
             return ChooseOverBudget(connections, limit / 4, isMemoryLow: true);
 
-        var isMemoryLow = excess > 0 && (IsOvercommitted(connections, ConnectionWindow(heap ?? limit), limit) || wouldRefuse(BytesPerPoll(limit)));
-        return ChooseOverBudget(connections, limit, isMemoryLow);
+        return ChooseOverBudget(connections, limit, isMemoryLow: excess > 0 && WillRunOut());
+
+        bool WillRunOut() => IsOvercommitted(connections, ConnectionWindow(heap), limit) || wouldRefuse(BytesPerPoll(limit));
     }
 
     /// <summary>

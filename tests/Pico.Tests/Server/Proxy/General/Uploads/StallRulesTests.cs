@@ -108,7 +108,7 @@ public sealed class StallRulesTests
         UploadSample[] full = [.. Enumerable.Repeat(Unread("busy", stalled), 4)];
         UploadSample[][] connections = [[.. Enumerable.Repeat(Unread("modest", stalled), 4)], .. Enumerable.Repeat(full, count)];
 
-        var chosen = StallRules.ChooseForMemory(connections, 768 * MiB, WithHeap(usedMiB));
+        var chosen = StallRules.ChooseForMemory(connections, 768 * MiB, WithHeap(usedMiB), heap: 768 * MiB);
 
         Assert.DoesNotContain(chosen, upload => upload.Connection == 0);
         Assert.Equal((count - kept) * full.Length, chosen.Count);
@@ -119,7 +119,7 @@ public sealed class StallRulesTests
     {
         UploadSample[][] connections = [[Unread("modest", 99)], .. Enumerable.Repeat<UploadSample[]>([Unread("busy", 0)], 250)];
 
-        Assert.Empty(StallRules.ChooseForMemory(connections, 768 * MiB, WithHeap(500)));
+        Assert.Empty(StallRules.ChooseForMemory(connections, 768 * MiB, WithHeap(500), heap: 768 * MiB));
     }
 
     [Theory]
@@ -131,7 +131,7 @@ public sealed class StallRulesTests
     {
         var upload = Unread("busy", 0) with { Unread = MiB / 2, Remaining = remaining, WaitsForClient = serviceKeepsUp };
 
-        Assert.Equal(resets, StallRules.ChooseForMemory([.. Enumerable.Repeat<UploadSample[]>([upload], 600)], 768 * MiB, WithHeap(400)).Count);
+        Assert.Equal(resets, StallRules.ChooseForMemory([.. Enumerable.Repeat<UploadSample[]>([upload], 600)], 768 * MiB, WithHeap(400), heap: 768 * MiB).Count);
     }
 
     [Fact]
