@@ -23,6 +23,7 @@ public sealed class MemoryShareTests
         var (server, port) = (scene.OfClients, (await scene.OfClients.PortAsync("big-db")).Port);
         await using var kept = await ConnectAsync(server.Server.ProxyAddress.Port);
         await AskAsync(kept, "HTTP/1.1 200");
+        await Eventually.TrueAsync(() => HeldByStreams(server, "big-quick") == 0);
 
         var others = TestLimits.FillMemory(server, MemoryPriority.NewClient);
 
