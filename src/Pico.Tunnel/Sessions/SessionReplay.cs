@@ -35,6 +35,10 @@ internal sealed class SessionReplay(TunnelStream leg, SessionLegs legs, SessionS
         {
             legs.OnLegBroken(leg);
         }
+        catch (OutOfMemoryException)
+        {
+            legs.GiveUp("there is insufficient memory to send its data again");
+        }
     }
 
     private int Read(Span<byte> target)
