@@ -15,6 +15,7 @@ namespace Pico.Tests.Fixtures;
 public sealed class TaskFailures : ILogger, IDisposable
 {
     private static readonly ConcurrentQueue<(Exception? Failure, string Message)> Logged = [];
+    private static readonly ConcurrentBag<Exception?> Expected = [];
 
     public TaskFailures()
     {
@@ -27,6 +28,16 @@ public sealed class TaskFailures : ILogger, IDisposable
     {
         await Eventually.TrueAsync(() => CountOf(failure) > 0);
         return Logged.First(entry => entry.Failure == failure).Message;
+    }
+
+    /// <summary>For a test that makes the runtime itself run out of memory. Waits until <paramref name="job"/> has failed so, and accepts that once.</summary>
+    public static async Task ExpectOutOfMemoryAsync(string job)
+    {
+        await Eventually.TrueAsync(() => Find() is not null);
+        Expected.Add(Find());
+
+        Exception? Find() => Logged
+            .FirstOrDefault(entry => entry.Failure?.GetType() == typeof(OutOfMemoryException) && entry.Message.Contains(job, StringComparison.Ordinal)).Failure;
     }
 
     /// <summary>How often <paramref name="failure"/> is in the process's log.</summary>
@@ -45,7 +56,9 @@ public sealed class TaskFailures : ILogger, IDisposable
         // A task reports an unobserved exception when it is finalized.
         GC.Collect();
         GC.WaitForPendingFinalizers();
-        var failures = Logged.Where(entry => entry.Failure is not InsufficientMemoryException).Select(entry => $"{entry.Message} {entry.Failure}");
+        var failures = Logged
+            .Where(entry => entry.Failure is not InsufficientMemoryException && !Expected.Contains(entry.Failure))
+            .Select(entry => $"{entry.Message} {entry.Failure}");
         if (failures.Distinct().ToArray() is { Length: > 0 } unplanned)
             Assert.Fail($"Background tasks have failed:\n{string.Join("\n\n", unplanned)}");
     }

@@ -24,6 +24,7 @@ public sealed class ExhaustedPoolTests
             await pair.Server.DisposeAsync();
 
         await Assert.ThrowsAsync<StreamException>(() => reading);
+        await TaskFailures.ExpectOutOfMemoryAsync("closing a tunnel");
     }
 
     [Fact(Timeout = 60_000)]
