@@ -8,6 +8,7 @@ using Microsoft.Extensions.Logging;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using Pico.Kubernetes.Observing;
+using Pico.Options;
 using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Controller;
@@ -15,11 +16,7 @@ namespace Pico.Kubernetes.Controller;
 /// <summary>The controller's own port: <c>/health</c>, <c>/ready</c>, <c>/metrics</c>.</summary>
 internal sealed class AdminHost : IAsyncDisposable
 {
-    private const string RuntimeMeter = "System.Runtime";
     private const long MaxBody = 1024;
-
-    // Gauges whose names Prometheus takes for parts of histograms, and promtool for mistakes.
-    private static readonly string[] Unscraped = ["dotnet.assembly.count", "dotnet.process.cpu.count", "dotnet.timer.count"];
 
     private readonly WebApplication _app;
 
@@ -57,10 +54,10 @@ internal sealed class AdminHost : IAsyncDisposable
         services.AddMetrics().AddSingleton<ControllerMetrics>();
         services.AddOpenTelemetry()
             .ConfigureResource(resource => resource.Clear().AddService("pico-controller"))
-            .WithMetrics(metrics => metrics.AddMeter(ControllerMetrics.MeterName, RuntimeMeter).AddPrometheusExporter());
+            .WithMetrics(metrics => metrics.AddMeter(ControllerMetrics.MeterName, RuntimeMeter.Name).AddPrometheusExporter());
         // Meters are found by name in the whole process: another controller's in the same process have another factory.
         services.ConfigureOpenTelemetryMeterProvider((provider, metrics) => metrics.AddView(instrument =>
-            instrument.Meter.Scope == provider.GetRequiredService<IMeterFactory>() || (instrument.Meter.Name == RuntimeMeter && !Unscraped.Contains(instrument.Name))
+            instrument.Meter.Scope == provider.GetRequiredService<IMeterFactory>() || RuntimeMeter.Exports(instrument)
                 ? null
                 : MetricStreamConfiguration.Drop));
     }

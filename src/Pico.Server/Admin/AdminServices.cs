@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry.Metrics;
+using Pico.Options;
 using Pico.Options.Tasks;
 using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Customers;
@@ -30,12 +31,6 @@ namespace Pico.Server.Admin;
 /// <summary>The services of this room, and what answers on the admin port.</summary>
 internal static class AdminServices
 {
-    /// <summary>The runtime's own meter: collections, allocated bytes, thread pool. It is one for the whole process.</summary>
-    private const string RuntimeMeter = "System.Runtime";
-
-    // Gauges whose names Prometheus takes for parts of histograms, and promtool for mistakes.
-    private static readonly string[] Unscraped = ["dotnet.assembly.count", "dotnet.process.cpu.count", "dotnet.timer.count"];
-
     public static IServiceCollection AddAdmin(this IServiceCollection services)
     {
         services.AddMetrics();
@@ -90,7 +85,7 @@ internal static class AdminServices
             .AddSingleton<LiveAnswers>();
         // With its cache, the exporter's part of a page could be older than the rest.
         services.AddSingleton<MetricsEndpoint>().AddOpenTelemetry().WithMetrics(metrics => metrics
-            .AddMeter(ServerMeter.Name, RuntimeMeter)
+            .AddMeter(ServerMeter.Name, RuntimeMeter.Name)
             .SetExemplarFilter(ExemplarFilterType.TraceBased)
             .AddPrometheusExporter(exporter => exporter.ScrapeResponseCacheDurationMilliseconds = 0));
         services.ConfigureOpenTelemetryMeterProvider((provider, metrics) => metrics
@@ -124,7 +119,7 @@ internal static class AdminServices
     // Meters are found by name in the whole process: another server's in the same process have another factory.
     private static Func<Instrument, MetricStreamConfiguration?> OwnMeters(IMeterFactory meters) => instrument =>
         (instrument.Meter.Scope == meters && !SeriesLimits.HasChangingLabels(instrument))
-        || (instrument.Meter.Name == RuntimeMeter && !Unscraped.Contains(instrument.Name))
+        || RuntimeMeter.Exports(instrument)
             ? new MetricStreamConfiguration { CardinalityLimit = SeriesLimits.OfFixedLabels }
             : MetricStreamConfiguration.Drop;
 
