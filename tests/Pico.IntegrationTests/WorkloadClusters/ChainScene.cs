@@ -117,6 +117,8 @@ internal sealed class ChainScene : IAsyncDisposable
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{server.Upstream.Authority}/pico/v1/tunnel");
         request.Headers.Authorization = new("Bearer", signer.Sign(TimeProvider.System.GetUtcNow()));
+        // The port resets a connection that is no tunnel after upstream.handshake-timeout, also during a request.
+        request.Headers.ConnectionClose = true;
         using var response = await _http.SendAsync(request, Stop);
         return response.StatusCode == HttpStatusCode.UpgradeRequired ? "admitted" : await response.Content.ReadAsStringAsync(Stop);
     }
