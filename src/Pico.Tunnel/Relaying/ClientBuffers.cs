@@ -32,8 +32,9 @@ public sealed class ClientBuffers : IDisposable
         ArgumentNullException.ThrowIfNull(sockets);
         (_sockets, _owner, _socket) = (sockets, owner, socket);
         IsSteered = sockets.CanSteer && KernelBuffer.TryStopTuning(socket);
-        if (IsSteered && MeasureRoundTrip() > RelayedSocket.NearRoundTrip && sockets.Receiving.HasSpare())
-            Join().GrowEarly();
+        var roundTrip = IsSteered ? MeasureRoundTrip() : TimeSpan.Zero;
+        if (roundTrip > RelayedSocket.NearRoundTrip && sockets.BudgetFor(roundTrip).HasSpare())
+            Join(roundTrip).GrowEarly();
     }
 
     /// <summary>False if the kernel tunes the receive buffer.</summary>
@@ -83,7 +84,7 @@ public sealed class ClientBuffers : IDisposable
         if (_share is { } share)
             share.RecordReceived(bytes);
         else if ((_received += bytes) >= LeastUpload)
-            Join().RecordReceived(_received);
+            Join(MeasureRoundTrip()).RecordReceived(_received);
     }
 
     /// <summary>Returns what it has borrowed. Thread-safe and idempotent.</summary>
@@ -96,9 +97,9 @@ public sealed class ClientBuffers : IDisposable
 
     private TimeSpan MeasureRoundTrip() => TimeSpan.FromMicroseconds(TcpState.Sample(_socket)?.PathRoundTrip ?? 0);
 
-    private SocketShare Join()
+    private SocketShare Join(TimeSpan roundTrip)
     {
-        var share = _share = _sockets.Receiving.Add(_owner, _socket, MeasureRoundTrip(), ownBytes: 0);
+        var share = _share = _sockets.BudgetFor(roundTrip).Add(_owner, _socket, roundTrip, ownBytes: 0);
         Interlocked.MemoryBarrier();
         if (_isEnded)
             share.Dispose();

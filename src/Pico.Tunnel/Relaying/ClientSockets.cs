@@ -21,6 +21,9 @@ public sealed class ClientSockets(long receiving, long sending, TimeProvider tim
 
     private static readonly TimeSpan ReclaimInterval = TimeSpan.FromSeconds(1);
 
+    // Nearby clients are many, and would keep buffers that they hardly need. A distant one's speed depends on its buffer.
+    private readonly SocketBudget _near = new(receiving / 3, receiving / 3, onReset: null, time);
+    private readonly SocketBudget _distant = new(receiving / 3 * 2, receiving / 3 * 2, onReset: null, time);
     private readonly Lock _lock = new();
     private readonly HashSet<ClientBuffers> _senders = []; // under _lock: those that may hold much unsent
     private long? _reclaimedAt; // under _lock
@@ -32,14 +35,12 @@ public sealed class ClientSockets(long receiving, long sending, TimeProvider tim
         get
         {
             lock (_lock)
-                return Receiving.Granted + ((long)_senders.Count * RelayedSocket.MaxUnsent);
+                return _near.Granted + _distant.Granted + ((long)_senders.Count * RelayedSocket.MaxUnsent);
         }
     }
 
     /// <summary>False if the kernel cannot grow a receive buffer that has begun small. It then sizes them itself.</summary>
     internal bool CanSteer => _canSteer;
-
-    internal SocketBudget Receiving { get; } = new(receiving, receiving, onReset: null, time);
 
     /// <summary>Gives the least buffers to the connections that <paramref name="listener"/> accepts. Call it before it listens.</summary>
     public void Prepare(Socket listener)
@@ -47,6 +48,9 @@ public sealed class ClientSockets(long receiving, long sending, TimeProvider tim
         listener.TrySet(LinuxOptions.UnsentLowWater, LeastUnsent);
         _canSteer = KernelBuffer.BeginSmall(listener, LeastBuffer);
     }
+
+    /// <summary>The budget for the receive buffer of a client that is <paramref name="roundTrip"/> away.</summary>
+    internal SocketBudget BudgetFor(TimeSpan roundTrip) => roundTrip <= RelayedSocket.NearRoundTrip ? _near : _distant;
 
     /// <summary>Lets <paramref name="sender"/> hold much unsent, if there is room.</summary>
     internal void LendUnsent(ClientBuffers sender)

@@ -44,7 +44,7 @@ public sealed class ClientBuffersTests : IDisposable
     {
         var sockets = new ClientSockets(receiving: 32 * MiB, sending: 0, _clock);
         var (stalled, idle) = (await AcceptAsync(sockets), await AcceptAsync(sockets));
-        var shares = new[] { stalled, idle }.Select(each => sockets.Receiving.Add(new(each.Pair.Near), each.Pair.Near, TimeSpan.Zero, 0)).ToArray();
+        var shares = new[] { stalled, idle }.Select(each => Join(sockets, each.Pair, TimeSpan.Zero)).ToArray();
         Array.ForEach(shares, static share => share.RecordReceived(Piece));
 
         await stalled.Pair.Peer.SendAsync(new byte[ClientSockets.LeastBuffer + 1], Stop);
@@ -59,12 +59,33 @@ public sealed class ClientBuffersTests : IDisposable
     {
         var sockets = new ClientSockets(receiving: 32 * MiB, sending: 0, _clock);
         var (pair, _) = await AcceptAsync(sockets);
-        var share = sockets.Receiving.Add(new(pair.Near), pair.Near, TimeSpan.Zero, 0);
+        var share = Join(sockets, pair, TimeSpan.Zero);
         share.Resize(RelayedSocket.NearBuffer);
 
         share.Resize(share.LeastSize);
 
         Assert.InRange(share.Size, 2 * Piece, RelayedSocket.NearBuffer - 1);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task ReceiveBuffer_OfADistantClient_GrowsAsFarBesideManyNearbyOnes()
+    {
+        var (alone, crowded) = (new ClientSockets(6 * MiB, sending: 0, _clock), new ClientSockets(6 * MiB, sending: 0, _clock));
+        for (var near = 0; near < 40; near++)
+            await GrowAsync(crowded, TimeSpan.Zero);
+
+        var size = await GrowAsync(crowded, TimeSpan.FromMilliseconds(80));
+
+        Assert.Equal(await GrowAsync(alone, TimeSpan.FromMilliseconds(80)), size);
+        Assert.True(size > RelayedSocket.NearBuffer);
+
+        async Task<int> GrowAsync(ClientSockets sockets, TimeSpan roundTrip)
+        {
+            var share = Join(sockets, (await AcceptAsync(sockets)).Pair, roundTrip);
+            for (var flight = 0; flight < 10; flight++)
+                share.RecordReceived(share.Size);
+            return share.Size;
+        }
     }
 
     [Fact(Timeout = 60_000)]
@@ -91,6 +112,9 @@ public sealed class ClientBuffersTests : IDisposable
     }
 
     public void Dispose() => _pairs.ForEach(static pair => pair.Dispose());
+
+    private static SocketShare Join(ClientSockets sockets, SocketPair pair, TimeSpan roundTrip) =>
+        sockets.BudgetFor(roundTrip).Add(new(pair.Near), pair.Near, roundTrip, ownBytes: 0);
 
     private async Task<(SocketPair Pair, ClientBuffers Buffers)> AcceptAsync(ClientSockets sockets)
     {
