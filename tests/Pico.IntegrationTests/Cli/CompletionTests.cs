@@ -3,6 +3,9 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.IntegrationTests.Cli;
 
 /// <summary>The scripts of <c>pico completion</c> in the shells themselves: bash and zsh on a terminal, with the Tab key; fish by what it would show.</summary>
+/// <remarks>A completion waits one second for its server, so no other test takes the processor beside these.</remarks>
+[CollectionDefinition(nameof(CompletionTests), DisableParallelization = true)]
+[Collection(nameof(CompletionTests))]
 public sealed class CompletionTests : IDisposable
 {
     private const string Zsh = "autoload -Uz compinit; compinit -u -D; ";
