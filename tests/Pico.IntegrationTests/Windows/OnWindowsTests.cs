@@ -60,10 +60,14 @@ public sealed class OnWindowsTests : IDisposable
         Assert.Equal("", (await accepting).Request);
     }
 
-    [Fact]
-    public async Task ClientCertificate_OfTheService_IsShownToTheServer()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ClientCertificate_OfTheService_IsShownToTheServer(bool isFolderRestricted)
     {
         Directory.CreateDirectory(Installed);
+        if (isFolderRestricted)
+            (await RunSystemAsync("icacls", Installed, "/inheritance:r", "/grant", "*S-1-5-32-544:(OI)(CI)F")).Succeeded();
         using var server = SelfSigned.Make("localhost", Installed);
         using var client = SelfSigned.Make("client", Installed);
         var accepting = AcceptAsync(server);

@@ -38,18 +38,15 @@ internal sealed class FolderRights(string service) : IFolderRights
         var found = Read(folder);
         if (!RightsRules.IsTrusted(found.Owner?.Value))
             throw Refusal(folder, $"it is owned by {NameOf(found.Owner?.Value ?? Everyone)}");
-        if (!found.ControlFlags.HasFlag(ControlFlags.DiscretionaryAclProtected))
+        var inherits = !found.ControlFlags.HasFlag(ControlFlags.DiscretionaryAclProtected);
+        if (RightsRules.NeedsAcl(inherits, ListGrants(found), _account))
             folder.SetAccessControl(rights);
     }
 
     private void Verify(FileSystemInfo entry, string root, string logs)
     {
         var found = Read(entry);
-        // A null DACL allows everything. An ACE of an unknown type is assumed to do so too.
-        var grants = found.DiscretionaryAcl?.Cast<GenericAce>()
-            .Where(ace => ace is not QualifiedAce { AceQualifier: AceQualifier.AccessDenied })
-            .Select(ace => ace is KnownAce known ? new Grant(known.SecurityIdentifier.Value, (uint)known.AccessMask) : new(Everyone, uint.MaxValue));
-        if (RightsRules.FindStranger(found.Owner?.Value ?? Everyone, grants ?? [new(Everyone, uint.MaxValue)], _account) is { } stranger)
+        if (RightsRules.FindStranger(found.Owner?.Value ?? Everyone, ListGrants(found), _account) is { } stranger)
         {
             var advice = stranger == found.Owner?.Value ? "" : RightsRules.DescribeRemoval(root, stranger);
             throw Refusal(entry, $"{NameOf(stranger)} can read or change it", advice);
@@ -61,6 +58,13 @@ internal sealed class FolderRights(string service) : IFolderRights
                 Verify(child, root, logs);
         }
     }
+
+    // A null DACL allows everything. An ACE of an unknown type is assumed to do so too.
+    private static IEnumerable<Grant> ListGrants(RawSecurityDescriptor found) =>
+        found.DiscretionaryAcl?.Cast<GenericAce>()
+            .Where(ace => ace is not QualifiedAce { AceQualifier: AceQualifier.AccessDenied })
+            .Select(ace => ace is KnownAce known ? new Grant(known.SecurityIdentifier.Value, (uint)known.AccessMask) : new(Everyone, uint.MaxValue))
+        ?? [new(Everyone, uint.MaxValue)];
 
     private static RawSecurityDescriptor Read(FileSystemInfo entry)
     {

@@ -35,6 +35,15 @@ internal static class RightsRules
     public static string Describe(string account, bool isWritable) =>
         $"O:BAD:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)(A;OICI;0x{(isWritable ? 0x1301BF : ReadAndExecute):x};;;{account})";
 
+    /// <summary>
+    /// True for a folder that does not have the ACL of <see cref="Describe"/> yet. Later changes to that ACL are not overwritten.
+    /// </summary>
+    /// <param name="inherits">Whether the folder inherits its parent's ACL.</param>
+    /// <param name="grants">The ACL's allow entries.</param>
+    /// <param name="account">The service's account. It has no entry in a folder that an administrator has restricted before the installation.</param>
+    public static bool NeedsAcl(bool inherits, IEnumerable<Grant> grants, string account) =>
+        inherits || !grants.Any(grant => grant.Account == account);
+
     /// <summary>True for accounts that already have full control of the machine.</summary>
     public static bool IsTrusted(string? account) => account is Administrators or LocalSystem;
 

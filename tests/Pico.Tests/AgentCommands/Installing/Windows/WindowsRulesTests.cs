@@ -29,6 +29,19 @@ public sealed class WindowsRulesTests
         Assert.Equal(stranger, RightsRules.FindStranger(owner, [new(RightsRules.Administrators, Everything), new(account, mask)], Service));
 
     [Theory]
+    [InlineData(true, new[] { Users }, true)] // created with mkdir
+    [InlineData(true, new[] { Users, Service }, true)]
+    [InlineData(false, new string[0], true)] // restricted to administrators, as the guide does
+    [InlineData(false, new[] { Service }, false)] // installed
+    [InlineData(false, new[] { Service, Users }, false)] // logs that a collector may read
+    public void Folder_GetsTheAcl_IfItInherits_OrExcludesTheService(bool inherits, string[] readers, bool expected)
+    {
+        Grant[] grants = [new(RightsRules.Administrators, Everything), .. readers.Select(reader => new Grant(reader, 0x1200A9))];
+
+        Assert.Equal(expected, RightsRules.NeedsAcl(inherits, grants, Service));
+    }
+
+    [Theory]
     [InlineData("proxy:3128", "", "wss://a.example.com", "proxy:3128")]
     [InlineData("http=one:80;https=two:81", "", "wss://a.example.com", "two:81")]
     [InlineData("http=one:80;https=two:81", "", "ws://a.example.com", "one:80")]
