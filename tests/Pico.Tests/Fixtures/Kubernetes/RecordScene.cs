@@ -66,9 +66,12 @@ internal sealed class RecordScene : IAsyncDisposable
     public async Task<TestServer> StartAsync(Dictionary<string, IReadOnlyList<string>>? rules = null) =>
         Keep(await TestServer.StartAsync(options => Configure(options, rules)));
 
+    /// <summary>The token of a ServiceAccount in <paramref name="namespace"/>.</summary>
+    public string TokenOf(string @namespace) => _accounts.Token(PacedClock.Shared.GetUtcNow(), @namespace);
+
     /// <summary>Connects an agent with a ServiceAccount of <paramref name="namespace"/>.</summary>
     public Task<TestAgent> ConnectAsync(TestServer server, string @namespace, string name = "test", bool isDry = false) =>
-        ConnectByTokenAsync(server, _accounts.Token(PacedClock.Shared.GetUtcNow(), @namespace), name, isDry);
+        ConnectByTokenAsync(server, TokenOf(@namespace), name, isDry);
 
     /// <summary>Connects such an agent that says it is of <paramref name="version"/>. Its token is <paramref name="minutesOld"/>.</summary>
     public Task<TestAgent> ConnectVersionAsync(TestServer server, string @namespace, string version, int minutesOld) =>

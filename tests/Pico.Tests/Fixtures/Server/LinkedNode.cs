@@ -54,7 +54,7 @@ internal sealed class LinkedNode : IAsyncDisposable
             .AddSingleton(options.CreateIdentity())
             .AddSingleton<NodeLifecycle>()
             .AddSingleton(new MemoryLedger(MemoryPlan.OfProcess))
-            .AddSingleton(new AuthGates(options.Auth, time ?? PacedClock.Shared, NullLogger<AuthGates>.Instance))
+            .AddSingleton(TestParts.Gates(options.Auth, time))
             .AddUpstreams(options.Upstream, options.Proxy.Defaults with { RestartWait = TimeSpan.Zero })
             .AddObserving(options.Tracing, options.Proxy.AccessLog)
             .AddTunnels(options.Upstream)

@@ -7,7 +7,7 @@ namespace Pico.Tests.Fixtures.Server;
 /// <summary>Real metrics that nobody reads.</summary>
 internal static class TestMetrics
 {
-    public static ServerMetrics Create(TimeProvider? time = null) => new(Meters(), new RouteTable(), time ?? PacedClock.Shared);
+    public static ServerMetrics Create(TimeProvider? time = null) => new(Meters(), TestParts.Routes(), time ?? PacedClock.Shared);
 
     public static IMeterFactory Meters() => new UnpublishedMeters();
 

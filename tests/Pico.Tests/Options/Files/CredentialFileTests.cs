@@ -7,6 +7,7 @@ using Pico.Server.Auth.Keys;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Options.Files;
 
@@ -120,7 +121,7 @@ public sealed class CredentialFileTests(OpenSslFiles files) : IClassFixture<Open
     {
         var (time, log, file) = (PacedClock.Shared, new RecordingLogger(), Folder.File("secret"));
         File.WriteAllBytes(file, Encoding.Latin1.GetBytes(bytes));
-        await using var gate = new TokenGate(new TokenAuthOptions { SecretFiles = [file] }, "admin.auth", time, log);
+        await using var gate = TestParts.Gate(new TokenAuthOptions { SecretFiles = [file] }, "admin.auth", time, log);
         await gate.StartAsync(CancellationToken.None);
 
         Assert.True(await VerifiesAsync(Encoding.UTF8.GetBytes(File.ReadAllText(file).TrimEnd())));

@@ -111,7 +111,7 @@ public sealed class CutOffTests
 
     private async Task<TokenGate> StartGateAsync()
     {
-        var gate = new TokenGate(new() { PublicKey = TokenMint.Es256Key }, "proxy.auth", _date, NullLogger.Instance);
+        var gate = TestParts.Gate(new() { PublicKey = TokenMint.Es256Key }, "proxy.auth", _date, NullLogger.Instance);
         await gate.StartAsync(Stop);
         return gate;
     }

@@ -49,7 +49,7 @@ public sealed class HostedIssuerTests : IDisposable
     {
         await using var keys = await ServeAsync(_issuer.Jwks);
         var options = new TokenAuthOptions { JwksUrl = keys.Urls.First(), Secret = TokenMint.Secret, RequireEndpoints = requires };
-        await using var gate = new TokenGate(options, "proxy.auth", PacedClock.Shared, _log);
+        await using var gate = TestParts.Gate(options, "proxy.auth", PacedClock.Shared, _log);
         await gate.StartAsync(Stop);
 
         var ofProvider = await gate.VerifyAsync($"Bearer {Token}", Stop);
@@ -64,7 +64,7 @@ public sealed class HostedIssuerTests : IDisposable
     public async Task Provider_ThatIsUnreachable_RemovesNoKey()
     {
         var (clock, keys) = (new TestClock(PacedClock.Shared.GetUtcNow()), await ServeAsync(_issuer.Jwks));
-        await using var gate = new TokenGate(new() { JwksUrl = keys.Urls.First() }, "proxy.auth", clock, _log);
+        await using var gate = TestParts.Gate(new() { JwksUrl = keys.Urls.First() }, "proxy.auth", clock, _log);
         await gate.StartAsync(Stop);
         var token = (await gate.VerifyAsync($"Bearer {Token}", Stop)).Token!;
 
@@ -109,7 +109,7 @@ public sealed class HostedIssuerTests : IDisposable
     public async Task KeySet_WithAnUnusualCharsetOrUnusedMembers_IsRead(string charset, string members)
     {
         await using var keys = await ServeAsync(Accounts.Set(_issuer.Key.Insert(1, members)), charset);
-        await using var gate = new TokenGate(new() { JwksUrl = keys.Urls.First() }, "proxy.auth", PacedClock.Shared, _log);
+        await using var gate = TestParts.Gate(new() { JwksUrl = keys.Urls.First() }, "proxy.auth", PacedClock.Shared, _log);
 
         await gate.StartAsync(Stop);
 
@@ -132,7 +132,7 @@ public sealed class HostedIssuerTests : IDisposable
         using var authority = new TestAuthority("Private CA");
         using var certificate = authority.Issue("localhost");
         await using var web = await ServeAsync(_issuer.Jwks, certificate: certificate);
-        await using var gate = new TokenGate(new() { JwksUrl = web.Urls.First() }, "proxy.auth", PacedClock.Shared, _log);
+        await using var gate = TestParts.Gate(new() { JwksUrl = web.Urls.First() }, "proxy.auth", PacedClock.Shared, _log);
 
         await gate.StartAsync(Stop);
 
@@ -158,7 +158,7 @@ public sealed class HostedIssuerTests : IDisposable
     {
         var (body, clock) = (_issuer.Jwks, new TestClock(PacedClock.Shared.GetUtcNow()));
         await using var keys = await ServeAsync(() => body);
-        await using var gate = new TokenGate(new() { JwksUrl = keys.Urls.First() }, "proxy.auth", clock, _log);
+        await using var gate = TestParts.Gate(new() { JwksUrl = keys.Urls.First() }, "proxy.auth", clock, _log);
         await gate.StartAsync(Stop);
         var token = (await gate.VerifyAsync($"Bearer {Token}", Stop)).Token!;
 

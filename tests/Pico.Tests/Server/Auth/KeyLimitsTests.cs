@@ -4,6 +4,7 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Keys;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Auth;
 
@@ -27,7 +28,7 @@ public sealed class KeyLimitsTests
         var modulus = Base64UrlEncoder.Encode(TokenMint.Rsa.ExportParameters(includePrivateParameters: false).Modulus);
         var key = $$"""{{{members.Replace('\'', '"')}}"kty":"RSA","kid":"limited","e":"AQAB","n":"{{modulus}}"}""";
         var file = folder.Write("keys.jwks", Accounts.Set(key, new Accounts("other").Key));
-        await using var gate = new TokenGate(new() { JwksFile = file }, "proxy.auth", PacedClock.Shared, log);
+        await using var gate = TestParts.Gate(new() { JwksFile = file }, "proxy.auth", PacedClock.Shared, log);
         await gate.StartAsync(Stop);
 
         var result = await gate.VerifyAsync($"Bearer {TokenMint.Create(algorithm, PacedClock.Shared.GetUtcNow(), keyId: "limited")}", Stop);

@@ -188,7 +188,7 @@ public sealed class MistakesAtGatesTests : IDisposable
     [InlineData("# nobody", false)]
     public async Task List_AtAPortWithoutKeys_IsWarnedOf(string list, bool warns)
     {
-        await using var gate = new TokenGate(new TokenAuthOptions { RevokedFile = _folder.Write("revoked", list) }, "proxy.auth", _clock, _log);
+        await using var gate = TestParts.Gate(new TokenAuthOptions { RevokedFile = _folder.Write("revoked", list) }, "proxy.auth", _clock, _log);
 
         await gate.StartAsync(Stop);
 
@@ -207,7 +207,7 @@ public sealed class MistakesAtGatesTests : IDisposable
         var options = new ServerOptions();
         (options.Upstream.Auth.PublicKey, options.Upstream.Auth.Audience) = (TokenMint.Es256Key, ofAgents);
         (options.Proxy.Auth.JwksFile, options.Proxy.Auth.Audience) = (_folder.Write("jwks", jwks), ofClients);
-        await using var gates = new AuthGates(options.Auth, _clock, new Logger<AuthGates>(_log));
+        await using var gates = TestParts.Gates(options.Auth, _clock, _log);
 
         var failure = await Record.ExceptionAsync(() => gates.StartAsync(Stop));
 
@@ -220,7 +220,7 @@ public sealed class MistakesAtGatesTests : IDisposable
     {
         var options = new ServerOptions();
         options.Upstream.Auth.JwksUrl = options.Proxy.Auth.JwksUrl = $"http://127.0.0.1:{Pico.TestSupport.Ports.Free()}/keys";
-        await using var gates = new AuthGates(options.Auth, _clock, new Logger<AuthGates>(_log));
+        await using var gates = TestParts.Gates(options.Auth, _clock, _log);
 
         Assert.Contains("trust the same key", (await Record.ExceptionAsync(() => gates.StartAsync(Stop)))?.Message, StringComparison.Ordinal);
     }
@@ -230,7 +230,7 @@ public sealed class MistakesAtGatesTests : IDisposable
     {
         var options = new ServerOptions();
         (options.Upstream.Auth.Secret, options.Admin.Auth.SecretFiles) = (TokenMint.Secret, [_folder.Write("secret", RandomNumberGenerator.GetHexString(64))]);
-        await using var gates = new AuthGates(options.Auth, _clock, new Logger<AuthGates>(_log));
+        await using var gates = TestParts.Gates(options.Auth, _clock, _log);
         await gates.StartAsync(Stop);
 
         _folder.Write("secret", TokenMint.Secret);
@@ -273,7 +273,7 @@ public sealed class MistakesAtGatesTests : IDisposable
             AdmitsController = true,
             Platform = new(static _ => Task.FromException<string>(new IOException("the API server is down"))),
         };
-        await using var gates = new AuthGates(settings, _clock, new Logger<AuthGates>(_log));
+        await using var gates = TestParts.Gates(settings, _clock, _log);
 
         await gates.StartAsync(Stop);
 
@@ -287,7 +287,7 @@ public sealed class MistakesAtGatesTests : IDisposable
     {
         var options = new ServerOptions();
         options.Upstream.Tls.ClientCaFile = clientCaFile;
-        await using var gates = new AuthGates(options.Auth, _clock, new Logger<AuthGates>(_log));
+        await using var gates = TestParts.Gates(options.Auth, _clock, _log);
 
         await gates.StartAsync(Stop);
 
@@ -304,7 +304,7 @@ public sealed class MistakesAtGatesTests : IDisposable
     {
         var options = new TokenAuthOptions { Secret = TokenMint.Secret, RevokedFile = _folder.File("revoked") };
         await File.WriteAllBytesAsync(options.RevokedFile, revoked, Stop);
-        var gate = new TokenGate(options, "test.auth", _clock, _log);
+        var gate = TestParts.Gate(options, "test.auth", _clock, _log);
         await gate.StartAsync(Stop);
         return gate;
     }

@@ -5,6 +5,7 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Keys;
 using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Auth;
 
@@ -107,7 +108,7 @@ public sealed class TokenCacheTests
     {
         using var folder = new TempFolder();
         var file = folder.Write("secret", TokenMint.Secret);
-        await using var gate = new TokenGate(new TokenAuthOptions { SecretFiles = [file] }, "test.auth", _time, NullLogger.Instance);
+        await using var gate = TestParts.Gate(new TokenAuthOptions { SecretFiles = [file] }, "test.auth", _time, NullLogger.Instance);
         await gate.StartAsync(TestContext.Current.CancellationToken);
         var authorization = "Bearer " + TokenMint.Create("HS256", _time.GetUtcNow());
 

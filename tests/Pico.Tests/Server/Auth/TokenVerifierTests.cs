@@ -10,6 +10,7 @@ using Pico.Server.Auth.Keys;
 using Pico.Server.Proxy.Access;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Auth;
 
@@ -119,7 +120,7 @@ public sealed class TokenVerifierTests
     public async Task Verify_AudienceThatDiffersByASlashAtItsEnd_IsAcceptedWithOneWarning(string expected, string audience)
     {
         using var log = new RecordingLogger();
-        await using var gate = new TokenGate(new TokenAuthOptions { Secret = TokenMint.Secret, Audience = expected }, "test.auth", _time, log);
+        await using var gate = TestParts.Gate(new TokenAuthOptions { Secret = TokenMint.Secret, Audience = expected }, "test.auth", _time, log);
         await gate.StartAsync(CancellationToken.None);
         Assert.True((await gate.VerifyAsync("Bearer " + TokenMint.Create("HS256", Now, audience: expected), CancellationToken.None)).IsValid);
         Assert.DoesNotContain(log.Messages, m => m.Level == LogLevel.Warning);

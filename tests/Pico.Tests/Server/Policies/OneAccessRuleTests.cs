@@ -55,8 +55,8 @@ public sealed class OneAccessRuleTests
     [Fact]
     public async Task Client_UnderEachRule_IsJudgedAlikeWhenItIsNew_Open_OrWaiting()
     {
-        var routes = new RouteTable();
-        await using var gates = new AuthGates(new ServerOptions().Auth, PacedClock.Shared, NullLogger<AuthGates>.Instance);
+        var routes = TestParts.Routes();
+        await using var gates = TestParts.Gates(new ServerOptions().Auth);
         var streams = new OpenStreams(routes, gates, PacedClock.Shared, NullLogger<OpenStreams>.Instance);
         var upstream = new TestUpstream("web");
         var rules = Deciding.Values.SelectMany(one => Deciding.Values.Select(other => RuleOf($"{one}+{other}"))).Append(AccessRule.OfPort).Append(AccessRule.Nobody);

@@ -8,7 +8,7 @@ namespace Pico.Tests.Server.Upstreams;
 public sealed class EndpointUpstreamsTests
 {
     private readonly TestClock _time = new();
-    private readonly RouteTable _routes = new();
+    private readonly RouteTable _routes = TestParts.Routes();
 
     [Fact]
     public void TryChoose_TwoUpstreams_TakesTheOneWithLessOutstanding()

@@ -7,7 +7,7 @@ namespace Pico.Tests.Server.Upstreams;
 
 public sealed class RouteTableTests
 {
-    private readonly RouteTable _routes = new();
+    private readonly RouteTable _routes = TestParts.Routes();
 
     [Theory]
     [InlineData("orders")]

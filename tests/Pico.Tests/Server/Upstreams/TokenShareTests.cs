@@ -44,7 +44,7 @@ public sealed class TokenShareTests
     public void Choice_LeavesOutUpstreamsThatTakeNoMore_AndSaysWhyWhenNoneIsLeft()
     {
         TestUpstream[] upstreams = [new("orders", _time), new("orders", _time)];
-        var routes = new RouteTable();
+        var routes = TestParts.Routes();
         foreach (var upstream in upstreams)
             routes.Add(upstream);
         Assert.True(routes.TryGet("orders", out var endpoint));

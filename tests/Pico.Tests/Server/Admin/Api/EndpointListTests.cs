@@ -12,7 +12,7 @@ namespace Pico.Tests.Server.Admin.Api;
 public sealed class EndpointListTests
 {
     private readonly TestClock _time = new();
-    private readonly RouteTable _routes = new();
+    private readonly RouteTable _routes = TestParts.Routes();
     private readonly EndpointList _list;
 
     public EndpointListTests()

@@ -4,6 +4,7 @@ using Pico.Server.Auth.Customers;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Admin.Fleet;
 
@@ -18,7 +19,7 @@ public sealed class HistoryExpiryTests
         records.Add("acme", "{name: db, protocol: TCP}");
         using var customers = new CustomerBook(new() { CustomerSource = records }, clock, NullLogger.Instance);
         customers.Start();
-        var expiry = isByEndpoint ? HistoryExpiry.OfEndpoints(new RouteTable(), customers, clock) : HistoryExpiry.OfCustomers(customers, clock);
+        var expiry = isByEndpoint ? HistoryExpiry.OfEndpoints(TestParts.Routes(), customers, clock) : HistoryExpiry.OfCustomers(customers, clock);
         var history = new RecentMap<string>(capacity: 1000, expiry);
         var present = isByEndpoint ? customers.List.Find("acme")!.Endpoints[0].Id : "acme";
         history.Set(present, "left");

@@ -7,6 +7,7 @@ using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Platform;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Auth.Issuers;
 
@@ -166,7 +167,7 @@ public sealed class FallbackIssuerTests : IAsyncDisposable
             ClientAudience = ClientAudience,
             AdmitsController = true,
         };
-        _gates = new(settings, _clock, NullLogger<AuthGates>.Instance);
+        _gates = TestParts.Gates(settings, _clock);
         return _gates.StartAsync(Cancel);
     }
 

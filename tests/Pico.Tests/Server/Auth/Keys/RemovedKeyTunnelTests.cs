@@ -51,7 +51,7 @@ public sealed class RemovedKeyTunnelTests : IDisposable
     public async Task File_ThatIsStillBeingWritten_AddsItsKeys_AndRemovesNoneUntilItRests()
     {
         var clock = new TestClock(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
-        await using var gate = new TokenGate(new() { PublicKeyFiles = [Write(Old, clock.GetUtcNow().AddDays(-1))] }, "test.auth", clock, _log);
+        await using var gate = TestParts.Gate(new() { PublicKeyFiles = [Write(Old, clock.GetUtcNow().AddDays(-1))] }, "test.auth", clock, _log);
         await gate.StartAsync(Stop);
         var token = (await gate.VerifyAsync($"Bearer {TokenMint.Create("ES256", clock.GetUtcNow())}", Stop)).Token!;
 
@@ -69,7 +69,7 @@ public sealed class RemovedKeyTunnelTests : IDisposable
     {
         byte[] secret = [0xC3, 0x28, .. RandomNumberGenerator.GetBytes(40), (byte)'\n'];
         await File.WriteAllBytesAsync(_folder.File("secret"), secret, Stop);
-        await using var gate = new TokenGate(new() { SecretFiles = [_folder.File("secret")] }, "test.auth", PacedClock.Shared, _log);
+        await using var gate = TestParts.Gate(new() { SecretFiles = [_folder.File("secret")] }, "test.auth", PacedClock.Shared, _log);
         await gate.StartAsync(Stop);
         using var key = SigningKey.Parse(secret);
 

@@ -239,7 +239,7 @@ public sealed class RemovedKeysTests : IDisposable
 
     private async Task<TokenGate> StartAsync(TokenAuthOptions options)
     {
-        var gate = new TokenGate(options, "test.auth", _time, _log);
+        var gate = TestParts.Gate(options, "test.auth", _time, _log);
         await gate.StartAsync(Cancel);
         return gate;
     }

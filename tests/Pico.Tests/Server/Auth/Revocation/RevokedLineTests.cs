@@ -4,6 +4,7 @@ using Pico.Server.Auth.Revocation;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Cli;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Auth.Revocation;
 
@@ -60,7 +61,7 @@ public sealed class RevokedLineTests
         var customers = new TestCustomers();
         var options = new TokenAuthOptions { CustomerSource = customers };
         options.RevokedFeed.Set($"ann@example.com\nsha256:{Hash[..15]}\n{Hash[..63]}\n{Secret[..^1]}\nacme\n{Guid.NewGuid():N}\n{Hash}  acme.token\n");
-        await using var gate = new TokenGate(options, "upstream.auth", PacedClock.Shared, log);
+        await using var gate = TestParts.Gate(options, "upstream.auth", PacedClock.Shared, log);
         await gate.StartAsync(TestContext.Current.CancellationToken);
 
         customers.Add("acme", "{name: db}");

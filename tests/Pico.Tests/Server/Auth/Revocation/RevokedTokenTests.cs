@@ -40,7 +40,7 @@ public sealed class RevokedTokenTests : IDisposable
             """{"sub":"ann@example.com","jti":"id-1"}""", new SigningCredentials(TokenMint.SigningKey("HS256"), "HS256"));
         var fingerprint = (await TokenInspector.InspectAsync(token, new(), [], clock, Stop)).Fingerprint!;
         var options = new TokenAuthOptions { Secret = TokenMint.Secret, RevokedFile = _folder.Write("revoked", "") };
-        await using var gate = new TokenGate(options, "test.auth", clock, NullLogger.Instance);
+        await using var gate = TestParts.Gate(options, "test.auth", clock, NullLogger.Instance);
         await gate.StartAsync(Stop);
         var verified = (await gate.VerifyAsync($"Bearer {token}", Stop)).Token!;
 

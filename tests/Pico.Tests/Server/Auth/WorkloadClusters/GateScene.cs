@@ -6,6 +6,7 @@ using Pico.Server.Auth.Issuers;
 using Pico.Server.Tunnels;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Auth.WorkloadClusters;
 
@@ -52,7 +53,7 @@ internal sealed class GateScene : IAsyncDisposable
 
     public Task StartAsync(params IssuerOptions[] issuers)
     {
-        Gate = new(Options, "upstream.auth", Clock, Log, issuers, clientAudience: ClientAudience);
+        Gate = TestParts.Gate(Options, "upstream.auth", Clock, Log, issuers, clientAudience: ClientAudience);
         return Gate.StartAsync(TestContext.Current.CancellationToken);
     }
 

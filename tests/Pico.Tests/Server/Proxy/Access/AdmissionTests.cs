@@ -108,7 +108,7 @@ public sealed class AdmissionTests
         Assert.True(EndpointPolicy.TryParse(rule == "" ? "" : $"access={rule}", out var policy, out _));
         var (traits, states) = (client.Split(' '), endpointTraits.Split(' '));
         var endpoint = states[0];
-        var offline = new RouteTable().Offline;
+        var offline = TestParts.Routes().Offline;
         if (states.Contains("offline"))
             offline.Expect(["web"]);
         var facts = new AdmissionFacts

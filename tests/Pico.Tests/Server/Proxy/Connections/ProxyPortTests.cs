@@ -18,6 +18,7 @@ using Pico.Server.Limits;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Upstreams;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Proxy.Connections;
 
@@ -201,7 +202,7 @@ public sealed class ProxyPortTests
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.Services.AddProxy().AddSingleton(options).AddSingleton(PacedClock.Shared).AddSingleton<IHttp1Path, NotForMe>()
-            .AddLimits(options.Limits, new UpstreamLimits()).AddSingleton(new RouteTable());
+            .AddLimits(options.Limits, new UpstreamLimits()).AddSingleton(TestParts.Routes());
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.ListenForHandover();

@@ -8,6 +8,7 @@ using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
+using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Upstreams.Metrics;
 
@@ -15,7 +16,7 @@ public sealed class ServerMetricsTests : IDisposable
 {
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
     private readonly List<Metric> _exported = [];
-    private readonly RouteTable _routes = new();
+    private readonly RouteTable _routes = TestParts.Routes();
     private readonly TestClock _time = new();
     private readonly MeterProvider _provider;
     private readonly ServerMetrics _metrics;

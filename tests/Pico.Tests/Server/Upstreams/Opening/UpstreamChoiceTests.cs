@@ -8,7 +8,7 @@ namespace Pico.Tests.Server.Upstreams.Opening;
 public sealed class UpstreamChoiceTests
 {
     private readonly TestClock _time = new();
-    private readonly RouteTable _routes = new();
+    private readonly RouteTable _routes = TestParts.Routes();
 
     [Fact]
     public void Choose_BelowTheLimit_StaysHere()

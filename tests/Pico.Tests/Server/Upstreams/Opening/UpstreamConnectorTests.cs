@@ -18,7 +18,7 @@ public sealed class UpstreamConnectorTests
 {
     private static readonly TimeSpan Share = (new ProxyOptions().ConnectTimeout / 3) + TimeSpan.FromMilliseconds(1);
     private readonly TestClock _time = new();
-    private readonly RouteTable _routes = new();
+    private readonly RouteTable _routes = TestParts.Routes();
     private readonly ConcurrentQueue<Upstream> _ejected = new(); // each when it was, however much time has run since
     private UpstreamConnector? _connector;
 

@@ -15,7 +15,7 @@ public sealed class OfflineEndpointsTests
 
     public OfflineEndpointsTests()
     {
-        _routes = new RouteTable(time: _time);
+        _routes = TestParts.Routes(_time);
         _routes.Appeared += _routes.Offline.RecordFound;
         _routes.Disappeared += _routes.Offline.RecordLost;
     }

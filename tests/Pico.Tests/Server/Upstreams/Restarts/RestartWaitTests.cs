@@ -96,7 +96,7 @@ public sealed class RestartWaitTests
     [Fact]
     public void Endpoint_WithoutUpstreams_IsExpectedForTwiceTheWait()
     {
-        var routes = new RouteTable(default(EndpointDefaults) with { RestartWait = Wait }, time: _time);
+        var routes = TestParts.Routes(_time, default(EndpointDefaults) with { RestartWait = Wait });
         routes.Add(_refusing);
         routes.Remove(_refusing);
 

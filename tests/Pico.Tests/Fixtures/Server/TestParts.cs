@@ -1,0 +1,23 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Server.Auth;
+using Pico.Server.Auth.Issuers;
+using Pico.Server.Upstreams;
+
+namespace Pico.Tests.Fixtures.Server;
+
+/// <summary>Builds parts of a server for tests that need no running one, so that a new dependency changes only this file.</summary>
+internal static class TestParts
+{
+    /// <summary>A route table that knows no resources.</summary>
+    public static RouteTable Routes(TimeProvider? time = null, EndpointDefaults defaults = default) => new(defaults, time: time ?? PacedClock.Shared);
+
+    /// <summary>The gates of all ports, not yet started.</summary>
+    public static AuthGates Gates(AuthSettings settings, TimeProvider? time = null, ILoggerFactory? loggers = null) =>
+        new(settings, time ?? PacedClock.Shared, new Logger<AuthGates>(loggers ?? NullLoggerFactory.Instance));
+
+    /// <summary>The gate of one port, not yet started.</summary>
+    public static TokenGate Gate(
+        TokenAuthOptions options, string prefix, TimeProvider time, ILogger logger, IReadOnlyList<IssuerOptions>? issuers = null, string clientAudience = "") =>
+        new(options, prefix, time, logger, issuers, clientAudience: clientAudience);
+}
