@@ -20,22 +20,13 @@ internal sealed class KubernetesIdRecord(IdRecorder recorder) : IIdRecord
     public Task Known => recorder.Known;
 
     /// <inheritdoc/>
-    public bool IsMigrating => recorder.IsMigrating;
-
-    /// <inheritdoc/>
     public string? Obstacle => recorder.Obstacle;
 
     /// <inheritdoc/>
     public void UseRoutes(Func<string, bool> isServed) => recorder.IsServed = isServed;
 
     /// <inheritdoc/>
-    public void UsePeers(Func<bool> seesOlderServer) => recorder.SeesOlderServer = seesOlderServer;
-
-    /// <inheritdoc/>
     public void UseRules(Func<string, string, bool> mayReserve) => recorder.MayReserve = mayReserve;
-
-    /// <inheritdoc/>
-    public void NoteOlderAgent(DateTimeOffset? tokenIssued) => recorder.NoteOlderAgent(tokenIssued);
 
     /// <inheritdoc/>
     public string? FindRolloutObstacle() => recorder.FindRolloutObstacle();

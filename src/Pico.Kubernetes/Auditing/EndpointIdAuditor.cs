@@ -47,7 +47,7 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
             + "Change their annotation, or follow their Events to give them the ID.");
     }
 
-    // Where the servers record IDs, namespaces share one only because an administrator or a migration has listed them.
+    // Where the servers record IDs, namespaces share one only because the record lists them.
     private Problem? AuditSharing(string id, string server, List<AgentPod> annotated)
     {
         var areClaimsEnforced = _usesLocalServers && server.Length == 0;

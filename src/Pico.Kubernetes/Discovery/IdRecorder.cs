@@ -16,14 +16,13 @@ namespace Pico.Kubernetes.Discovery;
 public sealed partial class IdRecorder
 {
     private const string NoAnswer = "the API server has not responded yet";
-    private const long Never = long.MinValue;
 
     // Lets requests gather, and the other servers have their turn.
     private static readonly TimeSpan AfterWrite = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AfterConflict = TimeSpan.FromMilliseconds(50);
 
-    // How often the migration's deadline is compared with the clock and the other servers. That costs no request.
-    private static readonly TimeSpan MigrationCheck = TimeSpan.FromSeconds(10);
+    // A reservation can become due without any change of the record. Looking for one costs no request.
+    private static readonly TimeSpan ResyncPeriod = TimeSpan.FromSeconds(10);
 
     private readonly KubeClient _client;
     private readonly ObjectKey _key;
@@ -37,8 +36,6 @@ public sealed partial class IdRecorder
     private volatile string _readFailure = NoAnswer;
     private volatile string? _writeFailure;
     private volatile bool _hasWritten;
-    private volatile bool _hasSeenOlderAgent; // until the record shows the migration
-    private long _blankSince = Never; // if the first version was blank, and no migration has begun since
 
     internal IdRecorder(KubeClient client, ObjectKey key, EndpointIndex index, TimeProvider time, ILogger logger)
     {
@@ -57,17 +54,11 @@ public sealed partial class IdRecorder
     /// <summary>Says whether an ID has an agent at any server. The entry of such an ID never gives way.</summary>
     public Func<string, bool> IsServed { get; set; } = static _ => true;
 
-    /// <summary>Says whether a server of 0.15.0 runs, which admits agents without the record.</summary>
-    public Func<bool> SeesOlderServer { get; set; } = static () => false;
-
     /// <summary>Says whether an ID may be recorded for a namespace whose agents have not asked for it.</summary>
     public Func<string, string, bool> MayReserve { get; set; } = static (_, _) => false;
 
     /// <summary>Completes after the first read, also if that finds no ConfigMap.</summary>
     public Task Known => _informer.Synced;
-
-    /// <summary>True while every namespace that the other rules admit is recorded.</summary>
-    public bool IsMigrating => _hasSeenOlderAgent || _index.IsMigrating || SeesOlderServer();
 
     /// <summary>Why no ID can be recorded now; null if nothing is known to prevent it.</summary>
     public string? Obstacle
@@ -83,10 +74,10 @@ public sealed partial class IdRecorder
     /// <summary>The record's name, from that of the release's ConfigMap of revoked tokens; null if that is not named as in the chart.</summary>
     public static string? NameBeside(string revokedConfigMap) => IdRecord.NameBeside(revokedConfigMap, "-revoked");
 
-    /// <summary>Why this server must not replace another yet; null once it has shown that it may write, and any migration has begun.</summary>
+    /// <summary>Why this server must not replace another yet; null once it has shown that it may write.</summary>
     public string? FindRolloutObstacle()
     {
-        if (_hasWritten && (_index.IsMigrating || !SeesOlderServer()))
+        if (_hasWritten)
             return null;
         Wake();
         return Obstacle ?? NoAnswer;
@@ -110,20 +101,6 @@ public sealed partial class IdRecorder
     /// <summary>Records an ID that an agent already serves, as soon as that is possible.</summary>
     public void RecordAdmitted(string endpointId, string @namespace) => Add(endpointId, @namespace, isAdmitted: true);
 
-    /// <summary>
-    /// Notes that an agent of 0.15.0 asks for an ID. If its token predates a new record, it has outlived its uninstalled servers, and a migration begins.
-    /// </summary>
-    /// <param name="tokenIssued">When the API server issued the agent's token.</param>
-    public void NoteOlderAgent(DateTimeOffset? tokenIssued)
-    {
-        var since = Volatile.Read(ref _blankSince);
-        var predatesRecord = tokenIssued < _index.Record?.Created;
-        if (!predatesRecord || since == Never || _time.GetElapsedTime(since) >= IdRecordEdit.MigrationTail)
-            return;
-        _hasSeenOlderAgent = true;
-        Wake();
-    }
-
     /// <summary>Has it look for something to write.</summary>
     internal void Wake() => _work.Writer.TryWrite(true);
 
@@ -132,7 +109,7 @@ public sealed partial class IdRecorder
 
     private IdRequest? Add(string endpointId, string @namespace, bool isAdmitted)
     {
-        var request = _requests.Add(endpointId.ToLowerInvariant(), @namespace, isAdmitted, shares: isAdmitted && IsMigrating);
+        var request = _requests.Add(endpointId.ToLowerInvariant(), @namespace, isAdmitted);
         Wake();
         return request;
     }
@@ -146,16 +123,7 @@ public sealed partial class IdRecorder
             return;
         }
 
-        if (_index.Record is null && record.IsBlank)
-            Volatile.Write(ref _blankSince, _time.GetTimestamp());
-        var changed = _index.NoteRecord(record);
-        if (_index.IsMigrating)
-        {
-            Volatile.Write(ref _blankSince, Never);
-            _hasSeenOlderAgent = false;
-        }
-
-        foreach (var endpointId in changed)
+        foreach (var endpointId in _index.NoteRecord(record))
             Changed?.Invoke(endpointId);
         _requests.Settle(record);
         Wake();
@@ -163,7 +131,7 @@ public sealed partial class IdRecorder
 
     private async Task KeepWritingAsync(CancellationToken stop)
     {
-        await using var timer = _time.CreateTimer(_ => Wake(), null, MigrationCheck, MigrationCheck);
+        await using var timer = _time.CreateTimer(_ => Wake(), null, ResyncPeriod, ResyncPeriod);
         var writing = KubeRetries.Confirming.Pipeline(_time, NoteFailure);
         try
         {
@@ -207,15 +175,14 @@ public sealed partial class IdRecorder
     {
         _requests.Settle(record);
         var edit = new IdRecordEdit(record);
-        edit.FollowMigration(_hasSeenOlderAgent || SeesOlderServer(), _client.ServerTime);
+        edit.RemoveExpiredMigration(_client.ServerTime);
         foreach (var request in _requests.All)
         {
-            if (!edit.TryAdd(request.Id, request.Namespace, request.Shares, IsServed))
+            if (!edit.TryAdd(request.Id, request.Namespace, IsServed))
                 _requests.End(request, $"the ConfigMap {_key} is full; remove the entries that are no longer needed");
         }
 
-        if (!IsMigrating)
-            Reserve(edit);
+        Reserve(edit);
         return edit;
     }
 
@@ -225,7 +192,7 @@ public sealed partial class IdRecorder
         foreach (var endpointId in _index.FindContested())
         {
             if (_index.Owner(endpointId)?.Key.Namespace is { } owner && MayReserve(endpointId, owner))
-                edit.TryAdd(endpointId.ToLowerInvariant(), owner, shares: false, isServed: static _ => true);
+                edit.TryAdd(endpointId.ToLowerInvariant(), owner, isServed: static _ => true);
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed class IdRequests
     }
 
     /// <summary>Adds a request, or joins an equal one. Null if the namespace has too many.</summary>
-    public IdRequest? Add(string endpointId, string @namespace, bool isAdmitted, bool shares)
+    public IdRequest? Add(string endpointId, string @namespace, bool isAdmitted)
     {
         lock (_lock)
         {
@@ -37,7 +37,6 @@ internal sealed class IdRequests
             }
 
             request.IsAdmitted |= isAdmitted;
-            request.Shares |= shares;
             return request;
         }
     }
@@ -45,7 +44,7 @@ internal sealed class IdRequests
     /// <summary>Ends the requests that <paramref name="record"/> has decided, for or against their namespace.</summary>
     public void Settle(IdRecord record)
     {
-        foreach (var request in All.Where(request => request.IsDecidedBy(record)))
+        foreach (var request in All.Where(request => record.Find(request.Id) is not null))
             End(request, obstacle: null);
     }
 
@@ -80,12 +79,6 @@ internal sealed record IdRequest(string Id, string Namespace, long Number)
     /// <summary>True if an agent already serves the ID.</summary>
     public bool IsAdmitted { get; set; }
 
-    /// <summary>True if it came during a migration, so that the namespace is recorded beside others.</summary>
-    public bool Shares { get; set; }
-
     /// <summary>Null once the record has decided, or else why it could not.</summary>
     public TaskCompletionSource<string?> Result { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    /// <summary>True if there is nothing left to write into <paramref name="record"/>.</summary>
-    public bool IsDecidedBy(IdRecord record) => record.Find(Id) is { } entry && (!Shares || entry.Namespaces.Contains(Namespace));
 }

@@ -20,9 +20,6 @@ internal sealed class EndpointIndex(string home = "")
     /// <summary>The last version of the record; null if none has been seen.</summary>
     public IdRecord? Record => _record;
 
-    /// <summary>True while the record is being filled after an upgrade, and so excludes nobody.</summary>
-    public bool IsMigrating => _record?.MigratesUntil is not null;
-
     /// <summary>The only namespace in which remote endpoints count.</summary>
     public string Home => home;
 
@@ -57,10 +54,9 @@ internal sealed class EndpointIndex(string home = "")
     /// <summary>Notes a new version of the record. Gives the IDs that it may have given to others. One call at a time.</summary>
     public IReadOnlyList<string> NoteRecord(IdRecord record)
     {
-        var (former, wasMigrating) = (_record, IsMigrating);
+        var former = _record;
         _record = record = record.After(former);
-        var changed = record.Differences(former);
-        return [.. wasMigrating == IsMigrating ? changed : changed.Union(record.Entries.Select(entry => entry.Id))];
+        return [.. record.Differences(former)];
     }
 
     /// <summary>The namespaces that the record gives the ID to. Null if it has no entry, or if a customer, an item or a remote endpoint has the ID.</summary>
@@ -76,11 +72,11 @@ internal sealed class EndpointIndex(string home = "")
     }
 
     /// <summary>True if the record keeps the ID from <paramref name="namespace"/>.</summary>
-    public bool Excludes(string endpointId, string @namespace) => !IsMigrating && NamespacesOf(endpointId)?.Contains(@namespace) == false;
+    public bool Excludes(string endpointId, string @namespace) => NamespacesOf(endpointId)?.Contains(@namespace) == false;
 
     /// <summary>
     /// True if the record keeps its ID from <paramref name="endpoint"/>. The controller leaves agents alone until the servers have refused them, because
-    /// after a rollback the record is stale until the first new server begins its migration. The servers do not read that part of the status.
+    /// the controller's copy of the record can be stale. The servers do not read that part of the status.
     /// </summary>
     public bool Excludes(PicoEndpoint endpoint) => !endpoint.IsServing && Excludes(endpoint.Spec.EndpointId!, endpoint.Key.Namespace);
 

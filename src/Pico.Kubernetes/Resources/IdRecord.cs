@@ -6,7 +6,7 @@ namespace Pico.Kubernetes.Resources;
 /// <summary>One version of the ConfigMap that says which namespaces have which endpoint ID, as in <c>catalog: team-a,team-b</c>. Immutable.</summary>
 internal sealed class IdRecord
 {
-    /// <summary>The annotation with the end of a migration. While it is there, the servers record every namespace that 0.15.0 would admit.</summary>
+    /// <summary>A deadline that 0.16.0 can leave behind. It has no effect here, but after a rollback it would let any namespace share any ID.</summary>
     public const string MigrationAnnotation = PicoNames.Prefix + "migration-until";
 
     /// <summary>The annotation that comes with each write of entries. It tells a record that was emptied on purpose from the chart's blank one.</summary>
@@ -26,7 +26,6 @@ internal sealed class IdRecord
     {
         Key = ObjectKey.Of(map.Metadata);
         Version = map.Metadata.ResourceVersion;
-        Created = map.Metadata.CreationTimestamp;
         IsUnused = obeysUnused && map.GetAnnotation(UnusedAnnotation) is not null;
         if (IsUnused)
             return;
@@ -39,8 +38,8 @@ internal sealed class IdRecord
 
     private IdRecord(IdRecord blank, IdRecord former)
     {
-        (Key, Version, Created) = (blank.Key, blank.Version, blank.Created);
-        (_entries, MigratesUntil) = (former._entries, former.MigratesUntil);
+        (Key, Version) = (blank.Key, blank.Version);
+        _entries = former._entries;
         IsLost = true;
     }
 
@@ -59,10 +58,7 @@ internal sealed class IdRecord
     /// <summary>Its resource version.</summary>
     public string Version { get; }
 
-    /// <summary>When the ConfigMap was created, by the API server's clock.</summary>
-    public DateTimeOffset? Created { get; }
-
-    /// <summary>When the migration ends; null if there is none. A time that cannot be read has passed.</summary>
+    /// <summary>The time in the <see cref="MigrationAnnotation"/>; null if there is none. A time that cannot be read has passed.</summary>
     public DateTimeOffset? MigratesUntil { get; }
 
     /// <summary>All entries.</summary>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 
 namespace Pico.Kubernetes.Resources;
@@ -9,13 +8,8 @@ internal sealed class IdRecordEdit
     /// <summary>The bound of all <see cref="IdEntry.Size"/>s, about 10,000 entries. With its managedFields, the object then fits into etcd.</summary>
     public const int MaxSize = 512 * 1024;
 
-    /// <summary>How long a migration outlasts the last server of 0.15.0, at least.</summary>
-    public static readonly TimeSpan MigrationTail = TimeSpan.FromMinutes(10);
-
     // The namespace with most leaves a tenth free, since it may serve all of its IDs, and then none gives way.
     private const int MaxSizeForLargest = MaxSize / 10 * 9;
-
-    private static readonly TimeSpan MigrationStep = TimeSpan.FromMinutes(1);
 
     private readonly IdRecord _record;
     private readonly Dictionary<string, IdEntry?> _changes = new(StringComparer.OrdinalIgnoreCase);
@@ -34,8 +28,6 @@ internal sealed class IdRecordEdit
             return;
         foreach (var entry in record.Entries)
             Set(entry.Id, entry);
-        if (record.MigratesUntil is { } deadline)
-            SetDeadline(deadline);
     }
 
     /// <summary>True if it changes nothing.</summary>
@@ -59,14 +51,12 @@ internal sealed class IdRecordEdit
     /// <summary>Gives an ID to a namespace, unless another has it. False if there is no room.</summary>
     /// <param name="endpointId">The ID, in lower case.</param>
     /// <param name="namespace">The namespace.</param>
-    /// <param name="shares">True to add the namespace also to those that have the ID already.</param>
     /// <param name="isServed">Says whether an ID has an agent. Only other entries give way.</param>
-    public bool TryAdd(string endpointId, string @namespace, bool shares, Func<string, bool> isServed)
+    public bool TryAdd(string endpointId, string @namespace, Func<string, bool> isServed)
     {
-        var present = Find(endpointId);
-        if (present is not null && (!shares || present.Namespaces.Contains(@namespace)))
+        if (Find(endpointId) is not null)
             return true;
-        var entry = new IdEntry(present?.Id ?? endpointId, [.. present?.Namespaces ?? [], @namespace]);
+        var entry = new IdEntry(endpointId, [@namespace]);
         if (!MakeRoom(entry.Size, @namespace, isServed))
             return false;
         Set(entry.Id, entry);
@@ -83,17 +73,12 @@ internal sealed class IdRecordEdit
         }
     }
 
-    /// <summary>Begins or prolongs the migration while a server of 0.15.0 runs, and otherwise ends it at its deadline.</summary>
-    public void FollowMigration(bool seesOlderServer, DateTimeOffset now)
+    /// <summary>Removes the <see cref="IdRecord.MigrationAnnotation"/> after its deadline. Until then, a server of 0.16.0 would write it again.</summary>
+    public void RemoveExpiredMigration(DateTimeOffset now)
     {
-        if (seesOlderServer && (_record.MigratesUntil ?? default) < now + MigrationTail)
-            SetDeadline(now + MigrationTail + MigrationStep);
-        else if (_record.MigratesUntil <= now)
+        if (_record.MigratesUntil <= now)
             _annotations[IdRecord.MigrationAnnotation] = null;
     }
-
-    private void SetDeadline(DateTimeOffset deadline) =>
-        _annotations[IdRecord.MigrationAnnotation] = deadline.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
     private IdEntry? Find(string endpointId) => _changes.TryGetValue(endpointId, out var changed) ? changed : _record.Find(endpointId);
 

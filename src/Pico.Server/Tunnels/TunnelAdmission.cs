@@ -148,10 +148,6 @@ internal sealed class TunnelAdmission(
     {
         if (!NeedsRecord(tunnel, endpointId) || ownership.Record is not { } record)
             return NeedsNoRecord;
-        if (EndpointOwnership.PredatesRecord(tunnel.Connection.Remote.Software))
-            record.NoteOlderAgent(tunnel.Token.IssuedAt);
-        if (record.IsMigrating)
-            return NeedsNoRecord;
         if (JudgeRegistration(tunnel, endpointId, protocol) is not { } refusal)
             return AwaitRecordAsync(endpointId, record.RecordAsync(endpointId, tunnel.Token.Namespace));
         ownership.RecordClaim(endpointId);

@@ -16,8 +16,6 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
 {
     private const string Code = "endpoint_not_permitted";
 
-    private static readonly Version FirstWithRecord = new(0, 16);
-
     /// <summary>True if the node can have customers' entries or clusters' items.</summary>
     public bool HasRecords => entries is { IsEnabled: true };
 
@@ -97,9 +95,6 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
         return IsUnrecorded(account, endpointId) && Judge(account, endpointId) is null;
     }
 
-    /// <summary>True for a server or an agent of a version before the record.</summary>
-    public static bool PredatesRecord(string software) => AgentVersions.Of(software) is { } version && version < FirstWithRecord;
-
     /// <summary>The refusal of an ID that cannot be recorded now, because of <paramref name="obstacle"/>.</summary>
     public static string ExplainUnrecorded(string endpointId, string? obstacle) =>
         $"{Code}: this server cannot record the namespace of endpoint {endpointId} yet: {obstacle}";
@@ -113,7 +108,7 @@ internal sealed class EndpointOwnership(IEndpointClaims? knownClaims, UnclaimedP
     // 7
     private string? JudgeByRecord(VerifiedToken token, string endpointId)
     {
-        if (!IsUnrecorded(token, endpointId) || Record is not { IsMigrating: false } record)
+        if (!IsUnrecorded(token, endpointId) || Record is not { } record)
             return null;
         if (!record.Known.IsCompleted)
             return ExplainUnrecorded(endpointId, record.Obstacle);

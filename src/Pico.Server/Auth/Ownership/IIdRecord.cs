@@ -12,23 +12,14 @@ public interface IIdRecord
     /// <summary>Completes when it has been read for the first time.</summary>
     Task Known { get; }
 
-    /// <summary>True while every namespace that the other rules admit is recorded, so that an upgrade takes nothing offline.</summary>
-    bool IsMigrating { get; }
-
     /// <summary>Why no ID can be recorded now; null if nothing is known to prevent it.</summary>
     string? Obstacle { get; }
 
     /// <summary>Tells it how to find out whether an ID has an agent at any server.</summary>
     void UseRoutes(Func<string, bool> isServed);
 
-    /// <summary>Tells it how to find out whether a server runs that does not know the record.</summary>
-    void UsePeers(Func<bool> seesOlderServer);
-
     /// <summary>Tells it how to find out whether an ID may be recorded for a namespace whose agents have not asked for it.</summary>
     void UseRules(Func<string, string, bool> mayReserve);
-
-    /// <summary>Notes that an agent from before the record asks for an ID. If the record is new, and its token is older, that begins a migration.</summary>
-    void NoteOlderAgent(DateTimeOffset? tokenIssued);
 
     /// <summary>Why this server must not replace another yet; null if it may.</summary>
     string? FindRolloutObstacle();

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Cli.Kubernetes;
 using Pico.Kubernetes.Discovery;
@@ -41,15 +40,9 @@ internal sealed class RecordScene : IAsyncDisposable
     /// <summary>Replaces the entries, as an administrator would.</summary>
     public void Edit(string entries) => Api.Put(Path, Manifests.Parse($"data: {{{entries}}}"));
 
-    /// <summary>Makes the record blank, and a minute older than a new token.</summary>
-    public void Install() => Api.Put(Path, Manifests.Parse($"metadata: {{creationTimestamp: '{PacedClock.Shared.GetUtcNow().AddMinutes(-1):s}Z'}}"));
-
     /// <summary>Answers each write with <paramref name="status"/> from now on; null ends that.</summary>
     public void FailWrites(HttpStatusCode? status) =>
         Api.Intercept = request => status is { } code && request.Method == HttpMethod.Patch ? FakeApiServer.Fail(code, "no") : null;
-
-    /// <summary>The migration's deadline; null if there is none.</summary>
-    public JsonNode? FindDeadline() => Api.Get(Path)!["metadata"]!["annotations"]?["pico.dev/migration-until"];
 
     /// <summary>Makes a server use the record. It also reads the PicoCustomers, and knows a workload cluster with <paramref name="rules"/>.</summary>
     public void Configure(ServerOptions options, Dictionary<string, IReadOnlyList<string>>? rules = null)
@@ -73,14 +66,10 @@ internal sealed class RecordScene : IAsyncDisposable
     public Task<TestAgent> ConnectAsync(TestServer server, string @namespace, string name = "test", bool isDry = false) =>
         ConnectByTokenAsync(server, TokenOf(@namespace), name, isDry);
 
-    /// <summary>Connects such an agent that says it is of <paramref name="version"/>. Its token is <paramref name="minutesOld"/>.</summary>
-    public Task<TestAgent> ConnectVersionAsync(TestServer server, string @namespace, string version, int minutesOld) =>
-        ConnectByTokenAsync(server, _accounts.Token(PacedClock.Shared.GetUtcNow().AddMinutes(-minutesOld), @namespace), software: $"pico-agent/{version}");
-
     /// <summary>Connects an agent with any credential.</summary>
-    public async Task<TestAgent> ConnectByTokenAsync(TestServer server, string token, string name = "test", bool isDry = false, string software = "test/1")
+    public async Task<TestAgent> ConnectByTokenAsync(TestServer server, string token, string name = "test", bool isDry = false)
     {
-        var hello = new TunnelHello { Id = $"{Guid.NewGuid():N}", Name = name, Software = software, IsDry = isDry };
+        var hello = new TunnelHello { Id = $"{Guid.NewGuid():N}", Name = name, Software = "test/1", IsDry = isDry };
         return Keep(await TestAgent.ConnectAsync(server, hello, token: token));
     }
 

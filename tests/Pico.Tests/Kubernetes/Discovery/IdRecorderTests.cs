@@ -278,62 +278,18 @@ public sealed class IdRecorderTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Migration_RecordsEveryNamespace_UntilItsDeadline()
+    public async Task LeftoverMigration_SharesNoId_AndIsRemovedAfterItsDeadline()
     {
-        var server = await _scene.StartAsync();
-        var record = RecordOf(server);
-        record.UsePeers(static () => true);
-        await Eventually.TrueAsync(() => record.FindRolloutObstacle() is null);
-        Assert.StartsWith("2026-01-01T00:11:", (string?)_scene.FindDeadline(), StringComparison.Ordinal);
-        record.UsePeers(static () => false);
-
-        // Agents that served before must not depend on the API server.
-        _scene.FailWrites(HttpStatusCode.ServiceUnavailable);
-        TestAgent[] agents = [await _scene.ConnectAsync(server, "shop"), await _scene.ConnectAsync(server, "other")];
-        foreach (var agent in agents)
-            Assert.Null(await agent.RegisterAsync("orders"));
-        Api.Now += TimeSpan.FromMinutes(13);
-        _scene.FailWrites(null);
-
-        await Eventually.TrueAsync(() => !record.IsMigrating);
-        Assert.Equal(("orders=shop,other", null), (_scene.Entries, _scene.FindDeadline()));
-        Assert.EndsWith($"{OfShop}, other", await (await _scene.ConnectAsync(server, "third")).RegisterAsync("orders"), StringComparison.Ordinal);
-        Assert.DoesNotContain(agents, agent => agent.Handler.RegistrationEnded.Task.IsCompleted);
-    }
-
-    [Fact(Timeout = 120_000)]
-    public async Task NewRecord_AndSidecarsThatOutlivedTheirServers_BeginOneMigration()
-    {
-        _scene.Install();
-        var server = await _scene.StartAsync();
-        await RecordOf(server).Known;
-        Assert.Null(await (await _scene.ConnectVersionAsync(server, "shop", "0.16.0", minutesOld: 0)).RegisterAsync("orders"));
-
-        Assert.Null(await (await _scene.ConnectVersionAsync(server, "other", "0.15.0", minutesOld: 5)).RegisterAsync("orders"));
-        await Api.WaitAsync(_ => _scene.Entries == "orders=shop,other" && _scene.FindDeadline() is not null, "both are recorded");
-
-        Api.Now += TimeSpan.FromMinutes(13);
-        Assert.Null(await (await _scene.ConnectAsync(server, "shop")).RegisterAsync("later")); // its write shows the API server's time
-        await Eventually.TrueAsync(() => !RecordOf(server).IsMigrating);
-        Assert.NotNull(await (await _scene.ConnectVersionAsync(server, "third", "0.15.0", minutesOld: 5)).RegisterAsync("orders"));
-    }
-
-    [Theory(Timeout = 120_000)]
-    [InlineData("", "0.16.0", 5)]
-    [InlineData("", "0.15.0", 0)] // a new pod with a pinned image
-    [InlineData("kept: shop", "0.15.0", 5)]
-    public async Task NewSidecars_OrARecordThatWasKept_BeginNoMigration(string entries, string version, int minutesOld)
-    {
-        _scene.Install();
-        _scene.Edit(entries);
-        var server = await _scene.StartAsync();
-        await RecordOf(server).Known;
-
-        Assert.Null(await (await _scene.ConnectVersionAsync(server, "shop", version, minutesOld)).RegisterAsync("orders"));
-
-        var other = await _scene.ConnectVersionAsync(server, "other", version, minutesOld);
+        const string Annotation = "pico.dev/migration-until";
+        Api.Put(RecordScene.Path, Manifests.Parse($"metadata: {{annotations: {{{Annotation}: '{Api.Now.AddMinutes(10):s}Z'}}}}\ndata: {{orders: shop}}"));
+        var other = await _scene.ConnectAsync(await _scene.StartAsync(), "other");
         Assert.EndsWith(OfShop, await other.RegisterAsync("orders"), StringComparison.Ordinal);
-        Assert.Null(_scene.FindDeadline());
+
+        Api.Now += TimeSpan.FromMinutes(13);
+        Assert.Null(await other.RegisterAsync("later")); // its write shows the API server's time
+
+        await Api.WaitAsync(_ => Api.Get(RecordScene.Path)!["metadata"]!["annotations"]?[Annotation] is null, "the annotation is gone");
+        Assert.Equal("later=other orders=shop", _scene.Entries);
     }
 
     [Fact(Timeout = 120_000)]

@@ -94,7 +94,7 @@ public sealed class IdSimulationTests
         if (server.Index.NamespacesOf(id) is null)
         {
             if (server.Index.Record is not null && (owner ?? team) == team)
-                server.Requests.Add(id, team, isAdmitted: false, shares: false);
+                server.Requests.Add(id, team, isAdmitted: false);
             return;
         }
 
@@ -118,7 +118,7 @@ public sealed class IdSimulationTests
             return;
         var edit = new IdRecordEdit(record);
         foreach (var request in server.Requests.All)
-            Assert.True(edit.TryAdd(request.Id, request.Namespace, request.Shares, static _ => true));
+            Assert.True(edit.TryAdd(request.Id, request.Namespace, static _ => true));
         if (!edit.IsEmpty)
             _inFlight.Add(edit.ToPatch());
     }

@@ -4,7 +4,7 @@ using Pico.Kubernetes.Resources;
 
 namespace Pico.Tests.Kubernetes.Resources;
 
-/// <summary>What a write does to a full record, and to the deadline of a migration.</summary>
+/// <summary>What a write does to a full record, and to a leftover annotation of 0.16.0.</summary>
 public sealed class IdRecordEditTests
 {
     private static readonly DateTimeOffset Noon = new(2026, 1, 1, 12, 0, 0, TimeSpan.Zero);
@@ -15,7 +15,7 @@ public sealed class IdRecordEditTests
         var edit = new IdRecordEdit(Fill(IdRecordEdit.MaxSize));
 
         for (var number = 0; number < 100; number++)
-            Assert.True(edit.TryAdd($"new-{number}", "shop", shares: false, isServed: id => id.EndsWith('0')));
+            Assert.True(edit.TryAdd($"new-{number}", "shop", isServed: id => id.EndsWith('0')));
 
         Assert.InRange(edit.Removed.Count, 50, 110);
         Assert.All(edit.Removed, id => Assert.Matches("^flood-.*[1-9]$", id));
@@ -26,11 +26,11 @@ public sealed class IdRecordEditTests
     {
         var edit = new IdRecordEdit(Fill(0));
         var count = 0;
-        while (edit.TryAdd($"flood-{count}", "flood", shares: false, isServed: static id => id != "idle"))
+        while (edit.TryAdd($"flood-{count}", "flood", isServed: static id => id != "idle"))
             count++;
 
         Assert.InRange(count, 10_000, 20_000);
-        Assert.All(Enumerable.Range(0, 1000), number => Assert.True(edit.TryAdd($"new-{number}", "shop", shares: false, isServed: static _ => true)));
+        Assert.All(Enumerable.Range(0, 1000), number => Assert.True(edit.TryAdd($"new-{number}", "shop", isServed: static _ => true)));
         Assert.Empty(edit.Removed);
     }
 
@@ -39,7 +39,7 @@ public sealed class IdRecordEditTests
     {
         var edit = new IdRecordEdit(Fill(IdRecordEdit.MaxSize / 2));
 
-        Assert.True(edit.TryAdd("new", "flood", shares: false, isServed: static _ => false));
+        Assert.True(edit.TryAdd("new", "flood", isServed: static _ => false));
 
         Assert.Equal("""{"new":"flood"}""", edit.ToPatch()["data"]!.ToJsonString());
     }
@@ -49,27 +49,23 @@ public sealed class IdRecordEditTests
     {
         var requests = new IdRequests();
         for (var number = 0; number < IdRequests.MaxPerNamespace; number++)
-            requests.Add($"id-{number}", "flood", isAdmitted: false, shares: false);
+            requests.Add($"id-{number}", "flood", isAdmitted: false);
 
-        Assert.Null(requests.Add("more", "flood", isAdmitted: false, shares: false));
-        Assert.NotNull(requests.Add("orders", "shop", isAdmitted: false, shares: false));
+        Assert.Null(requests.Add("more", "flood", isAdmitted: false));
+        Assert.NotNull(requests.Add("orders", "shop", isAdmitted: false));
     }
 
     [Theory]
-    [InlineData(null, false, "")]
-    [InlineData(null, true, "\"2026-01-01T12:11:00Z\"")]
-    [InlineData("2026-01-01T12:10:30Z", true, "")]
-    [InlineData("2026-01-01T12:09:59Z", true, "\"2026-01-01T12:11:00Z\"")]
-    [InlineData("2026-01-01T11:00:00Z", true, "\"2026-01-01T12:11:00Z\"")]
-    [InlineData("2026-01-01T12:00:01Z", false, "")]
-    [InlineData("2026-01-01T12:00:00Z", false, "null")]
-    [InlineData("soon", false, "null")]
-    public void Migration_LastsTenMinutesBeyondTheLastOlderServer(string? deadline, bool seesOlderServer, string written)
+    [InlineData(null, "")]
+    [InlineData("2026-01-01T12:00:01Z", "")]
+    [InlineData("2026-01-01T12:00:00Z", "null")]
+    [InlineData("soon", "null")]
+    public void LeftoverMigration_IsRemoved_OnceItsDeadlineHasPassed(string? deadline, string written)
     {
         var annotations = deadline is null ? null : new Dictionary<string, string> { [IdRecord.MigrationAnnotation] = deadline };
         var edit = new IdRecordEdit(new(new V1ConfigMap { Metadata = new() { Name = "pico-ids", Annotations = annotations } }));
 
-        edit.FollowMigration(seesOlderServer, Noon);
+        edit.RemoveExpiredMigration(Noon);
 
         Assert.Equal(written == "" ? null : $$"""{"pico.dev/migration-until":{{written}}}""", edit.ToPatch()["metadata"]!["annotations"]?.ToJsonString());
     }

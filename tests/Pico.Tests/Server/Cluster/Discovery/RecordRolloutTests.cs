@@ -34,7 +34,6 @@ public sealed class RecordRolloutTests
         Assert.StartsWith("The rollout is paused", lifecycle.Reason, StringComparison.Ordinal);
         record.FailWrites(null);
         await Eventually.TrueAsync(() => lifecycle.IsReady);
-        Assert.Null(record.FindDeadline());
     }
 
     [Theory]
