@@ -3,7 +3,7 @@ namespace Pico.TestSupport;
 /// <summary>What the releases have written, in <c>tests/stored</c>. Its README says what each format added.</summary>
 public static class StoredData
 {
-    private const int Newest = 12;
+    private const int Newest = 13;
 
     /// <summary>The formats from <paramref name="first"/> to the newest.</summary>
     public static IEnumerable<int> FormatsFrom(int first) => Enumerable.Range(first, Newest - first + 1);

@@ -3,7 +3,7 @@ using Pico.ClusterTests.Ids;
 
 namespace Pico.ClusterTests.Load;
 
-/// <summary>An endpoint ID that annotated pods of several namespaces serve, as the last release allows. Their sidecars are never upgraded.</summary>
+/// <summary>An endpoint ID that annotated pods of several namespaces serve, because an administrator has given it to them all. Their sidecars are never upgraded.</summary>
 internal sealed class SharedId(string id, PicoRelease pico) : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
@@ -12,11 +12,12 @@ internal sealed class SharedId(string id, PicoRelease pico) : IAsyncDisposable
 
     public string Id => id;
 
-    /// <summary>Starts a pod in one more namespace. Its name begins with that of the namespace.</summary>
+    /// <summary>Gives the ID to one more namespace, and starts a pod there. The pod's name begins with that of the namespace.</summary>
     public async Task AddNamespaceAsync()
     {
         var team = await TestNamespace.CreateAsync(pico);
         _teams.Add(team);
+        await new IdRecord(pico.Kubectl).GiveAsync(id, [.. _teams.Select(each => each.Name)]);
         await team.DeployAsync(Manifests.Service(team.Name, $"pico.dev/endpoints: {id}/8080"), team.Name);
         await UntilAllNamespacesServeAsync();
     }
@@ -34,17 +35,10 @@ internal sealed class SharedId(string id, PicoRelease pico) : IAsyncDisposable
         });
     }
 
-    /// <summary>Checks the migration's deadline, and ends it early. The record must then list all namespaces, and no further one gets the ID.</summary>
-    public async Task EndMigrationAsync(TestNamespace stranger)
+    /// <summary>Checks that the record still lists all namespaces, and that no further one gets the ID.</summary>
+    public async Task AssertOwnersAsync(TestNamespace stranger)
     {
-        var record = new IdRecord(pico.Kubectl);
-        var left = await record.FindDeadlineAsync() - TimeProvider.System.GetUtcNow();
-        Assert.InRange(left ?? default, TimeSpan.FromMinutes(7), TimeSpan.FromMinutes(11));
-        await UntilAllNamespacesServeAsync();
-
-        await record.EndMigrationAsync();
-
-        Assert.Equal(_teams.Select(team => team.Name).Order(), await record.OwnersOfAsync(id));
+        Assert.Equal(_teams.Select(team => team.Name).Order(), await new IdRecord(pico.Kubectl).OwnersOfAsync(id));
         Assert.Contains("belongs to namespace", await BareAgent.TryAsync(stranger, PicoRelease.Namespace, id), StringComparison.Ordinal);
     }
 

@@ -63,7 +63,7 @@ public sealed class UpgradeTests(PicoRelease pico)
                 await named.RollBackAsync();
                 await pico.RollBackAsync();
             });
-            // The record stays through the rollback, and does not know this namespace.
+            // The servers of the last release follow the record that today's have written.
             await shared.AddNamespaceAsync();
             await UnderLoadAsync("second upgrade", Images.Agent, _ => UpgradeAsync());
             Assert.True(failed.Count == 0, string.Join('\n', failed));
@@ -73,7 +73,7 @@ public sealed class UpgradeTests(PicoRelease pico)
                 await pico.InstallAsync(KeyValues);
                 await named.UpgradeAsync();
                 await pico.UntilServersAsync(3);
-                await shared.EndMigrationAsync(stranger: scene);
+                await shared.AssertOwnersAsync(stranger: scene);
             }
 
             async Task UnderLoadAsync(string step, string image, Func<LoadRun, Task> change)

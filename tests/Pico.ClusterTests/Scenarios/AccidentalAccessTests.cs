@@ -59,7 +59,7 @@ public sealed class AccidentalAccessTests(PicoRelease pico)
     [InlineData(false, Open, NodePort, true)]
     [InlineData(false, Open, Ingress, true)]
     [InlineData(true, Open, NodePort, true)]
-    [InlineData(true, NodePort, NodePort, false)]
+    [InlineData(true, $"{NodePort},{Consent}", NodePort, false)]
     [InlineData(true, Tokens, Ingress, false)]
     [InlineData(false, Open, NodePort, false, Consent)]
     [InlineData(true, Open, Ingress, false, Consent)]

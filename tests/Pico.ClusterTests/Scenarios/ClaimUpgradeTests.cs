@@ -41,7 +41,6 @@ public sealed class ClaimUpgradeTests(PicoRelease pico)
 
             // Both namespaces may have these IDs from now on, so that only the resources' ranks decide.
             var record = new IdRecord(kubectl);
-            await record.EndMigrationAsync();
             foreach (var id in (string[])["open", "closed", "free"])
                 await record.GiveAsync(id, a.Name, b.Name);
             await kubectl.RunAsync("scale", "deployment/pico-controller", "--replicas=0", "--namespace", PicoRelease.Namespace);

@@ -14,7 +14,7 @@ public sealed class DefaultAccessTests(PicoRelease pico)
 
     [Fact]
     [Trait(IPFamily.Trait, IPFamily.IPv6)]
-    public async Task Upgrade_ClosesTheStatusToOtherPods_ButNotToOperators_TheTest_OrEitherController()
+    public async Task Upgrade_KeepsTheStatusClosedToOtherPods_ButNotToOperators_TheTest_OrEitherController()
     {
         using var folder = new TempFolder();
         await pico.EnsureInstalledAsync();
@@ -23,7 +23,7 @@ public sealed class DefaultAccessTests(PicoRelease pico)
         await using var release = new SmallRelease(home) { Chart = await Helm.ExportReleasedAsync(folder) };
         var outsider = new ClientPod(neighbour);
         await Task.WhenAll(outsider.StartAsync(), InstallAsync(home, release, [.. Images.ReleasedChartValues]));
-        Assert.Equal("200", await AskAsync("status/customers"));
+        Assert.Equal("403", await AskAsync("status/customers"));
 
         // The new controller finds no node, so the old one stays.
         release.Chart = Helm.Chart;

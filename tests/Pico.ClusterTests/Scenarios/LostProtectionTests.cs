@@ -59,10 +59,12 @@ public sealed class LostProtectionTests(PicoRelease pico)
         await FindLossAsync(release, "--set=server.config.proxy.auth.jwks-url=https://example.com/keys");
         release.Chart = Helm.Chart;
 
-        Assert.Contains("--reset-then-reuse-values", (await release.UpgradeAsync([], "--reuse-values")).Error, StringComparison.Ordinal);
+        Assert.Equal("", await FindLossAsync(release, "--reuse-values"));
+        Assert.DoesNotContain("require-endpoints", await ReadAsync(scene, "pico-server"), StringComparison.Ordinal);
 
-        // This value hides the sign by which the chart refuses.
-        var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(["allowLessProtection=2"], "--reuse-values")));
+        // These were the defaults of 0.15.0. The last value hides the sign by which the chart refuses them.
+        string[] former = ["auth.agents.requireEndpoints=false", "auth.clients.requireEndpoints=false", "injector.failurePolicy=Ignore", "allowLessProtection=3"];
+        var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(former, "--reuse-values")));
         Assert.Contains("looks like a reused default", notes, StringComparison.Ordinal);
         Assert.DoesNotContain("require-endpoints", await ReadAsync(scene, "pico-server"), StringComparison.Ordinal);
     }

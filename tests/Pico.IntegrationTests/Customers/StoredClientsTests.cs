@@ -13,7 +13,7 @@ public sealed class StoredClientsTests
 
     [Theory(Timeout = 900_000)]
     [InlineData(5)]
-    [InlineData(12)]
+    [InlineData(13)]
     public async Task Clients_OfAStoredRecord_AloneReachTheirCustomer_ByTheDoorAndByForward(int format)
     {
         using var cluster = new TokenIssuer("cluster");

@@ -1,6 +1,5 @@
 using Pico.IntegrationTests.Failures;
 using Pico.IntegrationTests.Fixtures;
-using Pico.IntegrationTests.MixedVersions;
 
 namespace Pico.IntegrationTests.Page;
 
@@ -19,11 +18,12 @@ public sealed class FindingCustomersTests(Browser browser, ITestOutputHelper out
     public async Task Vendor_AmongManyCustomers_FindsTheBusiestAndThoseWithOldAgents()
     {
         var (nodes, records, troubled) = BalancedRestartTests.IsFullSize ? (3, 1000, 50) : (2, 30, 6);
-        var released = await ReleasedPrograms.GetAsync();
         var current = records - OldAgents - (troubled / 2);
         await using var fleet = await Fleet.StartAsync(nodes, records, current);
         string[] old = [.. Enumerable.Range(current, OldAgents).Select(Fleet.NameOf).Order(StringComparer.Ordinal)];
-        await using AgentProcess first = fleet.Launch(old[0], released), second = fleet.Launch(old[1], released), third = fleet.Launch(old[2], released);
+        await using var tunnels = new DisposableStack();
+        foreach (var customer in old)
+            tunnels.Add(await fleet.ConnectOlderAsync(customer));
         await Task.WhenAll(Enumerable.Range(current - (troubled / 2), troubled / 2).Select(i => fleet.StopAsync(Fleet.NameOf(i))).ToList());
         string[] busiest = [.. Enumerable.Range(0, 10).Select(i => Fleet.NameOf(i * 2))];
         using var http = new HttpClient();

@@ -6,6 +6,7 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.IntegrationTests.Page;
@@ -58,10 +59,9 @@ internal sealed class Fleet : IAsyncDisposable
         running.Stop.Dispose();
     }
 
-    /// <summary>Starts a customer's agent as a process of other programs. The caller owns it.</summary>
-    public AgentProcess Launch(string customer, Surroundings programs) => AgentProcess.Launch(
-        Nodes[0].Upstream, $"{customer}-web/{_service!.Port},{customer}-db/tcp://127.0.0.1:{_service.Port}", programs,
-        "--token-file", _folder.Write(customer, _secrets[customer]));
+    /// <summary>Connects a customer by an agent of an older version. The caller owns its tunnel.</summary>
+    public Task<TunnelConnection> ConnectOlderAsync(string customer) => OlderAgent.ConnectAsync(
+        Nodes[0].Upstream, _secrets[customer], ($"{customer}-web", EndpointProtocol.Http), ($"{customer}-db", EndpointProtocol.Tcp));
 
     public async ValueTask DisposeAsync()
     {

@@ -7,6 +7,7 @@ using Pico.Agent.Endpoints;
 using Pico.IntegrationTests.Fixtures;
 using Pico.Options.Customers;
 using Pico.Tests.Fixtures.Kubernetes;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.IntegrationTests.Page;
 
@@ -105,6 +106,10 @@ internal sealed class VerdictScene : IAsyncDisposable
     /// <summary>Starts the agent of other programs, at the first node.</summary>
     public AgentProcess Launch(string name, Surroundings programs) =>
         _parts.Add(AgentProcess.Launch(Nodes[0].Upstream, $"{name}-web/{_servicePort}", programs, "--token-file", _folder.Write(name, _secrets[name])));
+
+    /// <summary>Connects an agent of an older version, at the first node.</summary>
+    public async Task ConnectOlderAsync(string name) =>
+        _parts.Add(await OlderAgent.ConnectAsync(Nodes[0].Upstream, _secrets[name], ($"{name}-web", EndpointProtocol.Http)));
 
     /// <summary>A way to the first node on which agents come from 127.0.0.2.</summary>
     public Uri Elsewhere() => _parts.Add(new OtherAddress(Nodes[0].Upstream)).Url;

@@ -30,7 +30,7 @@ public sealed class VerdictTableTests(Browser browser)
             $"{Ready} ServedByToken"),
         new("late", UseExpiringSecretAsync, "connected", "credential_expiring", "1/1", "credential expiring", $"{Ready} CredentialExpiring"),
         new("cloned", CloneAsync, "connected", "cloned_agent", "1/1", "cloned agent", $"{Ready} ClonedAgent"),
-        new("old", LaunchOldAsync, "connected", "old_agent", "1/1", "old agent", $"{Ready} OldAgent"),
+        new("old", (s, n) => s.ConnectOlderAsync(n), "connected", "old_agent", "1/1", "old agent", $"{Ready} OldAgent"),
         new("resumed", ResumeAsync, "offline", "record_changed", "0/1", "suspension was lifted", "Connected=False NotConnected 0/1 NotConnected"),
     ];
 
@@ -54,7 +54,7 @@ public sealed class VerdictTableTests(Browser browser)
         await AssertRoutesAsync(scene, node: 0);
         await AssertRoutesAsync(scene, node: 1);
         await AssertCommandAndMetricsAsync(scene);
-        await AssertResourcesAsync(scene, Customers);
+        await AssertResourcesAsync(scene);
         foreach (var row in Customers)
         {
             var line = page.Page.Locator($"#customers tbody tr:has(a:text-is('{row.Name}'))");
@@ -93,8 +93,7 @@ public sealed class VerdictTableTests(Browser browser)
 
         await AssertRoutesAsync(scene, node: 0);
         await AssertCommandAndMetricsAsync(scene);
-        // To a controller of the last release, that release's agent is not old.
-        await AssertResourcesAsync(scene, Customers.Where(row => !(isControllerReleased && row.Cause == "old_agent")));
+        await AssertResourcesAsync(scene);
         foreach (var row in Customers)
             await UntilAsync($"^{row.State}$", async () => $"{(await scene.GetAsync($"/status/customers?customer={row.Name}", 1))["items"]![0]!["state"]}");
     }
@@ -142,9 +141,9 @@ public sealed class VerdictTableTests(Browser browser)
         }
     }
 
-    private static async Task AssertResourcesAsync(VerdictScene scene, IEnumerable<Row> rows)
+    private static async Task AssertResourcesAsync(VerdictScene scene)
     {
-        foreach (var row in rows)
+        foreach (var row in Customers)
         {
             await UntilAsync($"^{row.InKubernetes}$", () =>
             {
@@ -208,8 +207,6 @@ public sealed class VerdictTableTests(Browser browser)
 
     private static Task CloneAsync(VerdictScene scene, string name) =>
         Task.WhenAll(scene.Connect(name, scene.Nodes[0].Upstream).WhenReady, scene.Connect(name, scene.Elsewhere()).WhenReady);
-
-    private static async Task LaunchOldAsync(VerdictScene scene, string name) => scene.Launch(name, await ReleasedPrograms.GetAsync());
 
     private static async Task ResumeAsync(VerdictScene scene, string name)
     {

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.Agent.ClientPorts.Targets;
+using Pico.Agent.Endpoints;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Endpoints;
 using Pico.Configuration.Loading;
@@ -20,6 +21,8 @@ public sealed class StoredFilesTests : IDisposable
     public static TheoryData<int> WithInvitations { get; } = [.. StoredData.FormatsFrom(3)];
 
     public static TheoryData<int> WithAddresses { get; } = [.. StoredData.FormatsFrom(7)];
+
+    public static TheoryData<int> WithProxyProtocol { get; } = [.. StoredData.FormatsFrom(13)];
 
     [Theory]
     [MemberData(nameof(Options))]
@@ -82,6 +85,17 @@ public sealed class StoredFilesTests : IDisposable
         Assert.Equal([new("wss://localhost:8001")], settings.Agent.Servers);
         Assert.Equal(SecretIn(text), token);
         Assert.Equal("globex-web/http://web.shop:8080", $"{Assert.Single(endpoints)}");
+    }
+
+    [Theory]
+    [MemberData(nameof(WithProxyProtocol))]
+    public void Invitation_WithSendProxy_KeepsItsVersion(int format)
+    {
+        var agent = InvitedAgent.Load("file", StoredData.Read(format, "initech.yaml"), _folder).Agent;
+
+        var endpoint = Assert.Single(agent.Endpoints);
+        Assert.Equal(ProxyProtocolVersion.V2, endpoint.SendProxy);
+        Assert.Equal("initech-mail/tcp://127.0.0.1:2525?send-proxy=v2", $"{endpoint}");
     }
 
     [Theory]

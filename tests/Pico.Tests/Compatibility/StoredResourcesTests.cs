@@ -1,11 +1,12 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Pico.Model;
 using Pico.Model.WorkloadClusters;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Compatibility;
 
-/// <summary>Today's controller takes over the objects that each release's controller has left in a real API server.</summary>
+/// <summary>Today's controller and servers take over the objects that each release has left in a real API server.</summary>
 public sealed class StoredResourcesTests
 {
     private const string Files = "/api/v1/namespaces/shop/configmaps/pico-agent-endpoints";
@@ -15,12 +16,14 @@ public sealed class StoredResourcesTests
 
     public static TheoryData<int> WithWorkloadClusters { get; } = [.. StoredData.FormatsFrom(10)];
 
+    public static TheoryData<int> WithIds { get; } = [.. StoredData.FormatsFrom(13)];
+
     [Theory(Timeout = 180_000)]
     [MemberData(nameof(Formats))]
     public async Task Controller_KeepsEveryObject_EachIdsOwner_EachPort_AndEverySetting(int format)
     {
         var stored = Read(format);
-        await using var scene = new RemoteScene();
+        await using var scene = new RemoteScene { WorkloadClusters = [.. ReportsOfWorkloadClusters(stored.Values)] };
         await scene.StartAsync();
         foreach (var (path, item) in stored)
             scene.Api.Put(path, WithoutMessages(item));
@@ -52,6 +55,27 @@ public sealed class StoredResourcesTests
         Assert.Equal(format >= 11 ? ["edge-web jobs/sync"] : [], spec.Endpoints.Select(item => $"{item.IdIn("edge")} {string.Join(',', item.Clients)}"));
     }
 
+    [Theory(Timeout = 180_000)]
+    [MemberData(nameof(WithIds))]
+    public async Task Server_GivesEachRecordedId_OnlyToItsNamespaces_AndKeepsTheEntries(int format)
+    {
+        await using var scene = new RecordScene();
+        scene.Api.Put(RecordScene.Path, Read(format)[RecordScene.Path]);
+        var server = await scene.StartAsync();
+        var (shop, other) = (await scene.ConnectAsync(server, "shop"), await scene.ConnectAsync(server, "other"));
+        var stranger = await scene.ConnectAsync(server, "stranger");
+
+        // The first new ID is answered once the server has read the ConfigMap.
+        await Eventually.TrueAsync(async () => await stranger.RegisterAsync("new") is null);
+
+        Assert.EndsWith("belongs to namespace shop", await other.RegisterAsync("catalog"), StringComparison.Ordinal);
+        Assert.Contains("belongs to namespace", await stranger.RegisterAsync("shared"), StringComparison.Ordinal);
+        Assert.Null(await shop.RegisterAsync("catalog"));
+        Assert.Null(await shop.RegisterAsync("shared"));
+        Assert.Null(await other.RegisterAsync("shared"));
+        Assert.Equal("catalog=shop new=stranger orders=shop shared=shop,other", scene.Entries);
+    }
+
     // The objects, by their paths in the API.
     private static Dictionary<string, JsonObject> Read(int format) => File.ReadLines(StoredData.PathOf(format, "resources.jsonl"))
         .Select(line => JsonNode.Parse(line)!.AsObject())
@@ -61,6 +85,13 @@ public sealed class StoredResourcesTests
             var plural = (string?)item["kind"] == "NetworkPolicy" ? "networkpolicies" : $"{item["kind"]}s".ToLowerInvariant();
             return $"/{root}/{item["apiVersion"]}/namespaces/{item["metadata"]!["namespace"]}/{plural}/{item["metadata"]!["name"]}";
         });
+
+    // The controller leaves a workload cluster's status alone until the servers report that they have read the resource.
+    private static IEnumerable<WorkloadClusterReport> ReportsOfWorkloadClusters(IEnumerable<JsonObject> items) =>
+        from item in items
+        where (string?)item["kind"] == "PicoWorkloadCluster"
+        let metadata = item["metadata"]!
+        select new WorkloadClusterReport(new($"{metadata["name"]}", IsResource: true) { Uid = $"{metadata["uid"]}", Generation = (long)metadata["generation"]! });
 
     // The messages are only for people. Their return shows that today's controller has judged the resource.
     private static JsonObject WithoutMessages(JsonObject item)
@@ -93,12 +124,13 @@ public sealed class StoredResourcesTests
         Assert.True(after is not null, $"{before["kind"]} {before["metadata"]!["name"]} is gone.");
         string[] paths = (string?)before["kind"] switch
         {
-            "PicoEndpoint" => ["spec", "status.claim", "status.targetPort", "status.address"],
-            "PicoCustomer" or "PicoWorkloadCluster" => ["spec", "status.heldIds"],
+            "PicoEndpoint" => ["spec", "status.claim", "status.release", "status.targetPort", "status.address"],
+            "PicoCustomer" or "PicoWorkloadCluster" => ["spec", "status.release", "status.heldIds"],
             "Service" => ["spec.ports", "spec.selector", "spec.clusterIP"],
             "NetworkPolicy" => ["spec.ingress"],
             "Deployment" or "PodDisruptionBudget" => ["spec.selector"],
             "Secret" => ["data"],
+            "ConfigMap" when (string?)before["metadata"]!["name"] == "pico-ids" => ["data"],
             _ => [],
         };
         foreach (var path in paths.Append("metadata.uid").Where(path => Find(before, path) is not null))

@@ -50,7 +50,7 @@ public sealed class PodAdviceTests
     [InlineData("pico.dev/inject: 'true'", Endpoints, "web/99999")]
     [InlineData("pico.dev/inject: 'true'", Endpoints, "")]
     [InlineData($"{Forward}: 5432=acme-db", Forward, "80=acme-web,5432=acme-db,nonsense")]
-    public void InvalidAnnotation_OfAPodThatTheLastReleaseHasAdmitted_GetsNoSuchWarning(string applied, string name, string value)
+    public void InvalidAnnotation_OfAPodThatAnEarlierReleaseHasAdmitted_GetsNoSuchWarning(string applied, string name, string value)
     {
         var pod = InjectedPods.Create("web", applied);
         pod["metadata"]!["annotations"]![name] = value;
