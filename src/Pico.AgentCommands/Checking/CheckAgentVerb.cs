@@ -75,7 +75,7 @@ internal static class CheckAgentVerb
     {
         var installed = InstalledAgent.OfFile(file) is { IsInstalled: true } named ? named : null;
         var state = await AgentState.TryAskAsync(installed?.StatusSocket ?? settings.Agent.StatusSocket, context.Stopping);
-        if (state is null || (installed is null ? state.Config?.Digest : FileInForce.DigestOf(installed, state)) is not { } digest)
+        if (state?.Config?.Digest is not { } digest)
         {
             if (installed is not null)
                 report.Note(CheckStep.InForce, $"unknown: {installed.Service} is not running, or only root can query it");

@@ -3,6 +3,7 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Configuration.Loading;
 using Pico.Options;
+using Pico.Options.Endpoints;
 using Pico.Options.Files;
 
 namespace Pico.AgentCommands.Endpoints;
@@ -23,16 +24,14 @@ namespace Pico.AgentCommands.Endpoints;
 /// <param name="logger">Where troubles are told.</param>
 internal sealed partial class EndpointsFile(string path, string labelsPath, IReadOnlyList<EndpointSpec> fromFlags, TimeProvider time, ILogger logger) : IEndpointSource
 {
-    private const string SettingsFile = "endpoints-with-settings.yaml";
     private const int MaxProblems = 10;
-    private const string Referral = $"# pico: read {SettingsFile}\n";
+    private const string Referral = "# pico: read endpoints-with-settings.yaml\n";
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a deleted file's endpoints stay, so that a deployment can replace it. The poll after 25 s may come a moment early.</summary>
     private static readonly TimeSpan DeletedCountsAfter = TimeSpan.FromSeconds(25) - FileWatcher.SettleTime;
 
     private readonly WatchedFile _file = new(path, time, YamlText.MaxSize);
-    private readonly WatchedFile _settingsFile = new(Path.Combine(Path.GetDirectoryName(path) ?? "", SettingsFile), time, YamlText.MaxSize);
     private readonly WatchedFile _labelsFile = new(labelsPath, time, YamlText.MaxSize);
 
     // Used by Load and by the watcher after it, one at a time.
@@ -100,7 +99,7 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         (string File, string Labels) content;
         try
         {
-            content = (ReadEndpoints(), labelsPath.Length > 0 ? ReadFile(_labelsFile) : "");
+            content = (ReadFile(_file), labelsPath.Length > 0 ? ReadFile(_labelsFile) : "");
         }
         catch (FileTooLargeException e) when (_content is null && _unreadable is null)
         {
@@ -131,16 +130,6 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         }
 
         _mistakes = [.. errors.Take(MaxProblems).Select(error => $"the endpoints file is not fully applied: {error}")];
-    }
-
-    /// <summary>
-    /// A controller of 0.15.0 leaves some settings out of its file, and names in the first line another that says everything. While that one is
-    /// missing the first is no substitute: its endpoints would be served without their <c>access</c>.
-    /// </summary>
-    private string ReadEndpoints()
-    {
-        var content = ReadFile(_file);
-        return content.StartsWith(Referral, StringComparison.Ordinal) ? ReadFile(_settingsFile) : content;
     }
 
     private static string ReadFile(WatchedFile file) => InputFile.Decode(file.Read());
@@ -192,6 +181,14 @@ internal sealed partial class EndpointsFile(string path, string labelsPath, IRea
         {
             LogEmpty(path, "serving no endpoints from it");
             _endpoints = [];
+            return;
+        }
+
+        // Such a file leaves its access rules to a second one. They may also restrict a flag's endpoint, so a shared file closes those.
+        if (content.StartsWith(Referral, StringComparison.Ordinal))
+        {
+            errors.Add($"{path} was written by a controller before 0.16.0, and lacks its access rules: upgrade the controller.");
+            _endpoints = labelsPath.Length > 0 ? [.. fromFlags.Select(flag => flag with { Policy = new() { Access = AccessRule.Nobody } })] : [];
             return;
         }
 

@@ -8,17 +8,12 @@ namespace Pico.AgentCommands.Status;
 /// <summary>Detects whether a configuration file has changed since the agent read it, which happens only at startup.</summary>
 internal static class FileInForce
 {
-    /// <summary>The digest of the file that an installed agent runs with; null if that is not known.</summary>
-    public static string? DigestOf(InstalledAgent agent, AgentState state) =>
-        // An installation of 0.2.0 reports no digest until it restarts, so hash the copy that systemd passed to it.
-        state.Config?.Digest ?? ReadDigest(agent.ConfigInForce);
-
     /// <summary>Returns a message that the configuration file has changed since startup, and how to apply it. Returns null if no change is known.</summary>
     /// <param name="agent">The installed agent; null for one that <c>install</c> has not set up.</param>
     /// <param name="state">The agent's status report.</param>
     public static string? FindDifference(InstalledAgent? agent, AgentState state)
     {
-        var (file, digest) = agent is null ? (state.Config?.File, state.Config?.Digest) : (agent.Config, DigestOf(agent, state));
+        var (file, digest) = (agent?.Config ?? state.Config?.File, state.Config?.Digest);
         if (file is null || digest is null || ReadDigest(file) is not { } current || current == digest)
             return null;
         return $"{file} has changed since the agent started, and is NOT IN EFFECT. {(agent is null ? "Restart the agent" : HowToApply(agent, file))}";

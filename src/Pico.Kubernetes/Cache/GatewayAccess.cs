@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.RegularExpressions;
 using k8s.Models;
 using Pico.Kubernetes.Resources;
@@ -22,21 +21,13 @@ internal sealed partial record GatewayAccess(string EndpointId, AccessRule Initi
     public static GatewayAccess Of(V1Pod pod)
     {
         var endpoint = AnnotationDrift.EndpointsOf(pod);
-        // A controller of 0.15.0 puts the settings into an annotation.
-        var inFile = InFile().Match(pod.GetAnnotation(PicoNames.Prefix + PicoNames.SettingsKey) ?? "");
-        var text = inFile.Success
-            ? JsonElement.Parse(inFile.Groups[1].Value).ToString()
-            : Uri.UnescapeDataString(InCommandLine().Match(endpoint).Groups[1].Value);
+        var text = Uri.UnescapeDataString(InCommandLine().Match(endpoint).Groups[1].Value);
         var initial = AccessRule.TryParse(text, out var rule) ? rule : AccessRule.OfPort;
         return new(endpoint.Split('/')[0], initial, AgentPod.ReadAnnotationFile(pod, File, Annotation));
     }
 
     /// <summary>True if the agent was started with a rule that admits a client that <paramref name="spec"/> does not.</summary>
     public bool IsLooserThan(PicoEndpointSpec spec) => PicoEndpointPolicy.Of(spec).Access is { Restricts: true } wanted && Initial.And(wanted) != Initial;
-
-    // Matches only valid JSON, because anybody can annotate a pod. The writer escapes '+'.
-    [GeneratedRegex(@", access: (""(?:[0-9A-Za-z.:/]|\\u002B)*"")")]
-    private static partial Regex InFile();
 
     [GeneratedRegex("[?&]access=([^&]*)")]
     private static partial Regex InCommandLine();

@@ -16,7 +16,6 @@ internal sealed class AuthGates : IAsyncDisposable
 {
     private readonly ILogger _logger;
     private readonly bool _agentsNeedCertificates;
-    private readonly bool _closesStatusToController;
     private int _hasWarnedOfClients;
 
     /// <summary>Reads nothing yet.</summary>
@@ -24,7 +23,6 @@ internal sealed class AuthGates : IAsyncDisposable
     {
         _logger = logger;
         _agentsNeedCertificates = settings.AgentsNeedCertificates;
-        _closesStatusToController = settings.ClosesStatusToController;
         Refusals = new(time, logger);
         var local = new LocalNetworks(time);
         AnonymousClients = new("proxy", settings.AnonymousFrom.Proxy, local);
@@ -87,7 +85,7 @@ internal sealed class AuthGates : IAsyncDisposable
     /// <summary>Each gate's keys from the cluster's issuer. Empty if the API server lists the key that signs the cluster's tokens.</summary>
     public IEnumerable<DiscoveredKeySource> DiscoveredKeys => KeySources.OfType<DiscoveredKeySource>().Where(static source => source.IsActive);
 
-    private IEnumerable<KeySource> KeySources => All.SelectMany(KeySourcesOf);
+    private IEnumerable<KeySource> KeySources => All.SelectMany(static gate => gate.Issuers.Issuers).SelectMany(static issuer => issuer.Keys.Sources);
 
     private IEnumerable<TokenGate> All => new[] { Upstream, Proxy, Admin, Controller, Accounts?.Gate }.OfType<TokenGate>();
 
@@ -102,9 +100,6 @@ internal sealed class AuthGates : IAsyncDisposable
 
     /// <summary>Why a gate lacks the keys of the cluster's issuer, or cannot tell yet whether it needs them; otherwise null.</summary>
     public string? ExplainMissingIssuerKeys() => ExplainLack(KeySources);
-
-    /// <summary>Why the closed status cannot verify the controller's token; null if it can, or need not.</summary>
-    public string? ExplainLockedOutController() => _closesStatusToController ? ExplainLack(KeySourcesOf(Controller)) : null;
 
     /// <summary>Reads the keys of all. Throws <see cref="ServerStartException"/> that names the option when one is wrong.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -146,8 +141,6 @@ internal sealed class AuthGates : IAsyncDisposable
         foreach (var gate in All)
             await gate.DisposeAsync();
     }
-
-    private static IEnumerable<KeySource> KeySourcesOf(TokenGate gate) => gate.Issuers.Issuers.SelectMany(static issuer => issuer.Keys.Sources);
 
     private static string? ExplainLack(IEnumerable<KeySource> sources) => sources
         .Select(static source => source switch

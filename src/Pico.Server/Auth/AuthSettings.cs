@@ -31,7 +31,4 @@ internal sealed record AuthSettings(
 
     /// <summary>True if the admin port verifies the controller's ServiceAccount token.</summary>
     public bool AdmitsController { get; init; }
-
-    /// <summary>True if the controller must read the ports, and needs its token for that only because the status is closed to other pods.</summary>
-    public bool ClosesStatusToController { get; init; }
 }

@@ -52,7 +52,6 @@ public sealed class ServerOptions
     {
         AdmitsController = Admin.AsksControllerForToken || (Admin.ControllerAccount.Length > 0 && Upstream.Platform is not null),
         AgentsNeedCertificates = Upstream.Tls.EffectiveClientAuth == TlsClientAuth.Require,
-        ClosesStatusToController = Admin is { ControllerAccount.Length: > 0, AsksControllerForToken: false } && Proxy.ServicePorts.Length > 0,
         ClientAudience = Proxy.ClientAudience,
         AnonymousFrom = (Proxy.AllowUnauthenticatedFrom, Upstream.AllowUnauthenticatedFrom, Admin.AllowUnauthenticatedFrom),
     };

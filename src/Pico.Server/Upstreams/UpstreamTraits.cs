@@ -16,10 +16,7 @@ internal enum UpstreamTraits : ushort
     /// <summary>The agent does not answer its node's pings. Only nodes say this, to each other.</summary>
     Silent = 4,
 
-    /// <summary>Set for every TCP upstream. A server of 0.15.0 sends a stream with a destination only over such a route.</summary>
-    Announced = 8,
-
-    /// <summary>The agent is a proxy that connects to the destination in OPEN.</summary>
+    /// <summary>The agent is a proxy that connects to the destination in OPEN. Servers of 0.16.0 set the bit below this one, which means nothing.</summary>
     TakesDestinations = 16,
 
     /// <summary>

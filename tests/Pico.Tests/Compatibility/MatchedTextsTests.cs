@@ -21,7 +21,7 @@ public sealed class MatchedTextsTests
 
     [Theory]
     [InlineData("Pico.AgentCommands", "# Written by pico-agent install", "install and uninstall")]
-    [InlineData("Pico.AgentCommands", "# pico: read {", "the ConfigMaps of released controllers")]
+    [InlineData("Pico.AgentCommands", "# pico: read endpoints-with-settings.yaml", "the ConfigMaps of released controllers")]
     [InlineData("Pico.Kubernetes", "# Written by pico-controller from the PicoEndpoints of this namespace.", "controllers that compare stored ConfigMaps")]
     [InlineData("Pico.Server", "Bearer realm=\\\"pico\\\"", "agents")]
     [InlineData("Pico.Server", "error_description=\\\"", "agents")]

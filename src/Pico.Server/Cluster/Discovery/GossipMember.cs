@@ -15,6 +15,12 @@ internal sealed record GossipMember(string NodeId, string Place, IPAddress? Addr
     /// <inheritdoc cref="NodeFacts.HasIssuerKeys"/>
     public bool HasIssuerKeys { get; init; }
 
+    /// <inheritdoc cref="NodeFacts.Software"/>
+    public string Software { get; init; } = "";
+
+    /// <summary>True if it has drained, and only waits for its last connections.</summary>
+    public bool IsLingering { get; init; }
+
     /// <inheritdoc cref="TcpProbeResult"/>
     public TcpProbeResult TcpProbe { get; init; }
 
@@ -26,6 +32,8 @@ internal sealed record GossipMember(string NodeId, string Place, IPAddress? Addr
         {
             IsReady = facts is { Ready: true },
             HasIssuerKeys = facts is { HasIssuerKeys: true },
+            Software = facts?.Software ?? "",
+            IsLingering = facts?.Lingering is not null,
             TcpProbe = peer.TcpProbe,
         };
     }

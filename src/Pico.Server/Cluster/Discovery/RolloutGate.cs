@@ -28,15 +28,14 @@ internal sealed partial class RolloutGate(
     private (long At, long Failures)? _first; // of the first judgment; under _lock
     private string? _logged; // under _lock
 
-    /// <summary>Begins to judge, if the servers are discovered or record endpoint IDs.</summary>
+    /// <summary>Begins to judge.</summary>
     /// <param name="self">This server.</param>
     /// <param name="record">The record of endpoint IDs; null if there is none.</param>
     public void Start(GossipMember self, IIdRecord? record = null)
     {
         _record = record;
         lifecycle.HasIssuerKeys = auth.HaveIssuerKeys;
-        if (options.Discovery is not null || record is not null)
-            lifecycle.JudgeRollout = hasJoined => _isOpen ? null : Judge(self, hasJoined);
+        lifecycle.JudgeRollout = hasJoined => _isOpen ? null : Judge(self, hasJoined);
     }
 
     private RolloutHold? Judge(GossipMember self, bool hasJoined)
@@ -50,8 +49,11 @@ internal sealed partial class RolloutGate(
 
             var isEarly = time.GetElapsedTime(first.At) < options.JoinTimeout;
             var members = peers.All.Where(static peer => peer.IsUsable).Select(GossipMember.Of).ToList();
+            if (RolloutRule.FindUnsupported(members) is { } unsupported)
+                return Hold(unsupported, isEarly: false);
+
             var missingKeys = auth.ExplainMissingIssuerKeys();
-            var obstacle = FindObstacle();
+            var obstacle = _record?.FindRolloutObstacle() is { } cause ? $"this server cannot record endpoint IDs: {cause}" : null;
             if (!watch.HasListed)
             {
                 // Earlier failures do not count: the server may have waited for the same API server, which has just come back.
@@ -72,19 +74,6 @@ internal sealed partial class RolloutGate(
                 return _logged is null ? AwaitsProbe : new(_logged, IsObstacle: true); // a reported cause stands until the probe has ended
             return Hold(reason, isEarly);
         }
-    }
-
-    private string? FindObstacle()
-    {
-        if (_record?.FindRolloutObstacle() is { } cause)
-            return $"this server cannot record endpoint IDs: {cause}";
-
-        // A server of 0.15.0 shows its status to the controller without a token. The cause comes last, since gossip shortens a long text.
-        var replacesOpenStatus = peers.All.Any(static peer => DiscoveryUsers.AdmitsWithoutRecord(peer.Facts));
-        return replacesOpenStatus && auth.ExplainLockedOutController() is { } lack
-            ? "this server cannot verify the controller's token. Let it get this cluster's ServiceAccount keys, "
-                + $"or set the chart's server.servicePorts to \"\" if you have no customers, workload clusters or remote endpoints. {lack}"
-            : null;
     }
 
     private RolloutHold Hold(string reason, bool isEarly)

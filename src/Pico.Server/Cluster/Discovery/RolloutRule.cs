@@ -1,3 +1,4 @@
+using Pico.Model;
 using Pico.Server.Cluster.Members;
 
 namespace Pico.Server.Cluster.Discovery;
@@ -5,7 +6,7 @@ namespace Pico.Server.Cluster.Discovery;
 /// <summary>
 /// A rollout does not replace better servers. While its Deployment has a ready, non-terminating pod of another revision, a new server waits until
 /// (1) it has joined a ready server and reaches it over TCP, (2) it has its issuer's keys, if a ready server has them,
-/// and (3) it can record endpoint IDs, and admits a controller that an older server admits.
+/// and (3) it can record endpoint IDs.
 /// Pods of the same revision hold up nobody, because after a power cut, dead pods can count as ready for a long time.
 /// </summary>
 internal static class RolloutRule
@@ -14,12 +15,26 @@ internal static class RolloutRule
     private const string Paused = "The rollout is paused: ";
     private const string Override = "To override this check, delete all old server pods.";
 
+    // Earlier servers admit agents without the record of endpoint IDs. Only this release fills the record while they run.
+    private static readonly Version OldestPeer = new(0, 16, 0);
+
+    /// <summary>Returns why the server must stay unready beside a member that is too old, with or without Kubernetes; otherwise null.</summary>
+    public static string? FindUnsupported(IReadOnlyList<GossipMember> members)
+    {
+        // A lingering server admits nobody, and can stay for hours.
+        var old = members.Where(static member => !member.IsLingering && AgentVersions.Of(member.Software) is { } version && version < OldestPeer)
+            .MinBy(static member => member.NodeId, StringComparer.Ordinal);
+        return old is null
+            ? null
+            : $"{Paused}server {old.NodeId} runs version {AgentVersions.Of(old.Software)}, which is too old. Upgrade all servers to {OldestPeer} first.";
+    }
+
     /// <summary>Returns why the server must stay unready, or null.</summary>
     /// <param name="self">This server.</param>
     /// <param name="pods">All pods that the selector matches.</param>
     /// <param name="members">The servers that it has joined.</param>
     /// <param name="missingKeys">Why it lacks its issuer's keys; null if it has them, or needs none.</param>
-    /// <param name="obstacle">Why it cannot record endpoint IDs, or would lock the controller out; otherwise null.</param>
+    /// <param name="obstacle">Why it cannot record endpoint IDs; otherwise null.</param>
     public static string? FindHold(
         GossipMember self, IReadOnlyList<DiscoveredNode> pods, IReadOnlyList<GossipMember> members, string? missingKeys, string? obstacle = null)
     {
