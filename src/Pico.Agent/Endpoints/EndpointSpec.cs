@@ -74,6 +74,11 @@ internal sealed record EndpointSpec
             _ => EndpointReach.Unknown),
     };
 
-    /// <summary>As <see cref="EndpointSpecParser"/> reads it.</summary>
-    public override string ToString() => EndpointSpecWriter.Write(this);
+    /// <summary>Writes it as <see cref="EndpointSpecParser"/> reads it, without the settings that have their default.</summary>
+    public override string ToString()
+    {
+        var settings = SettingDefinition.All.Select(setting => setting.Write(this) is { Length: > 0 } value ? $"{setting.Name}={value}" : "");
+        var query = string.Join('&', settings.Append($"{Policy}").Where(static text => text.Length > 0));
+        return query.Length > 0 ? $"{Id}/{WrittenAddress}?{query}" : $"{Id}/{WrittenAddress}";
+    }
 }

@@ -12,9 +12,7 @@ namespace Pico.Agent.Endpoints;
 /// <c>http://</c> (the default), <c>https://</c> (HTTP/1.1, the agent speaks TLS to the service), <c>h2c://</c> (HTTP/2 without TLS, gRPC),
 /// <c>h2://</c> (HTTP/2, the agent speaks TLS), <c>tcp://</c>. With <c>proxy://</c>, clients choose among the destinations of <c>allow</c>.</para>
 /// <para><c>SETTINGS</c> are written as in a URL, <c>?key=value&amp;key=value</c>, with percent-encoding where a value has <c>,</c> <c>&amp;</c>
-/// <c>%</c>: <c>ca</c> (PEM file), <c>server-name</c>, <c>insecure=true</c>, <c>ciphers=legacy</c>,
-/// <c>client-certificate</c> and <c>client-key</c> (with TLS), <c>allow</c>, <c>until</c>, <c>send-proxy</c>, and <c>health</c> (<c>tcp</c> or an HTTP path),
-/// <c>health-interval</c>, <c>health-timeout</c>, <c>healthy-threshold</c>, <c>unhealthy-threshold</c>, and those of <see cref="Options.Endpoints.EndpointPolicy"/>.</para>
+/// <c>%</c>. <see cref="SettingDefinition.All"/> lists them.</para>
 /// </remarks>
 internal static class EndpointSpecParser
 {

@@ -188,12 +188,13 @@ internal static class EndpointFileParser
             {
                 var key = parser.Current!;
                 var name = ReadKey();
-                var value = name == "selector" ? null : YamlText.ReadValue(parser, mayBeList: name is "access" or "allow");
+                var mayBeList = name is "access" or SettingDefinition.Allow;
+                var value = name == "selector" ? null : YamlText.ReadValue(parser, mayBeList);
                 written.Add((name, value?.Value ?? ""));
                 if (name == "selector")
                     selector = ReadSelector(key);
                 else if (value is null)
-                    Report(key, $"'{name}' must be a single value{(name is "access" or "allow" ? " or a list of values" : "")}");
+                    Report(key, $"'{name}' must be a single value{(mayBeList ? " or a list of values" : "")}");
                 else if (!values.TryAdd(name, value))
                     Report(key, $"'{name}' is specified twice");
             }

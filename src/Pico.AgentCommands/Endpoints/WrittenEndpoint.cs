@@ -11,7 +11,7 @@ namespace Pico.AgentCommands.Endpoints;
 /// <summary>One entry of the endpoints file as it was written, right or wrong. A value that could not be read is empty.</summary>
 internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> values)
 {
-    private static readonly string[] Limits = ["until", "allow", "access"];
+    private static readonly string[] Limits = [SettingDefinition.Until, SettingDefinition.Allow, "access"];
     private static readonly char[] Marks = [' ', '\t', '"', '\'', '[', ']', '{', '}'];
     private static readonly SearchValues<char> Separators = SearchValues.Create(" \t\"'[]{},:/=");
 
@@ -81,9 +81,9 @@ internal sealed class WrittenEndpoint(IReadOnlyList<(string Key, string Value)> 
 
     private static EndpointSpec? Narrow(EndpointSpec spec, string key, string value) => key switch
     {
-        "until" => Timestamp.TryParse(value, out var until) ? Within(spec, until, AccessRule.OfPort) : null,
+        SettingDefinition.Until => Timestamp.TryParse(value, out var until) ? Within(spec, until, AccessRule.OfPort) : null,
         "access" => AccessRule.TryParse(value, out var access) ? Within(spec, null, access) : null,
-        "allow" when spec.Allow is { } known =>
+        SettingDefinition.Allow when spec.Allow is { } known =>
             AllowList.Parse(value, out _) is { } list && Common(known, list) is { } both ? spec with { Target = new ProxyTarget(both) } : null,
         "address" => ServiceAddress.TryParse(value, out var address) is null && LeadsElsewhere(address!, spec) ? null : spec,
         _ => !AgentSettings.EndpointKeys.Contains(key) && Limits.Contains(Spelling.Nearest(key, AgentSettings.EndpointKeys)) ? null : spec,

@@ -99,7 +99,7 @@ internal static class ConfigChanges
         var (old, next) = (SettingsOf(before), SettingsOf(after));
         foreach (var (name, rule, value) in SettingDefinition.All.Where(setting => old.GetValueOrDefault(setting.Name) != next.GetValueOrDefault(setting.Name)))
         {
-            if (name != "allow" || before.Allow is not { } was || after.Allow is not { } list)
+            if (name != SettingDefinition.Allow || before.Allow is not { } was || after.Allow is not { } list)
             {
                 yield return new(rule.Judge(value(before), value(after)), FromTo(name, old.GetValueOrDefault(name), next.GetValueOrDefault(name)));
                 continue;
@@ -122,7 +122,9 @@ internal static class ConfigChanges
     {
         var destinations = spec.Allow is { } allow ? $" to {string.Join(", ", allow.Rules)}" : "";
         var end = spec.UntilText is { } until ? $" until {until}" : "";
-        var others = SettingsOf(spec with { Until = null }).Where(setting => setting.Key != "allow").Select(setting => $", {setting.Key} {setting.Value}");
+        var others = SettingsOf(spec)
+            .Where(setting => setting.Key is not (SettingDefinition.Allow or SettingDefinition.Until))
+            .Select(setting => $", {setting.Key} {setting.Value}");
         return AddressOf(spec) + destinations + end + string.Concat(others);
     }
 
