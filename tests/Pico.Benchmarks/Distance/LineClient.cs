@@ -26,7 +26,7 @@ internal sealed class LineClient : IDisposable
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
             MaxResponseDrainSize = 0,
             InitialHttp2StreamWindowSize = GrpcWindow,
-            ConnectCallback = async (_, cancellationToken) => await ConnectAsync(cancellationToken),
+            ConnectCallback = ConnectIn(space),
         };
         _http = new(handler) { BaseAddress = new($"http://{_address}/"), Timeout = Timeout.InfiniteTimeSpan };
     }
@@ -37,21 +37,12 @@ internal sealed class LineClient : IDisposable
     /// <summary>How much of all downloads it has read.</summary>
     public long ReceivedBytes => Volatile.Read(ref _receivedBytes);
 
+    /// <summary>A <see cref="SocketsHttpHandler.ConnectCallback"/> for IP addresses in <paramref name="space"/>.</summary>
+    public static Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> ConnectIn(NetworkSpace space) =>
+        (context, token) => new(ConnectAsync(space, new(IPAddress.Parse(context.DnsEndPoint.Host), context.DnsEndPoint.Port), token));
+
     /// <summary>Opens a connection that is not for HTTP.</summary>
-    public async Task<Stream> ConnectAsync(CancellationToken cancellationToken)
-    {
-        var socket = _space.NewSocket();
-        try
-        {
-            await socket.ConnectAsync(_address, cancellationToken);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
+    public Task<Stream> ConnectAsync(CancellationToken cancellationToken) => ConnectAsync(_space, _address, cancellationToken);
 
     /// <summary>Moves so many bytes to or from the <see cref="SiteService"/>. It ends when the last one has arrived.</summary>
     public Task TransferAsync(Transfer transfer, long bytes, CancellationToken cancellationToken) =>
@@ -102,6 +93,21 @@ internal sealed class LineClient : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    private static async Task<Stream> ConnectAsync(NetworkSpace space, IPEndPoint address, CancellationToken cancellationToken)
+    {
+        var socket = space.NewSocket();
+        try
+        {
+            await socket.ConnectAsync(address, cancellationToken);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
 
     private async Task DownloadAsync(long bytes, CancellationToken cancellationToken)
     {

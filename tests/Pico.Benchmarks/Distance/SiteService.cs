@@ -28,6 +28,7 @@ internal sealed class SiteService : IAsyncDisposable
 
     private readonly WebApplication _app;
     private readonly ConcurrentDictionary<string, long> _receivedBytes = [];
+    private readonly ConcurrentDictionary<string, int> _posts = [];
 
     public SiteService(NetworkSpace site)
     {
@@ -56,6 +57,9 @@ internal sealed class SiteService : IAsyncDisposable
 
     /// <summary>How much of all uploads to <paramref name="path"/> it has read.</summary>
     public long ReceivedBytes(string path) => _receivedBytes.GetValueOrDefault(path);
+
+    /// <summary>How many uploads to <paramref name="path"/> have begun.</summary>
+    public int PostsTo(string path) => _posts.GetValueOrDefault(path);
 
     public Task StartAsync(CancellationToken cancellationToken) => _app.StartAsync(cancellationToken);
 
@@ -89,10 +93,6 @@ internal sealed class SiteService : IAsyncDisposable
         {
             await EchoWebSocketAsync(context);
         }
-        else if (context.Request.ContentType == GrpcMessage.ContentType)
-        {
-            await AnswerCallAsync(context);
-        }
         else if (context.Request.Path == Unread)
         {
             // Otherwise the kernel would read megabytes in the service's place.
@@ -100,8 +100,13 @@ internal sealed class SiteService : IAsyncDisposable
             // Only this timer holds a connection that nobody reads. Without one the garbage collector would close its socket.
             await Task.Delay(TimeSpan.FromHours(1), TimeProvider.System, context.RequestAborted);
         }
+        else if (context.Request.ContentType == GrpcMessage.ContentType)
+        {
+            await AnswerCallAsync(context);
+        }
         else if (HttpMethods.IsPost(context.Request.Method))
         {
+            _posts.AddOrUpdate(context.Request.Path.Value!, 1, static (_, count) => count + 1);
             var buffer = new byte[SmallBuffer];
             for (int read; (read = await context.Request.Body.ReadAsync(buffer, context.RequestAborted)) > 0;)
                 _receivedBytes.AddOrUpdate(context.Request.Path.Value!, static (_, more) => more, static (_, sum, more) => sum + more, (long)read);

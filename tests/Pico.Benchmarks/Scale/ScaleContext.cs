@@ -2,6 +2,7 @@ using Pico.Benchmarks.Scale.Controller;
 using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Roll;
 using Pico.Benchmarks.Targets;
+using Pico.TestSupport.Lines;
 
 namespace Pico.Benchmarks.Scale;
 
@@ -22,6 +23,9 @@ internal sealed record ScaleContext(Workspace Workspace, PicoExecutables Pico, S
     /// <summary>Keeps nodes and agents on different cores; null if they share all.</summary>
     public CoreSplit? Cores { get; init; }
 
+    /// <summary>The network namespace of the nodes, in which their proxy ports listen on every address; null for the host's loopback.</summary>
+    public NetworkSpace? Space { get; init; }
+
     /// <summary>Variables that are added to each node's environment.</summary>
     public IReadOnlyDictionary<string, string>? NodeEnvironment { get; init; }
 
@@ -38,6 +42,7 @@ internal sealed record ScaleSizes
     /// <summary>To see that it works: the figures are rough, since what a process has anyway counts more.</summary>
     public static ScaleSizes Quick { get; } = new()
     {
+        IsFull = false,
         Tunnels = 500,
         Streams = 500,
         Endpoints = 5_000,
@@ -49,10 +54,14 @@ internal sealed record ScaleSizes
         Fleet = FleetSizes.Small,
         Roll = new() { Customers = 100, Updates = 1 },
         StalledStreams = [300],
+        BusyTime = TimeSpan.FromSeconds(6),
         Returning = 20,
         QuietTunnels = [100],
         QuietSettling = TimeSpan.FromSeconds(10),
     };
+
+    /// <summary>False in a quick run.</summary>
+    public bool IsFull { get; init; } = true;
 
     /// <summary>The standing fleet.</summary>
     public FleetSizes Fleet { get; init; } = new();
@@ -62,6 +71,9 @@ internal sealed record ScaleSizes
 
     /// <summary>How many uploads or connections go to one site's hung service, beside its neighbours.</summary>
     public IReadOnlyList<int> StalledStreams { get; init; } = [1_500, 10_000];
+
+    /// <summary>How long a busy day lasts once its server is full. Each kind of traffic runs alone for half as long.</summary>
+    public TimeSpan BusyTime { get; init; } = TimeSpan.FromSeconds(12);
 
     /// <summary>The agents that return to nodes that were killed.</summary>
     public int Returning { get; init; } = 200;

@@ -1,3 +1,4 @@
+using Pico.Benchmarks.Scale.BusyDay;
 using Pico.Benchmarks.Scale.Clusters;
 using Pico.Benchmarks.Scale.Controller;
 using Pico.Benchmarks.Scale.Fleet;
@@ -33,6 +34,7 @@ internal sealed record ScalePart(string Name, Func<ScaleContext, CancellationTok
         new(ReturnPart.Name, ReturnPart.RunAsync) { Cases = [.. ReturnPart.CaseNames] },
         new(FleetPart.Name, FleetPart.RunAsync) { Cases = [.. FleetPart.CaseNames] },
         new(NeighbourPart.Name, NeighbourPart.RunAsync) { Cases = [.. NeighbourPart.CaseNames] },
+        new(BusyDayPart.Name, BusyDayPart.RunAsync) { Cases = [.. BusyDayPart.CaseNames] },
         new(RollPart.Name, RollPart.RunAsync),
     ];
 

@@ -19,7 +19,7 @@ internal static class CommonOptions
     public static Option<FileInfo[]> Baseline { get; } = new Option<FileInfo[]>("--baseline")
     {
         Description = "`pico` and `pico-agent` of another build, to measure beside this one. "
-            + "Of the scale benchmarks, `quiet`, `sidecar`, `controller`, `return`, `fleet` and `neighbours` use it.",
+            + "Of the scale benchmarks, `quiet`, `sidecar`, `controller`, `return`, `fleet`, `neighbours` and `busy-day` use it.",
         Arity = new(2, 2),
         AllowMultipleArgumentsPerToken = true,
     }.AcceptExistingOnly();

@@ -1,3 +1,4 @@
+using System.Net;
 using Pico.Benchmarks.Scale.Reports;
 
 namespace Pico.Benchmarks.Scale.Fleet;
@@ -21,6 +22,7 @@ internal static class ReturnPart
     private static readonly (FleetCase Case, int Nodes, int? Agents)[] Cases =
     [
         (new("return-lone", (fleet, token) => RestartAsync(fleet, "a lone server", MaxLoneHandshakes, MaxLoneCpuShare, token), IsCompared: true), 1, null),
+        (new("return-strangers", RestartBesideStrangersAsync, IsCompared: true), 1, null),
         (new("return-cluster", (fleet, token) => RestartAsync(fleet, "three nodes", MaxClusterHandshakes, null, token), IsCompared: true), 3, null),
         (new("return-dials", StayAwayAsync, IsCompared: true), 3, FewAgents),
     ];
@@ -55,6 +57,15 @@ internal static class ReturnPart
             .. effort.ReadCpu(what, maxCpuShare),
             .. await effort.CountAsync(what, maxHandshakes, cancellationToken),
         ];
+    }
+
+    // The strangers bypass HAProxy, which would count them as agents' dials and hide their addresses.
+    private static async Task<IReadOnlyList<ScaleFigure>> RestartBesideStrangersAsync(StandingFleet fleet, CancellationToken cancellationToken)
+    {
+        var who = $"a lone server beside {SilentStrangers.Count:N0} strangers";
+        await using var strangers = new SilentStrangers(new(IPAddress.Loopback, fleet.Nodes[0].Ports.Upstream), space: null, fleet.Context.Time);
+        var figures = await RestartAsync(fleet, who, MaxLoneHandshakes, null, cancellationToken);
+        return [.. figures, new($"{who}: their connections", $"{strangers.Connections:N0}")];
     }
 
     private static async Task<IReadOnlyList<ScaleFigure>> StayAwayAsync(StandingFleet fleet, CancellationToken cancellationToken)

@@ -1,3 +1,4 @@
+using Pico.Benchmarks.Distance;
 using Pico.Benchmarks.Processes;
 
 namespace Pico.Benchmarks.Scale.Processes;
@@ -18,11 +19,12 @@ internal sealed class PicoNode : IAsyncDisposable
         Name = name;
         Ports = ports;
         _time = context.Time;
-        _client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{ports.Admin}"), Timeout = TimeSpan.FromSeconds(60) };
+        var handler = new SocketsHttpHandler { ConnectCallback = context.Space is { } space ? LineClient.ConnectIn(space) : null };
+        _client = new HttpClient(handler) { BaseAddress = new Uri($"http://127.0.0.1:{ports.Admin}"), Timeout = TimeSpan.FromSeconds(60) };
         string[] command =
         [
-            .. context.Cores?.NodeLauncher ?? [], context.Pico.Server, "server",
-            "--proxy.bind-addr", $"127.0.0.1:{ports.Proxy}",
+            .. context.Space?.Launcher ?? [], .. context.Cores?.NodeLauncher ?? [], context.Pico.Server, "server",
+            "--proxy.bind-addr", $"{(context.Space is null ? "127.0.0.1" : "0.0.0.0")}:{ports.Proxy}",
             "--upstream.bind-addr", $"127.0.0.1:{ports.Upstream}",
             "--admin.bind-addr", $"127.0.0.1:{ports.Admin}",
             "--node-id", name,
