@@ -1,4 +1,5 @@
 using Pico.Agent.Proxying;
+using Pico.Options;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Endpoints;

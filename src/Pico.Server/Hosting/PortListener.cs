@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Pico.Options;
 using Pico.Server.Hosting.Ports;
+using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Tunnels.Http;
 
@@ -111,6 +112,7 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
     private async ValueTask<ConnectionContext?> TryAcceptAsync(CancellationToken cancellationToken)
     {
         Socket? socket = null;
+        PendingConnections.Place? place = null;
         try
         {
             socket = await listener.AcceptAsync(cancellationToken);
@@ -118,9 +120,14 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
                 return null;
 
             socket.NoDelay = true;
+            place = await admission.EnterAsync(socket, port, Volatile.Read(ref _uncounted));
             var connection = IsDirect || Owner is { IsPlainTcp: true } ? new DirectConnection(socket) : connections.Create(socket);
             socket = null;
             connection.Features.Set(this);
+            if (place is not null)
+                connection.Features.Set(place);
+            place?.Connection = connection;
+            place = null;
             Interlocked.Increment(ref _uncounted);
             return connection;
         }
@@ -140,6 +147,7 @@ internal sealed class PortListener(Socket listener, ServerPort port, SocketConne
         finally
         {
             socket?.Dispose();
+            place?.Dispose();
         }
     }
 }

@@ -25,6 +25,13 @@ public static class FileDescriptors
         return Limit == int.MaxValue || NumberOf(socket) < Limit - (Room.Reserve / 8 * (int)priority);
     }
 
+    /// <summary>True if only a few more sockets of <see cref="SocketPriority.Low"/> fit beside <paramref name="socket"/>, which is new.</summary>
+    public static bool AreScarceAt(Socket socket)
+    {
+        ArgumentNullException.ThrowIfNull(socket);
+        return Limit != int.MaxValue && NumberOf(socket) >= Limit - Room.Reserve - (Room.Reserve / 4);
+    }
+
     private static int NumberOf(Socket socket) => (int)socket.Handle;
 
     private static int LowestFree()

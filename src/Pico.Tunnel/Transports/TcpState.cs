@@ -169,6 +169,14 @@ public static class TcpState
         return TryReadCounters(socket, info) ? info[TimeoutsAt] > 1 : null;
     }
 
+    /// <summary>How long ago data was last sent, or else the connection was established. Null if the kernel does not tell.</summary>
+    public static TimeSpan? ReadSinceLastSent(Socket socket)
+    {
+        ArgumentNullException.ThrowIfNull(socket);
+        Span<byte> info = stackalloc byte[Size];
+        return TryReadCounters(socket, info) ? TimeSpan.FromMilliseconds(BinaryPrimitives.ReadUInt32LittleEndian(info[SinceLastSentAt..])) : null;
+    }
+
     /// <summary>The smoothed round trip, queues included. Zero if the kernel does not tell.</summary>
     public static TimeSpan ReadRoundTrip(Socket socket) => TimeSpan.FromMicroseconds(Sample(socket)?.RoundTrip ?? 0);
 

@@ -13,7 +13,7 @@ namespace Pico.IntegrationTests.Failures;
 public sealed class SiteMemoryTests : IAsyncDisposable
 {
     private const int Size = 1024 * 1024;
-    private const string Named = "was reached by customer big, whose streams hold";
+    private const string Named = "hold less than big-web. Largest user: customer big, whose streams hold";
     private static readonly byte[] Body = new byte[Size];
 
     private readonly TempFolder _folder = new();

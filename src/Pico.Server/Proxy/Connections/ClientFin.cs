@@ -25,16 +25,20 @@ internal enum FinEffect : byte
 ///   over HalfCloseTime after    1 it is dropped            2 the FIN is passed on at once
 ///   earlier                       it is sent               3 the FIN is passed on HalfCloseTime after the request
 /// </code>
-/// The delay in case 3 lets a quick service answer, since many drop a request at a FIN. One instance serves all requests of a connection.
-/// It allocates only a timer, for the first early FIN or unread body. Any thread.
+/// The delay in case 3 lets a quick service answer, since many drop a request at a FIN. A hung service ignores the FIN of case 2, so its request
+/// is dropped if no response has begun after <see cref="LastAnswerTime"/>. One instance serves all requests of a connection.
+/// It allocates only a timer, for the first FIN or unread body. Any thread.
 /// </summary>
 /// <param name="time">The clock.</param>
 /// <param name="readInput">Tells when the bytes of a body arrive that nobody reads yet. Null if that is not known.</param>
-/// <param name="drop">Ends an unsent request, and its connection.</param>
+/// <param name="drop">Ends the request, and its connection.</param>
 internal sealed class ClientFin(TimeProvider time, Func<ArrivedInput?> readInput, Action drop)
 {
     /// <summary>A FIN within this time of the request's last byte is a half-close.</summary>
     public static readonly TimeSpan HalfCloseTime = WaitingClient.HalfCloseTime;
+
+    /// <summary>How long a request keeps its memory after its client has left, in case the client has only half-closed late.</summary>
+    public static readonly TimeSpan LastAnswerTime = TimeSpan.FromSeconds(5);
 
     /// <summary>No event reports the bytes of a body that nobody reads, or the FIN behind them.</summary>
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
@@ -51,6 +55,8 @@ internal sealed class ClientFin(TimeProvider time, Func<ArrivedInput?> readInput
     private object? _service; // the TunnelStream or Action that the FIN goes to
     private TimeSpan? _passAt; // of an early FIN
     private bool _isPassedOn;
+    private TimeSpan? _dropAt; // of a request whose service has been told that the client has left
+    private volatile bool _isAnswered;
 
     private bool HasClientLeft => _finAt - _lastByteAt > HalfCloseTime;
 
@@ -107,20 +113,23 @@ internal sealed class ClientFin(TimeProvider time, Func<ArrivedInput?> readInput
     /// <summary>Makes a FIN call <paramref name="cancel"/>. This is for HTTP/2 services, which have no half-close after a request.</summary>
     public void PassTo(Action cancel) => Follow(cancel, passesEarlyFin: true);
 
+    /// <summary>The service's response has begun. A client that has left answers it with a reset.</summary>
+    public void RecordAnswer() => _isAnswered = true;
+
     /// <summary>Ends a try, or a request that had none. After <see cref="FinEffect.None"/>, the stream will not be touched.</summary>
     public FinEffect Release()
     {
         lock (_lock)
         {
             var effect = HasClientLeft ? FinEffect.ClientLeft : _isPassedOn ? FinEffect.PassedOn : FinEffect.None;
-            (_service, _isUnsent, _isPassedOn) = (null, false, false);
+            (_service, _isUnsent, _isPassedOn, _dropAt) = (null, false, false, null);
             return effect;
         }
     }
 
     private void AwaitStream()
     {
-        (_service, _isUnsent, _bytes) = (null, true, NotCounted);
+        (_service, _isUnsent, _bytes, _isAnswered) = (null, true, NotCounted, false);
         if (!_isWhole)
             UpdateIn(PollInterval);
     }
@@ -150,7 +159,7 @@ internal sealed class ClientFin(TimeProvider time, Func<ArrivedInput?> readInput
                 ReadArrivals(hasFin);
             if (hasFin)
                 _finAt ??= Now;
-            told = _isUnsent ? JudgeUnsent() : JudgeSent();
+            told = _isUnsent ? JudgeUnsent() : JudgeSent() ?? DropIfAbandoned();
         }
 
         (told as TunnelStream)?.CompleteOutput();
@@ -178,7 +187,23 @@ internal sealed class ClientFin(TimeProvider time, Func<ArrivedInput?> readInput
         }
 
         (_service, _isPassedOn) = (null, true);
+        if (HasClientLeft)
+        {
+            _dropAt = Now + LastAnswerTime;
+            UpdateIn(LastAnswerTime);
+        }
+
         return service;
+    }
+
+    private Action? DropIfAbandoned()
+    {
+        if (_isAnswered || _dropAt - Now is not { } wait)
+            return null;
+        if (wait <= TimeSpan.Zero)
+            return drop;
+        UpdateIn(wait);
+        return null;
     }
 
     // The kernel's times also hold if this process has stood still, which would make an early FIN look late.

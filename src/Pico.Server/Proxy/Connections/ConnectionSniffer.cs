@@ -67,6 +67,7 @@ internal sealed partial class ConnectionSniffer(
                     await using var halfOpen = new HalfOpenConnection(connection, time);
                     if (door is { IsOpen: true })
                         TakeWsTargets(halfOpen);
+                    connection.Features.Get<ConnectionWork>()?.AwaitRequests(halfOpen);
                     await next(halfOpen);
                     tail.WatchClose();
                 }

@@ -11,6 +11,9 @@ internal sealed class HandedOverConnection(ConnectionContext inner) : LentConnec
 {
     private readonly TaskCompletionSource _over = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>The connection as the first listener has it.</summary>
+    public ConnectionContext Original => Inner;
+
     /// <summary>Completes when the second listener is done with the connection.</summary>
     public Task Over => _over.Task;
 

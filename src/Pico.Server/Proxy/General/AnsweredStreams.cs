@@ -47,7 +47,7 @@ internal sealed class AnsweredStreams(MemoryLedger ledger, TimeProvider time)
 
     private async Task HoldFloorAsync()
     {
-        if (!ledger.TryTake(Floor.AnsweredStream, MemoryPriority.OpenConnection, out var charge))
+        if (!ledger.TryTake(Floor.AnsweredStream, MemoryPriority.Connection, out var charge))
             return;
         await Task.Delay(KeptFor, time);
         charge.Release();

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
+using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -23,7 +24,10 @@ internal sealed class ExchangeScene : IAsyncDisposable
     private int _nodes;
     private int _agents;
 
-    public static async Task<ExchangeScene> StartAsync(string way, bool isRelayed = false)
+    /// <summary>The node that clients come to.</summary>
+    public TestServer OfClients => _cluster[_nodes - 1];
+
+    public static async Task<ExchangeScene> StartAsync(string way, bool isRelayed = false, Action<ServerOptions>? configure = null)
     {
         var scene = new ExchangeScene { _way = way, _nodes = isRelayed ? 2 : 1 };
         if (way == Secure)
@@ -33,6 +37,7 @@ internal sealed class ExchangeScene : IAsyncDisposable
             options.Proxy.ConnectTimeout = options.Proxy.RestartWait = Site.Patience;
             if (way == Secure)
                 scene._tls.Set(options.Proxy.Tls);
+            configure?.Invoke(options);
         });
         return scene;
     }
@@ -71,7 +76,7 @@ internal sealed class ExchangeScene : IAsyncDisposable
     /// <summary>Opens a connection whose next request takes the scene's way.</summary>
     public async Task<(DoorCaller Client, Socket Socket)> ConnectAsync()
     {
-        var connection = await PortClients.ConnectAsync(_cluster[_nodes - 1].Server.ProxyAddress.Port);
+        var connection = await PortClients.ConnectAsync(OfClients.Server.ProxyAddress.Port);
         connection.Socket.NoDelay = true;
         var client = _parts.Add(new DoorCaller(_way == Secure ? await SecureAsync(connection) : connection));
         if (_way != HandedOver)

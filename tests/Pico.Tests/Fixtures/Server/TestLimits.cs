@@ -15,7 +15,8 @@ internal static class TestLimits
     public static SiteLimits Sites(RouteTable routes, ProxyOptions options, TimeProvider time)
     {
         var (clients, metrics) = (new OpenClients(options), Metrics(time));
-        return new(new(clients, routes, metrics, time), new(new(MemoryPlan.OfProcess), routes, metrics, time));
+        var ledger = new MemoryLedger(MemoryPlan.OfProcess);
+        return new(new(clients, routes, metrics, time), new(ledger, new(ledger, static () => [], time), routes, metrics, time));
     }
 
     public static LimitMetrics Metrics(TimeProvider time) => new(TestMetrics.Meters(), time, NullLogger<LimitMetrics>.Instance);

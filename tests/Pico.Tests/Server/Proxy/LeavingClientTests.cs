@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Pico.Server.Limits.Memory;
 using Pico.Server.Proxy.Connections;
 using Pico.Tests.Fixtures.Proxy;
 using Pico.Tests.Fixtures.Server;
@@ -71,6 +72,29 @@ public sealed class LeavingClientTests
         await PostAsync(scene, "/lock", length: 100, closesAtOnce: true);
 
         await cancelled.Task.WaitAsync(Site.Patience, PacedClock.Shared, Stop);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(Lean)]
+    [InlineData(HandedOver)]
+    public async Task Request_AtAServiceThatIgnoresItsClientsFin_FreesItsMemory_ButAResponseThatHasBegunGoesOn(string way)
+    {
+        await using var scene = await StartAsync(way);
+        var agent = await scene.AddAgentAsync();
+        var slow = await PostAsync(scene, "/slow", length: 0, closesAtOnce: false);
+        var (answering, _) = await TakeRequestAsync(agent);
+        var hung = await PostAsync(scene, "/hung", length: 0, closesAtOnce: false);
+        await TakeRequestAsync(agent);
+        await WriteAsync(answering, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\no");
+        await Task.Delay(2 * ClientFin.HalfCloseTime, PacedClock.Shared, Stop);
+        var (ledger, ofBoth) = (scene.OfClients.Get<MemoryLedger>(), scene.OfClients.Get<MemoryLedger>().HeldByClients);
+
+        await CloseAsync(slow.Client, slow.Socket);
+        await CloseAsync(hung.Client, hung.Socket);
+
+        await Eventually.TrueAsync(() => ledger.HeldByClients == ofBoth / 2);
+        await WriteAsync(answering, "k");
+        Assert.EndsWith("ok", await slow.Client.ReadToEndAsync(), StringComparison.Ordinal);
     }
 
     private static Task<TestService> StartServiceAsync(EndpointProtocol protocol, RequestDelegate handler) =>

@@ -21,8 +21,8 @@ public sealed class ClientBuffersTests : IDisposable
     [InlineData(32 * MiB, RelayedSocket.NearBuffer)]
     public async Task ReceiveBuffer_OfAFastClient_GrowsOnlyByWhatItBorrows_AndThatReturns(int budget, int size)
     {
-        var sockets = new ClientSockets(budget, sending: 0, _clock);
-        var (pair, buffers) = await AcceptAsync(sockets);
+        var pool = new Pool(budget);
+        var (pair, buffers) = await AcceptAsync(new(pool, sending: 0, _clock));
 
         var sending = pair.Peer.SendAsync(new byte[8 * MiB], Stop);
         var piece = new byte[Piece];
@@ -34,17 +34,17 @@ public sealed class ClientBuffersTests : IDisposable
         }
 
         await sending;
-        Assert.Equal((size, size - ClientSockets.LeastBuffer), (KernelBuffer.SizeOf(pair.Near), sockets.Lent));
+        Assert.Equal((size, size - ClientSockets.LeastBuffer), (KernelBuffer.SizeOf(pair.Near), pool.Lent));
         buffers.Dispose();
-        Assert.Equal(0, sockets.Lent);
+        Assert.Equal(0, pool.Lent);
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task ReceiveBuffer_ThatIsFull_KeepsItsLoan_WhileAnEmptyOneGivesWay()
+    public async Task AgentsReceiveBuffer_ThatIsFull_KeepsItsLoan_WhileAnEmptyOneGivesWay()
     {
-        var sockets = new ClientSockets(receiving: 32 * MiB, sending: 0, _clock);
+        var sockets = new ClientSockets(new Pool(0), sending: 0, _clock);
         var (stalled, idle) = (await AcceptAsync(sockets), await AcceptAsync(sockets));
-        var shares = new[] { stalled, idle }.Select(each => Join(sockets, each.Pair, TimeSpan.Zero)).ToArray();
+        var shares = new[] { stalled, idle }.Select(each => JoinBudget(each.Pair)).ToArray();
         Array.ForEach(shares, static share => share.RecordReceived(Piece));
 
         await stalled.Pair.Peer.SendAsync(new byte[ClientSockets.LeastBuffer + 1], Stop);
@@ -55,11 +55,11 @@ public sealed class ClientBuffersTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task ReceiveBuffer_OnLoopback_ShrinksNoFurtherThanItsSegmentsAllow()
+    public async Task AgentsReceiveBuffer_OnLoopback_ShrinksNoFurtherThanItsSegmentsAllow()
     {
-        var sockets = new ClientSockets(receiving: 32 * MiB, sending: 0, _clock);
+        var sockets = new ClientSockets(new Pool(0), sending: 0, _clock);
         var (pair, _) = await AcceptAsync(sockets);
-        var share = Join(sockets, pair, TimeSpan.Zero);
+        var share = JoinBudget(pair);
         share.Resize(RelayedSocket.NearBuffer);
 
         share.Resize(share.LeastSize);
@@ -68,30 +68,53 @@ public sealed class ClientBuffersTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task ReceiveBuffer_OfADistantClient_GrowsAsFarBesideManyNearbyOnes()
+    public async Task ReceiveBuffer_OfADistantClient_GrowsAsFarBesideManyNearbyOnes_WhichKeepTheirs()
     {
-        var (alone, crowded) = (new ClientSockets(6 * MiB, sending: 0, _clock), new ClientSockets(6 * MiB, sending: 0, _clock));
-        for (var near = 0; near < 40; near++)
-            await GrowAsync(crowded, TimeSpan.Zero);
+        var (alone, crowded) = (new Pool(32 * MiB), new Pool(32 * MiB));
+        List<Socket> nearby = [];
+        while (nearby.Count < 40)
+            nearby.Add(await GrowAsync(crowded, TimeSpan.Zero));
+        _clock.Advance(TimeSpan.FromMinutes(1));
 
-        var size = await GrowAsync(crowded, TimeSpan.FromMilliseconds(80));
+        var size = KernelBuffer.SizeOf(await GrowAsync(crowded, TimeSpan.FromMilliseconds(80)));
 
-        Assert.Equal(await GrowAsync(alone, TimeSpan.FromMilliseconds(80)), size);
+        Assert.Equal(KernelBuffer.SizeOf(await GrowAsync(alone, TimeSpan.FromMilliseconds(80))), size);
         Assert.True(size > RelayedSocket.NearBuffer);
+        Assert.All(nearby, static socket => Assert.Equal(RelayedSocket.NearBuffer, KernelBuffer.SizeOf(socket)));
 
-        async Task<int> GrowAsync(ClientSockets sockets, TimeSpan roundTrip)
+        async Task<Socket> GrowAsync(Pool pool, TimeSpan roundTrip)
         {
-            var share = Join(sockets, (await AcceptAsync(sockets)).Pair, roundTrip);
+            var socket = (await AcceptAsync(new(pool, sending: 0, _clock))).Pair.Near;
+            var buffer = new ClientReceiveBuffer(pool, socket, roundTrip, _clock);
             for (var flight = 0; flight < 10; flight++)
-                share.RecordReceived(share.Size);
-            return share.Size;
+                buffer.RecordReceived(ClientSockets.LeastBuffer + buffer.Growth);
+            return socket;
         }
+    }
+
+    [Theory(Timeout = 60_000)]
+    [InlineData(200_000, 1, false)] // a nearby gateway's post
+    [InlineData(16_000, 4000, false)] // a log shipper's posts
+    [InlineData(20_000, 80, true)]
+    public async Task ReceiveBuffer_AsksOthersToGiveWay_OnlyForALongTransfer(int flight, int pause, bool isTransfer)
+    {
+        var pool = new Pool(0);
+        var socket = (await AcceptAsync(new(pool, sending: 0, _clock))).Pair.Near;
+        using var buffer = new ClientReceiveBuffer(pool, socket, TimeSpan.FromMilliseconds(80), _clock);
+
+        for (var count = 0; count < 10; count++)
+        {
+            buffer.RecordReceived(flight);
+            _clock.Advance(TimeSpan.FromMilliseconds(pause));
+        }
+
+        Assert.Equal(isTransfer, pool.HasSeenTransfer);
     }
 
     [Fact(Timeout = 60_000)]
     public async Task LargeUnsentLimit_GoesFromASocketThatHasSentAll_ButNotFromAStalledOne()
     {
-        var sockets = new ClientSockets(receiving: 0, sending: 2 * RelayedSocket.MaxUnsent, _clock);
+        var sockets = new ClientSockets(new Pool(0), sending: 2 * RelayedSocket.MaxUnsent, _clock);
         (SocketPair Pair, ClientBuffers Buffers)[] all = [await AcceptAsync(sockets), await AcceptAsync(sockets), await AcceptAsync(sockets)];
         var (stalled, idle, late) = (all[0], all[1], all[2]);
         late.Buffers.BeginSend(1024);
@@ -113,8 +136,8 @@ public sealed class ClientBuffersTests : IDisposable
 
     public void Dispose() => _pairs.ForEach(static pair => pair.Dispose());
 
-    private static SocketShare Join(ClientSockets sockets, SocketPair pair, TimeSpan roundTrip) =>
-        sockets.BudgetFor(roundTrip).Add(new(pair.Near), pair.Near, roundTrip, ownBytes: 0);
+    private SocketShare JoinBudget(SocketPair pair) =>
+        new SocketBudget(32 * MiB, 32 * MiB, static _ => { }, _clock).Add(new(pair.Near), pair.Near, TimeSpan.Zero, ownBytes: 0);
 
     private async Task<(SocketPair Pair, ClientBuffers Buffers)> AcceptAsync(ClientSockets sockets)
     {
@@ -127,8 +150,25 @@ public sealed class ClientBuffersTests : IDisposable
         var pair = new SocketPair(await listener.AcceptSocketAsync(Stop), peer);
         _pairs.Add(pair);
         var relayed = new RelayedSocket(pair.Near);
-        relayed.Buffers = new(sockets, relayed, pair.Near);
+        relayed.Buffers = new(sockets, pair.Near);
         relayed.Begin();
         return (pair, relayed.Buffers);
+    }
+
+    private sealed class Pool(int size) : IReceiveBufferPool
+    {
+        public int Lent { get; private set; }
+
+        public bool HasSeenTransfer { get; private set; }
+
+        public int Borrow(int bytes, bool isTransfer)
+        {
+            var lent = Math.Clamp(size - Lent, 0, bytes);
+            HasSeenTransfer |= isTransfer;
+            Lent += lent;
+            return lent;
+        }
+
+        public void Release(int bytes) => Lent -= bytes;
     }
 }

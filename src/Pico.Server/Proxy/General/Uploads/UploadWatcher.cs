@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Pico.Options.Tasks;
+using Pico.Server.Limits.Idle;
 using Pico.Server.Limits.Memory;
 using Pico.Server.Node;
 
@@ -9,7 +10,7 @@ namespace Pico.Server.Proxy.General.Uploads;
 /// Carries out what <see cref="StallRules"/> decide. Kestrel has no event for a closed window, so this polls the HTTP/2 connections
 /// that may hold bytes for a service. While none does, it has no timer.
 /// </summary>
-internal sealed class UploadWatcher(MemoryLedger memory, TimeProvider time)
+internal sealed class UploadWatcher(MemoryLedger memory, IdleConnections idle, TimeProvider time)
 {
     private const string ForMemory =
         "An upload was reset: the service did not keep up with it, and unread uploads are using too much of this server's memory.";
@@ -131,6 +132,8 @@ internal sealed class UploadWatcher(MemoryLedger memory, TimeProvider time)
         }
 
         memory.RecordUploads(held);
+        // The rules begin to reset uploads at half of their room.
+        idle.CloseWhile(() => memory.RoomForUploads + memory.HeldByClosing < 3 * held, most: held);
     }
 
     private bool KeepsPolling()

@@ -20,8 +20,9 @@ public sealed class MemoryPlanTests
         {
             var plan = new MemoryPlan(Heap: (long)Math.Pow(2, 24 + (random.NextDouble() * 16)), IsLimited: round % 2 == 0);
             var heap = plan.Windows + plan.LinkWindows + plan.Replays + plan.Uploads + plan.Blocks;
+            var places = (plan.Handshakes + plan.AdminConnections) * Floor.Agent.Total;
 
-            Assert.InRange(plan.Program + heap + plan.ReceiveBuffers + plan.SendBuffers + plan.Floors, plan.Limit - MiB, plan.Limit);
+            Assert.InRange(plan.Program + heap + plan.ReceiveBuffers + plan.SendBuffers + places + plan.Floors, plan.Limit - MiB, plan.Limit);
             Assert.InRange(plan.HeapFloors, plan.Limit / 4, plan.Heap - heap);
         }
     }
@@ -79,30 +80,41 @@ public sealed class MemoryPlanTests
     }
 
     [Fact]
-    public void Ledger_ThatNewClientsHaveFilled_ServesOpenConnections_AndThenHalfAsManyAgentsAgain()
+    public void Ledger_ThatStreamsHaveFilled_AdmitsConnections_AndThenHalfAsManyAgentsAgain()
     {
         const int Agents = 1000;
         var ledger = Of(2048 * MiB);
         Assert.All(Enumerable.Range(0, Agents), _ => Assert.True(ledger.TryTakeAgent()));
 
-        Fill(ledger, Floor.Connection, MemoryPriority.NewClient);
+        Fill(ledger, Floor.PipedStream, MemoryPriority.Stream);
 
-        Assert.InRange(Fill(ledger, Floor.PipedStream, MemoryPriority.OpenConnection), 1000, 2000);
+        Assert.InRange(Fill(ledger, Floor.Connection, MemoryPriority.Connection), 400, 500);
         Assert.All(Enumerable.Range(0, Agents / 2), _ => Assert.True(ledger.TryTakeAgent()));
     }
 
     [Fact]
-    public void Agents_ThatReturnToAFullServer_LeaveOpenConnectionsTheirTenth()
+    public void Agents_ThatReturnToAFullServer_LeaveClientsTheLastTenth()
     {
         const int Agents = 2000;
         var ledger = Of(1024 * MiB);
         Assert.All(Enumerable.Range(0, Agents), _ => Assert.True(ledger.TryTakeAgent()));
-        Fill(ledger, Floor.Connection, MemoryPriority.NewClient);
-        var before = ledger.LimitOf(MemoryPriority.OpenConnection);
+        FillToLastTenth(ledger, Floor.Connection);
+        var before = ledger.LimitOf(MemoryPriority.Connection);
 
         Assert.All(Enumerable.Range(0, Agents / 2), _ => Assert.True(ledger.TryTakeAgent()));
 
-        Assert.InRange(ledger.LimitOf(MemoryPriority.OpenConnection), before - MiB, before);
+        Assert.InRange(ledger.LimitOf(MemoryPriority.Connection), before - MiB, before);
+    }
+
+    [Fact]
+    public void ReceiveBuffers_HaveTheirPartAndHalfOfTheFreeFloors_WhichClientsThenLack()
+    {
+        var ledger = Of(1024 * MiB);
+        Assert.Equal(ledger.Plan.ReceiveBuffers + (ledger.LastTenth / 2), ledger.RoomForBuffers);
+
+        ledger.RecordBuffers(ledger.RoomForBuffers);
+
+        Assert.Equal((0, ledger.LastTenth / 2), (ledger.RoomForBuffers, ledger.HeldByClients));
     }
 
     [Fact]
@@ -113,10 +125,10 @@ public sealed class MemoryPlanTests
         ledger.RecordUploads(ledger.Plan.Uploads);
         Assert.Equal(0, ledger.HeldByClients);
         ledger.RecordUploads(ledger.RoomForUploads);
-        Assert.False(ledger.HasRoom(Floor.Connection, MemoryPriority.NewClient));
+        Assert.InRange(ledger.HeldByClients, ledger.LastTenth - MiB, ledger.LastTenth + 1);
         ledger.RecordUploads(0);
 
-        Fill(ledger, Floor.Http2Call, MemoryPriority.OpenConnection);
+        Fill(ledger, Floor.Http2Call, MemoryPriority.Stream);
         Assert.InRange(ledger.RoomForUploads, ledger.Plan.Uploads, ledger.Plan.Uploads + MiB);
     }
 
@@ -128,9 +140,9 @@ public sealed class MemoryPlanTests
 
         Assert.False(ledger.TryChangePools(quarter + 1));
         Assert.True(ledger.TryChangePools(quarter));
-        Fill(ledger, Floor.Connection, MemoryPriority.NewClient);
+        FillToLastTenth(ledger, Floor.Connection);
 
-        Assert.Equal(ledger.LimitOf(MemoryPriority.OpenConnection), ledger.HeldByClients + ledger.HeldByPools + ledger.RoomForPools);
+        Assert.Equal(ledger.LimitOf(MemoryPriority.Connection), ledger.HeldByClients + ledger.HeldByPools + ledger.RoomForPools);
         Assert.False(ledger.TryChangePools(1));
         Assert.True(ledger.TryChangePools(-quarter));
         Assert.True(ledger.TryChangePools(quarter / 4));
@@ -140,23 +152,32 @@ public sealed class MemoryPlanTests
     [Fact]
     public void OneGiB_AdmitsWhatTheManualSays()
     {
-        var (http, tls) = (Floor.Connection + Floor.PipedStream, Floor.Tls + Floor.TlsRecords);
-        Floor[] kinds = [Floor.RelayedStream, Floor.Connection + Floor.SocketStream, http, http + tls, Floor.Connection, Floor.Connection + Floor.Tls];
-
-        int[] counts =
+        var (tls, tlsStream) = (Floor.Connection + Floor.Tls, Floor.PipedStream + Floor.TlsRecords);
+        Floor[][] kinds =
         [
-            .. kinds.Select(kind => Fill(Of(1024 * MiB), kind, MemoryPriority.NewClient)),
-            Fill(Of(1024 * MiB), Floor.Http2Request, MemoryPriority.OpenConnection),
-            Fill(Of(1024 * MiB), Floor.Http2Call, MemoryPriority.OpenConnection),
+            [Floor.RelayedStream], [Floor.Connection, Floor.SocketStream], [Floor.Connection, Floor.PipedStream], [tls, tlsStream],
+            [Floor.Connection], [tls], [Floor.Connection, Floor.Http2], [tls, Floor.Http2], [Floor.Http2Request], [Floor.Http2Call],
+            [Floor.Connection, Floor.ForwardTunnel], [tls, Floor.ForwardTunnel],
         ];
 
-        Assert.Equal([7200, 4100, 3100, 2000, 6800, 4400, 3300, 2100], counts.Select(static count => count / 100 * 100));
+        var counts = kinds.Select(static kind => FillToLastTenth(Of(1024 * MiB), kind) / 100 * 100);
+
+        Assert.Equal([7200, 4000, 3000, 1800, 6600, 4200, 2800, 2300, 2900, 1900, 1600, 1400], counts);
     }
 
     [Fact]
     public void SmallestUsefulLimit_LeavesHalfOfWhatTheEmptyServerDoesToFloors() => Assert.InRange(Of(128 * MiB).Plan.Floors, 44 * MiB, 64 * MiB);
 
     private static MemoryLedger Of(long limit) => new(new(limit / 4 * 3, IsLimited: true));
+
+    // That is what one endpoint gets.
+    private static int FillToLastTenth(MemoryLedger ledger, params Floor[] floors)
+    {
+        var count = 0;
+        while (ledger.HeldByWork <= ledger.LastTenth && floors.All(floor => ledger.TryTake(floor, MemoryPriority.Stream, out _)))
+            count++;
+        return count;
+    }
 
     private static int Fill(MemoryLedger ledger, Floor floor, MemoryPriority priority)
     {

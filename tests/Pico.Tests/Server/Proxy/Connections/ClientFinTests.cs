@@ -42,6 +42,15 @@ public sealed class ClientFinTests
     [InlineData("upload bytes unread-fin 9000 sent", Nothing)]
     public void UnsentRequest_IsDropped_OnlyIfTheFinIsLate(string events, string outcome) => Assert.Equal(outcome, Play(events));
 
+    [Theory]
+    [InlineData("head sent 600 fin 4999", Told)]
+    [InlineData("head sent 600 fin 5001", Dropped)]
+    [InlineData("head sent 600 fin 4000 answer 60000", Told)]
+    [InlineData("head sent answer 600 fin 60000", Told)]
+    [InlineData("head sent answer over head sent 600 fin 5001", Dropped)]
+    [InlineData("head sent 100 fin 60000", Told)] // a half-close
+    public void SentRequest_IsDropped_OnlyIfItsClientHasLeftAndNoResponseBegins(string events, string outcome) => Assert.Equal(outcome, Play(events));
+
     private string Play(string events)
     {
         var fin = new ClientFin(_time, () => new(_arrivals, CloseNotifySize), () => _outcome = Dropped);
@@ -66,6 +75,9 @@ public sealed class ClientFinTests
             case "sent":
                 Assert.True(fin.TryBeginSending());
                 fin.PassTo(() => _outcome = Told);
+                break;
+            case "answer":
+                fin.RecordAnswer();
                 break;
             case "fin":
                 fin.Record();

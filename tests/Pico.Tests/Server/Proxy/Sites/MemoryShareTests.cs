@@ -17,26 +17,68 @@ public sealed class MemoryShareTests
     private static readonly StreamOpen Database = new() { EndpointId = "big-db", Protocol = EndpointProtocol.Tcp };
 
     [Fact(Timeout = 120_000)]
-    public async Task Server_ThatIsFull_RefusesNewClients_ButServesOpenConnectionsAndAgents()
+    public async Task Server_ThatIsFull_RefusesNewStreams_ButServesOpenOnesAndAgents()
     {
         await using var scene = await StartAsync(servers: 1);
         var (server, port) = (scene.OfClients, (await scene.OfClients.PortAsync("big-db")).Port);
-        await using var kept = await ConnectAsync(server.Server.ProxyAddress.Port);
-        await AskAsync(kept, "HTTP/1.1 200");
-        await Eventually.TrueAsync(() => HeldByStreams(server, "big-quick") == 0);
+        await using var open = await ConnectAsync(port);
+        await open.EchoAsync();
 
-        var others = TestLimits.FillMemory(server, MemoryPriority.NewClient);
+        var others = TestLimits.FillMemory(server, MemoryPriority.Stream);
 
         await AssertTurnedAwayAsync(port, "ping");
         await using (var refused = await ConnectAsync(server.Server.ProxyAddress.Port))
-            await refused.ExpectAsync("HTTP/1.1 503");
-        await AskAsync(kept, "HTTP/1.1 200");
+            await AskAsync(refused, "HTTP/1.1 503");
+        await open.EchoAsync();
         await scene.ServeAsync("small", "small-db", TestAgent.EchoAsync, EndpointProtocol.Tcp);
         Assert.Equal(2, server.Get<LimitMetrics>().Hits(Limit.Connections));
         Assert.Contains("MiB holds no more. Raise it", SiteScene.LimitEventsOf(server).First(), StringComparison.Ordinal);
         others.Release();
         await using var admitted = await ConnectAsync(port);
         await admitted.EchoAsync();
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Endpoint_ThatHoldsMuch_LeavesTheLastTenthToAnotherOfItsSite_AndIsNamed()
+    {
+        await using var scene = await StartAsync(servers: 1);
+        var (server, port) = (scene.OfClients, (await scene.OfClients.PortAsync("big-db")).Port);
+        var (ledger, database) = (server.Get<MemoryLedger>(), scene.Routes.Endpoints.Single(endpoint => endpoint.EndpointId == "big-db"));
+
+        Assert.True(server.Get<MemoryShare>().TryTakeFor(database, new(Heap: 0, Native: ledger.LastTenth + 1), ofConnection: 0, out _));
+
+        await AssertTurnedAwayAsync(port, "ping");
+        await using var other = await ConnectAsync(server.Server.ProxyAddress.Port);
+        await AskAsync(other, "HTTP/1.1 200");
+        await AskAsync(other, "HTTP/1.1 200");
+        var logged = Assert.Single(SiteScene.LimitEventsOf(server));
+        Assert.Contains("endpoints that hold less than big-db. Largest user: workload cluster big", logged, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Forwarder_AtAFullServer_GetsItsTunnel_SinceItMayWantToResume()
+    {
+        await using var scene = await StartAsync(servers: 1);
+        var others = TestLimits.FillMemory(scene.OfClients, MemoryPriority.Stream);
+
+        await using var forwarder = await TestAgent.ConnectAsync(scene.OfClients.Server.ProxyAddress, path: "/pico/v1/forward");
+
+        await Assert.ThrowsAsync<StreamException>(async () => await forwarder.Tunnel.OpenAsync(Database, Stop));
+        others.Release();
+        await using var later = await forwarder.Tunnel.OpenAsync(Database, Stop);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Forwarders_ThatComeToANearlyFullServer_LeaveRoomForStreams()
+    {
+        await using var scene = await StartAsync(servers: 1);
+        var (ledger, memory) = (scene.OfClients.Get<MemoryLedger>(), scene.OfClients.Get<MemoryShare>());
+
+        while (memory.TryTakeForForwarder(Floor.ForwardTunnel, out _))
+            Assert.InRange(ledger.HeldByClients, 0, ledger.LimitOf(MemoryPriority.Stream));
+
+        await using var client = await ConnectAsync(scene.OfClients.Server.ProxyAddress.Port);
+        await AskAsync(client, "HTTP/1.1 200");
     }
 
     [Fact(Timeout = 120_000)]
@@ -50,7 +92,7 @@ public sealed class MemoryShareTests
         Assert.Equal(".", await http2.GetStringAsync($"http://{proxy}/", Stop));
         await Eventually.TrueAsync(() => HeldByStreams(scene.OfClients, "big-quick") == 0);
 
-        var others = TestLimits.FillMemory(scene.OfClients, MemoryPriority.OpenConnection);
+        var others = TestLimits.FillMemory(scene.OfClients, MemoryPriority.Stream);
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http2.GetAsync($"http://{proxy}/", Stop)).StatusCode);
         await AskAsync(kept, "HTTP/1.1 503");
@@ -69,12 +111,12 @@ public sealed class MemoryShareTests
         await AskAsync(kept, "HTTP/1.1 200");
         await Eventually.TrueAsync(() => ledger.HeldByPools == ledger.Plan.CostOf(servers == 1 ? Floor.IdleStream : Floor.RelayedStream));
         await Eventually.TrueAsync(() => HeldByStreams(server, "big-quick") == 0);
-        var left = ledger.LimitOf(MemoryPriority.OpenConnection) - ledger.HeldByClients - ledger.HeldByPools;
+        var left = ledger.LimitOf(MemoryPriority.Connection) - ledger.HeldByClients - ledger.HeldByPools;
         var memory = server.Get<MemoryShare>();
 
-        Assert.True(memory.TryTake(new(Heap: 0, Native: left), MemoryPriority.OpenConnection, out var others));
+        Assert.True(memory.TryTake(new(Heap: 0, Native: left), MemoryPriority.Connection, out var others));
         Assert.NotEqual(0, ledger.HeldByPools);
-        Assert.True(memory.TryTake(new(Heap: 0, Native: 1), MemoryPriority.OpenConnection, out _));
+        Assert.True(memory.TryTake(new(Heap: 0, Native: 1), MemoryPriority.Connection, out _));
 
         Assert.Equal(0, ledger.HeldByPools);
         await Eventually.TrueAsync(() => HeldByStreams(scene.OfAgents, "big-quick") == 0);
@@ -91,7 +133,7 @@ public sealed class MemoryShareTests
         await using var forwarder = await TestAgent.ConnectAsync(scene.OfClients.Server.ProxyAddress, path: "/pico/v1/forward");
         await using var open = await forwarder.Tunnel.OpenAsync(Database, Stop);
 
-        var others = TestLimits.FillMemory(isClientsServer ? scene.OfClients : scene.OfAgents, MemoryPriority.NewClient);
+        var others = TestLimits.FillMemory(isClientsServer ? scene.OfClients : scene.OfAgents, MemoryPriority.Stream);
 
         var refusal = await Assert.ThrowsAsync<StreamException>(async () => await forwarder.Tunnel.OpenAsync(Database, Stop));
         Assert.Equal(StreamError.TooManyStreams, refusal.Error);

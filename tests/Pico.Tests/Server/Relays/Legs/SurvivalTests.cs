@@ -61,7 +61,7 @@ public sealed class SurvivalTests
     {
         await using var scene = await LegScene.StartAsync(1);
         await using var client = await LegScene.OpenAsync(scene.Forward(scene.Account()));
-        var others = TestLimits.FillMemory(scene.Nodes[LegScene.Spare], MemoryPriority.OpenConnection);
+        var others = TestLimits.FillMemory(scene.Nodes[LegScene.Spare], MemoryPriority.Connection);
 
         await scene.LoseAsync(0);
 
