@@ -70,6 +70,8 @@ public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Prese
         var health = EndpointHealth.Assess(endpoint, Presence.ServiceErrorOf(endpoint.Id), Presence.IsUnresponsive(endpoint.Id));
         if (Record.IsSuspended)
             return health with { Cause = HealthCause.Suspended };
+        if (endpoint.Conflict is { } conflict)
+            return health with { Cause = HealthCause.InvalidRecord, Reason = conflict };
         if (!endpoint.IsServed && Suspension.IsNamedIn(health.Reason))
             health = health with { Cause = HealthCause.RecordChanged, Reason = Suspension.Lifted };
         if (endpoint.IsServed || !HasAgent)

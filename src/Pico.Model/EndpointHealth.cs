@@ -10,6 +10,9 @@ public sealed record EndpointFacts(string Id, bool IsServed)
     /// <summary>Since when it is offline and why; null if it is served, or that is not known.</summary>
     public Outage? Outage { get; init; }
 
+    /// <summary>Why the customer that lists it cannot have the ID; null if it can.</summary>
+    public string? Conflict { get; init; }
+
     /// <summary>The worst state that any node derives from the endpoint's tunnels and requests.</summary>
     public EndpointState StateByTraffic { get; init; }
 

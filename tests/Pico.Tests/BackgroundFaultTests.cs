@@ -24,7 +24,7 @@ public sealed class BackgroundFaultTests
     {
         using var log = new RecordingLogger();
         var customers = new TestCustomers();
-        using var book = new CustomerBook(new TokenAuthOptions { CustomerSource = customers }, PacedClock.Shared, log);
+        using var book = new CustomerStore(new TokenAuthOptions { CustomerSource = customers }, PacedClock.Shared, log);
         book.Start();
         List<string> heard = [];
         book.Changed += () => throw new InvalidOperationException();

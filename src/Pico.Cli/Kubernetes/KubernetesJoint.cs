@@ -58,18 +58,18 @@ internal static partial class KubernetesJoint
         server.Upstream.PlatformKeys = access.ReadIssuerKeysAsync;
         server.Upstream.PlatformToken = access.ReadTokenAsync;
         var home = kubernetes.Namespace.Length > 0 ? kubernetes.Namespace : access.Namespace;
-        server.Upstream.Auth.WorkloadClusterSource = new KubernetesWorkloadClusters(new WorkloadClusterResources(access, home, loggers, time));
+        server.Upstream.Auth.WorkloadClusterSource = new WorkloadClusterResources(access, home, loggers, time);
         EndpointClaims? claims = null;
         if (hasAccounts || hasServices)
         {
             var readsHome = hasServices || kubernetes.ClaimNamespaces.Count == 0 || kubernetes.ClaimNamespaces.Contains(home);
             (string, string)? record = hasAccounts && IdRecorder.NameBeside(kubernetes.RevokedConfigMap) is { } name ? (home, name) : null;
             claims = new EndpointClaims(access, hasAccounts ? kubernetes.ClaimNamespaces : null, loggers, time, readsHome ? home : "", record);
-            server.Upstream.Claims = new KubernetesClaims(claims);
+            server.Upstream.Auth.ClaimSource = claims;
         }
 
         if (hasServices && server.Upstream.Auth.CustomersFile.Length == 0)
-            server.Upstream.Auth.CustomerSource = new KubernetesCustomers(new CustomerRecords(access, home, loggers, time) { Claims = claims });
+            server.Upstream.Auth.CustomerSource = new CustomerRecords(access, home, loggers, time) { Claims = claims };
         else if (hasServices)
             LogCustomersFile(loggers.CreateLogger("Pico.Kubernetes"));
         if (followsRevoked)

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
+using Pico.Model.Catalog;
 using Pico.Model.Customers;
 using Pico.Options.Tasks;
 
@@ -12,7 +13,7 @@ namespace Pico.Kubernetes.Discovery;
 /// <param name="home">The release's namespace.</param>
 /// <param name="loggers">The logger factory.</param>
 /// <param name="time">The clock.</param>
-public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFactory loggers, TimeProvider time)
+public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFactory loggers, TimeProvider time) : ICustomerSource
 {
     private readonly ILogger _logger = loggers.CreateLogger("Pico.Kubernetes");
     private readonly ObjectStore<PicoCustomer> _store = new();
@@ -22,9 +23,8 @@ public sealed class CustomerRecords(KubeAccess access, string home, ILoggerFacto
     /// <summary>The index to notify of the endpoint IDs that records reserve; null if the server reads no PicoEndpoints.</summary>
     public EndpointClaims? Claims { get; init; }
 
-    /// <summary>Follows the records until <paramref name="stop"/>. After a failure it can be called again, and goes on with the same watch.</summary>
-    /// <param name="apply">Takes all records, after the first full list and after each change of a spec or of labels.</param>
-    /// <param name="stop">Ends the work.</param>
+    /// <inheritdoc/>
+    /// <remarks>After a failure it can be called again, and goes on with the same watch.</remarks>
     public async Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(apply);

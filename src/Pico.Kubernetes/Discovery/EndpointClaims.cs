@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
-using Pico.Options.Endpoints;
+using Pico.Model.Catalog;
 using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
@@ -17,7 +17,7 @@ namespace Pico.Kubernetes.Discovery;
 /// then neither protects their IDs nor opens their ports. An invalid resource with <c>access</c> closes its ID, unless an older resource or another
 /// namespace owns that.
 /// </remarks>
-public sealed partial class EndpointClaims
+public sealed partial class EndpointClaims : IEndpointClaims
 {
     private const string Everywhere = "*";
 
@@ -34,10 +34,10 @@ public sealed partial class EndpointClaims
     private readonly Lock _renewing = new();
     private readonly TimeProvider _time;
     private readonly EndpointIndex _index;
-    private readonly ConcurrentDictionary<string, (bool, int, bool)> _remotes = new(StringComparer.OrdinalIgnoreCase); // written under _renewing
+    private readonly IdRecorder? _recorder;
     private readonly Informer<PicoEndpoint, PicoEndpoint>? _ofHome;
     private readonly TaskCompletionSource _homeForbidden = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ConcurrentDictionary<string, EndpointPolicy> _policies = new(StringComparer.OrdinalIgnoreCase); // written under _renewing
+    private readonly ConcurrentDictionary<string, EndpointClaim> _claims = new(StringComparer.OrdinalIgnoreCase); // written under _renewing
     private readonly Informer<PicoEndpoint, PicoEndpoint>[] _informers;
     private readonly ILogger _logger;
     private readonly TaskCompletionSource _noResource = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -60,8 +60,8 @@ public sealed partial class EndpointClaims
         _index = new EndpointIndex(home);
         _time = time;
         _logger = loggers.CreateLogger("Pico.Kubernetes");
-        Recorder = record is { } key ? new(access.Client, new(key.Namespace, key.Name), _index, time, _logger) : null;
-        Recorder?.Changed += NoteRecorded;
+        _recorder = record is { } key ? new(access.Client, new(key.Namespace, key.Name), _index, time, _logger) : null;
+        _recorder?.Changed += NoteRecorded;
         var store = new ObjectStore<PicoEndpoint>();
         store.Changed += (_, before, after) => Note(before, after);
         var claiming = (namespaces is [] ? [Everywhere] : namespaces ?? []).Distinct().ToDictionary(n => n, n => Watch(n, Trim));
@@ -87,39 +87,36 @@ public sealed partial class EndpointClaims
         };
     }
 
-    /// <summary>An endpoint ID may have another owner, policy or port than before. Handlers must not wait.</summary>
+    /// <inheritdoc/>
     public event Action<string>? Changed;
 
-    /// <summary>
-    /// Completes after the first full list of claims, or after repeated 404 responses show that the resource is not installed. No claim is known
-    /// before that. Later 404 responses do not change the known claims.
-    /// </summary>
+    /// <inheritdoc/>
+    public event Action<string>? Released;
+
+    /// <inheritdoc/>
     public Task Known { get; }
 
-    /// <summary>Follows and writes the record of IDs; null if there is none. <see cref="Known"/> does not wait for it.</summary>
-    public IdRecorder? Recorder { get; }
+    /// <inheritdoc/>
+    public IIdRegistry? Registry => _recorder;
 
-    /// <summary>Why <see cref="Known"/> has not completed; null once it has.</summary>
+    /// <inheritdoc/>
     public string? WhyUnknown => Known.IsCompleted ? null : _lastFailure;
 
-    /// <summary>The remote endpoints by their IDs, in either case. The port is 0 while the controller has assigned none.</summary>
-    public IReadOnlyDictionary<string, (bool IsTcp, int Port, bool IsOfCustomer)> Remotes => _remotes;
+    /// <inheritdoc/>
+    public IEnumerable<string> RemoteIds => _claims.Where(static claim => claim.Value.Remote is not null).Select(static claim => claim.Key);
 
-    /// <summary>True once <see cref="Remotes"/> has had the first full list, and <see cref="Changed"/> has reported it.</summary>
+    /// <inheritdoc/>
     public bool HasReadRemotes => _ofHome is { Synced.IsCompleted: true };
 
-    /// <summary>True if the API server refused that list half a minute ago, or does not know the resource.</summary>
+    /// <inheritdoc/>
     public bool WasDeniedRemotes => _homeForbidden.Task.IsCompleted || _noResource.Task.IsCompleted;
 
-    /// <summary>The namespace that has the ID, in either case; null if nobody claims it.</summary>
-    public string? OwnerOf(string endpointId) => _index.Owner(endpointId)?.Key.Namespace;
+    /// <inheritdoc/>
+    public EndpointClaim Find(ReadOnlySpan<char> endpointId) =>
+        _claims.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId, out var claim) ? claim : EndpointClaim.None;
 
-    /// <summary>What the PicoEndpoint of the ID asks of the servers. Takes no lock and parses nothing.</summary>
-    public EndpointPolicy PolicyOf(string endpointId) => _policies.GetValueOrDefault(endpointId, EndpointPolicy.None);
-
-    /// <summary>Follows the claims until <paramref name="stop"/>.</summary>
-    public Task RunAsync(CancellationToken stop) =>
-        Task.WhenAll(_informers.Select(i => i.RunAsync(stop)).Append(Recorder?.RunAsync(stop) ?? Task.CompletedTask));
+    /// <inheritdoc/>
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)));
 
     /// <summary>Notes that a record of the release's namespace changed, since its entries hold their IDs against workloads.</summary>
     internal void NoteCustomer(PicoCustomer? before, PicoCustomer? after)
@@ -147,43 +144,52 @@ public sealed partial class EndpointClaims
         if (after?.Spec.EndpointId is { } present && !string.Equals(present, before?.Spec.EndpointId, StringComparison.OrdinalIgnoreCase))
             Renew(present);
         if (after?.Spec.EndpointId is { } named && _index.IsContested(named))
-            Recorder?.Wake();
+            _recorder?.Wake();
     }
 
     private static (string Uid, long? Generation, DateTime? Deleted, int? Port, DateTime? Since, string? Customer) Essence(PicoEndpoint endpoint) =>
         (endpoint.Metadata.Uid, endpoint.Metadata.Generation, endpoint.Metadata.DeletionTimestamp, endpoint.Status?.TargetPort, endpoint.ClaimedSince,
             EndpointMetadata.CustomerOf(endpoint));
 
+    private static RemoteEndpoint? RemoteOf(PicoEndpoint? owner) => owner is { IsRemote: true }
+        ? new(owner.Spec.Protocol == "TCP", owner.Status?.TargetPort ?? 0, EndpointMetadata.CustomerOf(owner) is not null)
+        : null;
+
     private void Renew(string endpointId, bool keepsAccess = true)
     {
+        bool isReleased;
         lock (_renewing)
         {
-            var policy = _index.Policy(endpointId);
-            if (_index.Owner(endpointId) is { IsRemote: true } owner)
-                _remotes[endpointId] = (owner.Spec.Protocol == "TCP", owner.Status?.TargetPort ?? 0, EndpointMetadata.CustomerOf(owner) is not null);
-            else
-                _remotes.TryRemove(endpointId, out _);
+            var former = Find(endpointId);
+            var owner = _index.Owner(endpointId);
+            var claim = new EndpointClaim(owner?.Key.Namespace, _index.Policy(endpointId), RemoteOf(owner));
+            var isUnclaimed = claim == EndpointClaim.None && !_index.IsHeld(endpointId);
+            if (keepsAccess && isUnclaimed && former.Policy.Access.Restricts)
+            {
+                claim = claim with { Policy = new() { Access = former.Policy.Access } };
+                BackgroundTask.Watch(ForgetLaterAsync(endpointId, claim), "forgetting an access rule");
+            }
 
-            var isUnclaimed = OwnerOf(endpointId) is null && !_index.IsHeld(endpointId);
-            if (policy != EndpointPolicy.None)
-                _policies[endpointId] = policy;
-            else if (keepsAccess && isUnclaimed && PolicyOf(endpointId).Access is { Restricts: true } access)
-                BackgroundTask.Watch(ForgetLaterAsync(endpointId, _policies[endpointId] = new() { Access = access }), "forgetting an access rule");
+            if (claim == EndpointClaim.None)
+                _claims.TryRemove(endpointId, out _);
             else
-                _policies.TryRemove(endpointId, out _);
+                _claims[endpointId] = claim;
+            isReleased = owner is null && former.Namespace is { } loser && !_index.Excludes(endpointId, loser);
         }
 
+        if (isReleased)
+            Released?.Invoke(endpointId);
         Changed?.Invoke(endpointId);
     }
 
-    private async Task ForgetLaterAsync(string endpointId, EndpointPolicy kept)
+    private async Task ForgetLaterAsync(string endpointId, EndpointClaim kept)
     {
         await Task.Delay(AccessOutlivesClaim, _time);
         lock (_renewing)
         {
-            if (!ReferenceEquals(PolicyOf(endpointId), kept))
+            if (!ReferenceEquals(Find(endpointId), kept))
                 return;
-            _policies.TryRemove(endpointId, out _);
+            _claims.TryRemove(endpointId, out _);
         }
 
         Changed?.Invoke(endpointId);

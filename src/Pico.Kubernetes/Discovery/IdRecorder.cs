@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
+using Pico.Model.Catalog;
 using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
@@ -13,7 +14,7 @@ namespace Pico.Kubernetes.Discovery;
 /// server wins. (2) Only the watch brings a result, also that of the server's own write, so versions never arrive out of order.
 /// The last version stays in effect while the API server is away, and if the ConfigMap is deleted. Thread-safe.
 /// </summary>
-public sealed partial class IdRecorder
+public sealed partial class IdRecorder : IIdRegistry
 {
     private const string NoAnswer = "the API server has not responded yet";
 
@@ -45,22 +46,16 @@ public sealed partial class IdRecorder
         _informer = new(client, ResourceTypes.ConfigMaps, query, static map => new(map), _store, time, logger, e => _readFailure = Explain(e));
     }
 
-    /// <summary>The record may give this ID to other namespaces than before. Handlers must not wait.</summary>
+    /// <inheritdoc/>
     public event Action<string>? Changed;
 
-    /// <summary>The ConfigMap's name.</summary>
-    public string Name => _key.Name;
-
-    /// <summary>Says whether an ID has an agent at any server. The entry of such an ID never gives way.</summary>
-    public Func<string, bool> IsServed { get; set; } = static _ => true;
-
-    /// <summary>Says whether an ID may be recorded for a namespace whose agents have not asked for it.</summary>
-    public Func<string, string, bool> MayReserve { get; set; } = static (_, _) => false;
+    /// <inheritdoc/>
+    public string Source => $"ConfigMap {_key.Name}";
 
     /// <summary>Completes after the first read, also if that finds no ConfigMap.</summary>
     public Task Known => _informer.Synced;
 
-    /// <summary>Why no ID can be recorded now; null if nothing is known to prevent it.</summary>
+    /// <inheritdoc/>
     public string? Obstacle
     {
         get
@@ -74,7 +69,7 @@ public sealed partial class IdRecorder
     /// <summary>The record's name, from that of the release's ConfigMap of revoked tokens; null if that is not named as in the chart.</summary>
     public static string? NameBeside(string revokedConfigMap) => IdRecord.NameBeside(revokedConfigMap, "-revoked");
 
-    /// <summary>Why this server must not replace another yet; null once it has shown that it may write.</summary>
+    /// <inheritdoc/>
     public string? FindRolloutObstacle()
     {
         if (_hasWritten)
@@ -83,29 +78,31 @@ public sealed partial class IdRecorder
         return Obstacle ?? NoAnswer;
     }
 
-    /// <inheritdoc cref="EndpointIndex.NamespacesOf"/>
-    public IReadOnlyList<string>? NamespacesOf(string endpointId) => _index.NamespacesOf(endpointId);
+    /// <inheritdoc/>
+    public IReadOnlyList<string>? NamespacesOf(ReadOnlySpan<char> endpointId) => _index.NamespacesOf(endpointId);
 
-    /// <summary>The command by which an administrator gives <paramref name="endpointId"/> to <paramref name="namespace"/>.</summary>
-    public string CommandFor(string endpointId, string @namespace) => IdRecord.CommandFor(_key, endpointId, @namespace);
+    /// <inheritdoc/>
+    public string CommandFor(string endpointId, string namespaceName) => IdRecord.CommandFor(_key, endpointId, namespaceName);
 
-    /// <summary>Asks for an ID. Gives null once the record has an entry for it, which may be another namespace's, or else why it has none.</summary>
-    public Task<string?> RecordAsync(string endpointId, string @namespace)
+    /// <inheritdoc/>
+    public Task<string?> RecordAsync(string endpointId, string namespaceName)
     {
         if (Obstacle is { } obstacle)
             return Task.FromResult<string?>(obstacle);
-        return Add(endpointId, @namespace, isAdmitted: false)?.Result.Task
-            ?? Task.FromResult<string?>($"{IdRequests.MaxPerNamespace} other IDs of the namespace {@namespace} are waiting");
+        return Add(endpointId, namespaceName, isAdmitted: false)?.Result.Task
+            ?? Task.FromResult<string?>($"{IdRequests.MaxPerNamespace} other IDs of the namespace {namespaceName} are waiting");
     }
 
-    /// <summary>Records an ID that an agent already serves, as soon as that is possible.</summary>
-    public void RecordAdmitted(string endpointId, string @namespace) => Add(endpointId, @namespace, isAdmitted: true);
+    /// <inheritdoc/>
+    public void RecordAdmitted(string endpointId, string namespaceName) => Add(endpointId, namespaceName, isAdmitted: true);
+
+    /// <inheritdoc/>
+    public Task RunAsync(Func<string, bool> isServed, Func<string, string, bool> mayReserve, CancellationToken stop) => Task.WhenAll(
+        _informer.RunAsync(stop),
+        ProcessLoop.RunAsync("recording endpoint IDs", () => KeepWritingAsync(record => Plan(record, isServed, mayReserve), stop), _time, stop));
 
     /// <summary>Has it look for something to write.</summary>
     internal void Wake() => _work.Writer.TryWrite(true);
-
-    internal Task RunAsync(CancellationToken stop) =>
-        Task.WhenAll(_informer.RunAsync(stop), ProcessLoop.RunAsync("recording endpoint IDs", () => KeepWritingAsync(stop), _time, stop));
 
     private IdRequest? Add(string endpointId, string @namespace, bool isAdmitted)
     {
@@ -129,14 +126,14 @@ public sealed partial class IdRecorder
         Wake();
     }
 
-    private async Task KeepWritingAsync(CancellationToken stop)
+    private async Task KeepWritingAsync(Func<IdRecord, IdRecordEdit> plan, CancellationToken stop)
     {
         await using var timer = _time.CreateTimer(_ => Wake(), null, ResyncPeriod, ResyncPeriod);
         var writing = KubeRetries.Confirming.Pipeline(_time, NoteFailure);
         try
         {
             await foreach (var _ in _work.Reader.ReadAllAsync(stop))
-                await Task.Delay(await writing.ExecuteAsync(WriteAsync, stop), _time, stop);
+                await Task.Delay(await writing.ExecuteAsync(token => WriteAsync(plan, token), stop), _time, stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -145,11 +142,11 @@ public sealed partial class IdRecorder
     }
 
     // 1. Returns the pause before the next write. An empty patch tests the permission at the start, and the API server after a failure.
-    private async ValueTask<TimeSpan> WriteAsync(CancellationToken stop)
+    private async ValueTask<TimeSpan> WriteAsync(Func<IdRecord, IdRecordEdit> plan, CancellationToken stop)
     {
         if (_store.Get(_key) is null || _index.Record is not { } record)
             return TimeSpan.Zero;
-        var edit = Plan(record);
+        var edit = plan(record);
         var needsTest = !_hasWritten || _writeFailure is not null;
         if (edit.IsEmpty && !needsTest)
             return TimeSpan.Zero;
@@ -171,27 +168,27 @@ public sealed partial class IdRecorder
         return pause;
     }
 
-    private IdRecordEdit Plan(IdRecord record)
+    private IdRecordEdit Plan(IdRecord record, Func<string, bool> isServed, Func<string, string, bool> mayReserve)
     {
         _requests.Settle(record);
         var edit = new IdRecordEdit(record);
         edit.RemoveExpiredMigration(_client.ServerTime);
         foreach (var request in _requests.All)
         {
-            if (!edit.TryAdd(request.Id, request.Namespace, IsServed))
+            if (!edit.TryAdd(request.Id, request.Namespace, isServed))
                 _requests.End(request, $"the ConfigMap {_key} is full; remove the entries that are no longer needed");
         }
 
-        Reserve(edit);
+        Reserve(edit, mayReserve);
         return edit;
     }
 
     // The owner's agents may never register. After a typo in its resource, the waiting one would get the ID for good. No entry gives way for this.
-    private void Reserve(IdRecordEdit edit)
+    private void Reserve(IdRecordEdit edit, Func<string, string, bool> mayReserve)
     {
         foreach (var endpointId in _index.FindContested())
         {
-            if (_index.Owner(endpointId)?.Key.Namespace is { } owner && MayReserve(endpointId, owner))
+            if (_index.Owner(endpointId)?.Key.Namespace is { } owner && mayReserve(endpointId, owner))
                 edit.TryAdd(endpointId.ToLowerInvariant(), owner, isServed: static _ => true);
         }
     }

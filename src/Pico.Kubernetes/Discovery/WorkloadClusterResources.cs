@@ -4,13 +4,14 @@ using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 using Pico.Model;
+using Pico.Model.Catalog;
 using Pico.Model.WorkloadClusters;
 using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 
 /// <summary>Watches one namespace's PicoWorkloadClusters for a server. The last list stays in effect through any failure of the API server.</summary>
-public sealed class WorkloadClusterResources
+public sealed class WorkloadClusterResources : IWorkloadClusterSource
 {
     // An API server that has just started can refuse everybody, and returns 404 for custom resources until it has loaded their definitions.
     private const int RefusalsToBelieve = 4;
@@ -46,15 +47,14 @@ public sealed class WorkloadClusterResources
         };
     }
 
-    /// <summary>Completes if the CRD or the permission is missing from the start. The watch goes on, and finds them when they come.</summary>
+    /// <inheritdoc/>
     public Task Denied => _denied.Task;
 
-    /// <summary>What the status of the resource <paramref name="name"/> says of its connection; null if it says nothing.</summary>
+    /// <inheritdoc/>
     public WorkloadClusterConnection? StoredOf(string name) => _store.Get(new(_home, name))?.Stored;
 
-    /// <summary>Follows the resources until <paramref name="stop"/>. After a failure it can be called again, and goes on with the same watch.</summary>
-    /// <param name="apply">Takes all resources, after the first full list and after each change of a spec.</param>
-    /// <param name="stop">Ends the work.</param>
+    /// <inheritdoc/>
+    /// <remarks>After a failure it can be called again, and goes on with the same watch.</remarks>
     public async Task RunAsync(Action<IReadOnlyCollection<WorkloadClusterResource>> apply, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(apply);

@@ -60,14 +60,14 @@ internal sealed class EndpointIndex(string home = "")
     }
 
     /// <summary>The namespaces that the record gives the ID to. Null if it has no entry, or if a customer, an item or a remote endpoint has the ID.</summary>
-    public IReadOnlyList<string>? NamespacesOf(string endpointId)
+    public IReadOnlyList<string>? NamespacesOf(ReadOnlySpan<char> endpointId)
     {
         if (_record?.Find(endpointId) is not { } entry)
             return null;
         lock (_lock)
         {
-            var isRemote = _claims.GetValueOrDefault(endpointId)?.Exists(c => c is { IsRemote: true, Metadata.DeletionTimestamp: null }) == true;
-            return isRemote || IsHeld(endpointId) ? null : entry.Namespaces;
+            var isRemote = _claims.GetValueOrDefault(entry.Id)?.Exists(c => c is { IsRemote: true, Metadata.DeletionTimestamp: null }) == true;
+            return isRemote || IsHeld(entry.Id) ? null : entry.Namespaces;
         }
     }
 

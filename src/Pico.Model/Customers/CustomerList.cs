@@ -4,7 +4,7 @@ namespace Pico.Model.Customers;
 public sealed class CustomerList
 {
     private readonly Dictionary<string, CustomerRecord> _byName;
-    private readonly Dictionary<string, (CustomerRecord Customer, CustomerEndpoint Endpoint)> _byEndpoint;
+    private readonly Dictionary<string, CustomerClaim> _byEndpoint;
     private readonly Dictionary<string, CustomerRecord[]> _byHash;
 
     /// <summary>Indexes <paramref name="records"/>, whose names must differ.</summary>
@@ -18,7 +18,9 @@ public sealed class CustomerList
         {
             _byName.Add(record.Name, record);
             foreach (var endpoint in record.Endpoints)
-                _byEndpoint.Add(endpoint.Id, (record, endpoint));
+                _byEndpoint[endpoint.Id] = new(record, endpoint);
+            foreach (var id in record.WrongIds)
+                _byEndpoint.TryAdd(id, new(record, Entry: null));
             // Keep at most two records per hash, which is enough to detect a shared secret.
             foreach (var credential in record.Credentials)
                 _byHash[credential.Sha256] = _byHash.TryGetValue(credential.Sha256, out var holders) ? [holders[0], record] : [record];
@@ -37,24 +39,20 @@ public sealed class CustomerList
     /// <summary>The record of that name; null if there is none.</summary>
     public CustomerRecord? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>Finds the record and entry for <paramref name="endpointId"/>, ignoring case; null if there is none.</summary>
-    public (CustomerRecord Customer, CustomerEndpoint Endpoint)? FindEndpoint(string endpointId) =>
-        _byEndpoint.TryGetValue(endpointId, out var found) ? found : null;
-
-    /// <summary>The clients of the record that has <paramref name="endpointId"/>, ignoring case; empty if no record has it. Allocates nothing.</summary>
-    public IReadOnlyList<string> ClientsOf(ReadOnlySpan<char> endpointId) =>
-        _byEndpoint.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId, out var found) ? found.Customer.Clients : [];
-
-    /// <summary>True if <paramref name="endpointId"/> belongs to a suspended customer or an invalid entry. Ignores case.</summary>
-    public bool IsClosed(string endpointId)
+    /// <summary>Returns a customer's claim on <paramref name="endpointId"/>, in either case; null if none has one. Allocates nothing.</summary>
+    /// <remarks>Another claim can outrank it, so a server asks its catalog instead.</remarks>
+    public CustomerClaim? FindClaim(ReadOnlySpan<char> endpointId)
     {
-        ArgumentNullException.ThrowIfNull(endpointId);
-        if (FindEndpoint(endpointId) is { } entry)
-            return entry.Customer.IsSuspended;
+        if (_byEndpoint.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId, out var claim))
+            return claim;
         // An ID is CUSTOMER-ENTRY, and only CUSTOMER can contain hyphens, so split at the last hyphen.
-        return endpointId.LastIndexOf('-') is > 0 and var hyphen
-            && _byName.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId.ToLowerInvariant().AsSpan(0, hyphen), out var record)
-            && (record.HasUnknownIds || record.WrongIds.Contains(endpointId, StringComparer.OrdinalIgnoreCase));
+        var hyphen = endpointId.LastIndexOf('-');
+        if (hyphen is <= 0 or > CustomerRules.MaxIdLength)
+            return null;
+        Span<char> name = stackalloc char[hyphen];
+        endpointId[..hyphen].ToLowerInvariant(name);
+        _byName.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out var record);
+        return record is { HasUnknownIds: true } ? new(record, Entry: null) : null;
     }
 
     /// <summary>Returns up to two records that have the hash. A hash that several records share admits nobody.</summary>
@@ -80,4 +78,16 @@ public sealed class CustomerList
         .. record.Clients.Select(client => $"{record.Name} client {client}"),
         .. record.WrongIds,
     ];
+}
+
+/// <summary>A customer's claim on one endpoint ID.</summary>
+/// <param name="Customer">The customer.</param>
+/// <param name="Entry">Its entry for the ID; null if that is invalid.</param>
+public readonly record struct CustomerClaim(CustomerRecord Customer, CustomerEndpoint? Entry)
+{
+    /// <summary>True if the customer is suspended, or the entry is invalid.</summary>
+    public bool IsClosed => Entry is null || Customer.IsSuspended;
+
+    /// <summary>The ServiceAccounts that may reach the endpoint; empty if the entry is invalid.</summary>
+    public IReadOnlyList<string> Clients => Entry is null ? [] : Customer.Clients;
 }

@@ -1,10 +1,10 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Keys;
-using Pico.Server.Auth.Ownership;
 using Pico.Server.Auth.Platform;
 using Pico.Server.Errors;
 using Pico.Server.Node;
@@ -39,12 +39,16 @@ internal sealed class AuthGates : IAsyncDisposable
         Controller = new(
             new(), "admin.controller-account", time, logger,
             settings.AdmitsController ? [IssuerOptions.OfThisCluster(AuthSettings.ControllerAudience)] : null, settings.Platform);
-        Entries = new(Upstream.Customers, Upstream.Clusters);
-        Accounts = takesAccounts ? new(settings, Proxy, Entries, time, logger) : null;
+        Catalog = new(Upstream.Customers, Upstream.Clusters, settings.Upstream.ClaimSource);
+        Accounts = takesAccounts ? new(settings, Proxy, Upstream, Catalog, time, logger) : null;
         Accounts?.Gate.Issuers.KeysChanged += Proxy.Review;
         OpenEndpoints = settings.OpenEndpoints.Count > 0 && EndpointPatterns.TryParse(settings.OpenEndpoints, out var open, out _) ? open : null;
         if (!takesAccounts)
-            Entries.Changed += WarnOfListedClients;
+        {
+            Upstream.Customers.EndpointChanged += WarnOfListedClients;
+            Upstream.Clusters.EndpointChanged += WarnOfListedClients;
+        }
+
         foreach (var gate in All)
             gate.Issuers.UseFallbacks(Upstream.Issuers);
     }
@@ -58,8 +62,8 @@ internal sealed class AuthGates : IAsyncDisposable
     /// <summary>For agents.</summary>
     public TokenGate Upstream { get; }
 
-    /// <summary>The endpoints of the customers and workload clusters whose agents <see cref="Upstream"/> admits.</summary>
-    public EndpointEntries Entries { get; }
+    /// <summary>The owners of the endpoint IDs.</summary>
+    public EndpointCatalog Catalog { get; }
 
     /// <summary>For operators.</summary>
     public TokenGate Admin { get; }
@@ -138,6 +142,7 @@ internal sealed class AuthGates : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        Catalog.Dispose();
         foreach (var gate in All)
             await gate.DisposeAsync();
     }
@@ -153,9 +158,9 @@ internal sealed class AuthGates : IAsyncDisposable
 
     private void WarnOfListedClients(string endpointId)
     {
-        if (Entries.ClientsOf(endpointId).Count == 0 || Interlocked.Exchange(ref _hasWarnedOfClients, 1) != 0)
+        var entry = Catalog.Find(endpointId);
+        if (entry is not { IsReserved: true, Clients.Count: > 0 } || Interlocked.Exchange(ref _hasWarnedOfClients, 1) != 0)
             return;
-        var entry = Entries.Find(endpointId);
         if (entry.Item is { } item)
             AuthLog.ItemWithoutAudience(_logger, item.Cluster);
         else if (entry.Customer is { } customer)

@@ -1,7 +1,6 @@
+using Pico.Model.Catalog;
 using Pico.Options.Files;
-using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Revocation;
-using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth;
 
@@ -65,6 +64,9 @@ public sealed class TokenAuthOptions
 
     /// <summary>Gives the PicoWorkloadClusters, at the upstream port only. It does not make the port ask for tokens.</summary>
     public IWorkloadClusterSource? WorkloadClusterSource { get; set; }
+
+    /// <summary>Gives the PicoEndpoints' claims on endpoint IDs, at the upstream port only. Without it, tokens alone decide.</summary>
+    public IEndpointClaims? ClaimSource { get; set; }
 
     /// <summary>True when the port asks for a token.</summary>
     public bool IsEnabled => HasKeys || CustomersFile.Length > 0;

@@ -36,7 +36,7 @@ internal sealed class TokenGate : IAsyncDisposable
         _prefix = prefix;
         _takesJwts = options.HasKeys || issuers is { Count: > 0 };
         IsEnabled = options.IsEnabled || _takesJwts;
-        Customers = new CustomerBook(options, time, logger);
+        Customers = new CustomerStore(options, time, logger);
         Revoked = new RevokedList(options, prefix, Customers, time, logger);
         Customers.Changed += Review;
         Customers.Changed += () => _hadCustomers |= Customers.List.All.Count > 0;
@@ -63,10 +63,10 @@ internal sealed class TokenGate : IAsyncDisposable
     public bool CachesTokens { get; init; } = true;
 
     /// <summary>The customers whose secrets it admits. Only the upstream port has any.</summary>
-    public CustomerBook Customers { get; }
+    public CustomerStore Customers { get; }
 
     /// <summary>The workload clusters whose ServiceAccounts it admits. Only the upstream port has any.</summary>
-    public WorkloadClusterBook Clusters => _issuers.Clusters;
+    public WorkloadClusterStore Clusters => _issuers.Clusters;
 
     /// <summary>The tokens that it refuses although they are valid.</summary>
     public RevokedList Revoked { get; }

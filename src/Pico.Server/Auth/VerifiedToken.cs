@@ -68,7 +68,7 @@ internal sealed record VerifiedToken
     /// <summary>Its <c>iat</c>, or else its <c>nbf</c>; null if it has neither.</summary>
     public DateTimeOffset? IssuedAt { get; init; }
 
-    /// <summary>When it expires; null: never, or when its customer's record says (<see cref="Customers.CustomerBook.ExpiryOf"/>).</summary>
+    /// <summary>When it expires; null: never, or when its customer's record says (<see cref="Customers.CustomerStore.ExpiryOf"/>).</summary>
     public DateTimeOffset? Expires { get; init; }
 
     /// <summary>For how long after <see cref="Expires"/> the port still accepts it.</summary>

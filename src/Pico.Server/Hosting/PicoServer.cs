@@ -107,7 +107,7 @@ public sealed partial class PicoServer : IAsyncDisposable
             lifecycle.HasKeys = _app.Services.GetRequiredService<AuthGates>().HaveKeys;
             var ports = _app.Services.GetRequiredService<PortSources>();
             lifecycle.HasPorts = ports.AreKnown;
-            lifecycle.ApiProblem = () => _options.Upstream.Claims?.WhyUnknown;
+            lifecycle.ApiProblem = () => _options.Upstream.Auth.ClaimSource?.WhyUnknown;
             lifecycle.BeginListening();
             await _app.Services.GetRequiredService<ICluster>().StartAsync(cancellationToken);
             ports.Start();

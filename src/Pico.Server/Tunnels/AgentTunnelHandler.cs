@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Options.Endpoints;
-using Pico.Server.Auth.Ownership;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Policies;
 using Pico.Tunnel;
@@ -182,7 +182,7 @@ internal sealed partial class AgentTunnelHandler(
 
     // A node that has no records yet still learns from the gossip that the ID is a customer's.
     private string? JudgeByGossip(string endpointId) =>
-        routes.TryGet(endpointId, out var endpoint) && endpoint.Policy.IsPrivate ? EndpointOwnership.JudgeAtCustomersId(_tunnel!.Token, endpointId) : null;
+        routes.TryGet(endpointId, out var endpoint) && endpoint.Policy.IsPrivate ? RegistrationRule.AuthorizeAtReservedId(_tunnel!.Token, endpointId) : null;
 
     private bool MayServe(Upstream upstream) =>
         admission.JudgeOwner(_tunnel!, upstream.EndpointId, upstream.Protocol) is null && JudgeByGossip(upstream.EndpointId) is null;

@@ -1,79 +1,37 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Pico.Options.Tasks;
-using Pico.Server.Auth;
-using Pico.Server.Auth.Claims;
-using Pico.Server.Auth.Customers;
-using Pico.Server.Auth.Ownership;
-using Pico.Server.Auth.WorkloadClusters;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
 
 namespace Pico.Server.Tunnels;
 
 /// <summary>
-/// Keeps registrations true to who has which endpoint ID (<see cref="IEndpointClaims"/>, <see cref="CustomerBook"/>, <see cref="WorkloadClusterBook"/>):
-/// when that changes, those that would be refused now are ended, with the reason; the agent asks again from time to time.
-/// <see cref="OpenStreams"/> then judges what is open.
+/// Keeps registrations true to the <see cref="EndpointCatalog"/>: when an ID's declaration changes, those that would be refused now are ended,
+/// with the reason; the agent asks again from time to time. <see cref="OpenStreams"/> then judges what is open.
 /// </summary>
 internal sealed partial class RegistrationKeeper(
-    UpstreamOptions options, AuthGates gates, TunnelAdmission admission, RouteTable routes, OpenStreams streams,
-    TimeProvider time, ILogger<RegistrationKeeper> logger) : IDisposable
+    CatalogLoader loader, TunnelAdmission admission, RouteTable routes, OpenStreams streams, TimeProvider time, ILogger<RegistrationKeeper> logger)
+    : IDisposable
 {
-    /// <summary>How long the start waits for the claims: agents that come before those are known are refused, and ask again later.</summary>
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(5);
-
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<string> _changed = Channel.CreateUnbounded<string>(new UnboundedChannelOptions { SingleReader = true });
 
-    private CustomerBook Customers => gates.Upstream.Customers;
-
-    private WorkloadClusterBook Clusters => gates.Upstream.Clusters;
-
-    /// <summary>Begins to follow the claims and the customers' records, where there are any, and waits a while for them to be known.</summary>
-    public async Task StartAsync(CancellationToken cancellationToken)
+    /// <summary>Begins to follow the catalog, and waits a while for its sources to be known.</summary>
+    public Task StartAsync(CancellationToken cancellationToken)
     {
-        gates.Entries.Changed += Note;
-        Customers.UnknownIdsChanged += NoteAllOf;
-        Clusters.RulesChanged += NoteMatching;
-        var stop = _stop.Token;
+        routes.Catalog.Changed += Note;
+        routes.Catalog.ManyChanged += NoteMatching;
         var ids = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
-        ProcessLoop.Start("enforcing endpoint ownership", () => KeepAsync(ids), time, stop);
-        if (options.Claims is { } claims)
-        {
-            claims.Changed += Note;
-            claims.Record?.Changed += Note;
-            claims.Record?.UseRoutes(endpointId => routes.TryGet(endpointId, out _));
-            claims.Record?.UseRules(admission.MayReserve);
-            ProcessLoop.Start("watching PicoEndpoints", () => claims.RunAsync(stop), time, stop);
-        }
-
-        var (claimsKnown, customersKnown) = (options.Claims?.Known ?? Task.CompletedTask, Customers.IsEnabled ? Customers.Known : Task.CompletedTask);
-        var recordKnown = options.Claims?.Record?.Known ?? Task.CompletedTask;
-        try
-        {
-            await Task.WhenAll(claimsKnown, recordKnown, customersKnown, Clusters.Known).WaitAsync(StartPatience, time, cancellationToken);
-        }
-        catch (TimeoutException)
-        {
-            if (!claimsKnown.IsCompleted)
-                LogNotKnown();
-            if (!customersKnown.IsCompleted)
-                LogCustomersNotKnown();
-            if (!Clusters.IsKnown)
-                LogClustersNotKnown();
-        }
+        ProcessLoop.Start("enforcing endpoint ownership", () => KeepAsync(ids), time, _stop.Token);
+        loader.Start(endpointId => routes.TryGet(endpointId, out _), _stop.Token);
+        return loader.WaitAsync(logger, cancellationToken);
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        if (options.Claims is { } claims)
-            claims.Changed -= Note;
-        options.Claims?.Record?.Changed -= Note;
-        gates.Entries.Changed -= Note;
-        Customers.UnknownIdsChanged -= NoteAllOf;
-        Clusters.RulesChanged -= NoteMatching;
         _changed.Writer.TryComplete();
         _stop.Cancel();
         _stop.Dispose();
@@ -81,21 +39,11 @@ internal sealed partial class RegistrationKeeper(
 
     private void Note(string endpointId) => _changed.Writer.TryWrite(endpointId);
 
-    private void NoteAllOf(string customer)
-    {
-        var prefix = $"{customer}-";
-        foreach (var endpoint in routes.Endpoints.Where(endpoint => endpoint.EndpointId.StartsWith(prefix, StringComparison.Ordinal)))
-            Note(endpoint.EndpointId);
-    }
-
     // Streams can outlive their registration, so an endpoint without a route may still have some.
-    private void NoteMatching(EndpointPatterns patterns)
+    private void NoteMatching(Func<string, bool> matches)
     {
-        foreach (var endpointId in routes.Endpoints.Select(static endpoint => endpoint.EndpointId).Concat(streams.EndpointIds))
-        {
-            if (patterns.Permit(endpointId))
-                Note(endpointId);
-        }
+        foreach (var endpointId in routes.Endpoints.Select(static endpoint => endpoint.EndpointId).Concat(streams.EndpointIds).Where(matches))
+            Note(endpointId);
     }
 
     // The IDs outlast a failure of this loop, so that its next run still applies their changes.
@@ -170,21 +118,6 @@ internal sealed partial class RegistrationKeeper(
 
     [LoggerMessage(2321, LogLevel.Warning, "Revoked the registration of {Endpoint} by agent {Agent} ({AgentId}): {Reason}")]
     private partial void LogEnded(string agent, string agentId, string endpoint, string reason);
-
-    [LoggerMessage(2322, LogLevel.Warning,
-        "Cannot read PicoEndpoints yet, so an agent can register an endpoint only if its token lists the exact ID. "
-        + "The server needs permission to list and watch picoendpoints.pico.dev; will keep trying.")]
-    private partial void LogNotKnown();
-
-    [LoggerMessage(2766, LogLevel.Warning,
-        "Cannot read PicoCustomers yet, so customers' agents get HTTP 503. "
-        + "The server needs permission to list and watch picocustomers.pico.dev; will keep trying.")]
-    private partial void LogCustomersNotKnown();
-
-    [LoggerMessage(2784, LogLevel.Warning,
-        "Cannot read PicoWorkloadClusters yet, so ServiceAccount clients, and agents whose tokens are signed with an unknown key, get HTTP 503; "
-        + "will keep trying.")]
-    private partial void LogClustersNotKnown();
 
     [LoggerMessage(2327, LogLevel.Error, "Internal error while applying a change to {Endpoints}; it may remain partially applied until the next change.")]
     private partial void LogNotApplied(Exception exception, string endpoints);

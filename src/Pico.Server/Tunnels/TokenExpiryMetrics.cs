@@ -14,10 +14,10 @@ internal sealed class TokenExpiryMetrics
     public const int MaxSubjects = 1000;
 
     private readonly AgentTunnels _tunnels;
-    private readonly CustomerBook _customers;
+    private readonly ICustomerDirectory _customers;
     private readonly TimeProvider _time;
 
-    public TokenExpiryMetrics(IMeterFactory meters, AgentTunnels tunnels, CustomerBook customers, TimeProvider time)
+    public TokenExpiryMetrics(IMeterFactory meters, AgentTunnels tunnels, ICustomerDirectory customers, TimeProvider time)
     {
         (_tunnels, _customers, _time) = (tunnels, customers, time);
         ServerMeter.Of(meters).CreateObservableGauge(

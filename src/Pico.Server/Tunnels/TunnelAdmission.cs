@@ -1,7 +1,7 @@
 using System.Net;
 using Pico.Model;
 using Pico.Server.Auth;
-using Pico.Server.Auth.Ownership;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Tls;
@@ -13,7 +13,8 @@ namespace Pico.Server.Tunnels;
 
 /// <summary>Which agents this node takes a tunnel from, and how much goes into one.</summary>
 internal sealed class TunnelAdmission(
-    NodeIdentity node, NodeLifecycle lifecycle, UpstreamOptions options, ITunnelPlacement placement, EndpointOwnership ownership, LimitMetrics metrics, TimeProvider time)
+    NodeIdentity node, NodeLifecycle lifecycle, UpstreamOptions options, ITunnelPlacement placement, RegistrationRule rule, LimitMetrics metrics,
+    TimeProvider time)
 {
     /// <summary>So many refusals are told in a second, and logged: agents ask again and again, and strangers as often as they like.</summary>
     public const int RefusalsToldPerSecond = 5;
@@ -146,19 +147,16 @@ internal sealed class TunnelAdmission(
     /// <summary>Records a new ID before it is registered. Gives the refusal, or null if the registration is to be judged now. A known ID never waits.</summary>
     public Task<string?> RecordAsync(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol)
     {
-        if (!NeedsRecord(tunnel, endpointId) || ownership.Record is not { } record)
+        if (!NeedsRecord(tunnel, endpointId))
             return NeedsNoRecord;
         if (JudgeRegistration(tunnel, endpointId, protocol) is not { } refusal)
-            return AwaitRecordAsync(endpointId, record.RecordAsync(endpointId, tunnel.Token.Namespace));
-        ownership.RecordClaim(endpointId);
+            return AwaitRecordAsync(endpointId, rule.RecordAsync(tunnel.Token, endpointId));
+        rule.RecordClaim(endpointId);
         return Task.FromResult<string?>(refusal);
     }
 
-    /// <inheritdoc cref="EndpointOwnership.MayReserve"/>
-    public bool MayReserve(string endpointId, string namespaceName) => ownership.MayReserve(endpointId, namespaceName);
-
     /// <summary>Null if the agent of <paramref name="tunnel"/> may have that endpoint at this moment, else the reason.</summary>
-    public string? JudgeOwner(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol) => ownership.Judge(tunnel.Token, endpointId, protocol);
+    public string? JudgeOwner(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol) => rule.Authorize(tunnel.Token, endpointId, protocol);
 
     /// <summary>Null if <paramref name="upstream"/> may stay registered, else the reason. This binds it to its item, and records its ID if need be.</summary>
     public string? JudgeAgain(TunnelRecord tunnel, LocalUpstream upstream)
@@ -166,7 +164,7 @@ internal sealed class TunnelAdmission(
         var hasLostRule = upstream.HasLostRule(isReserved: false);
         var refusal = JudgeOwner(tunnel, upstream.EndpointId, upstream.Protocol);
         if (refusal is null && NeedsRecord(tunnel, upstream.EndpointId))
-            ownership.Record!.RecordAdmitted(upstream.EndpointId, tunnel.Token.Namespace);
+            rule.RecordAdmitted(tunnel.Token, upstream.EndpointId);
         if (refusal is not null || !hasLostRule)
             return refusal;
         return $"endpoint_not_permitted: PicoWorkloadCluster {tunnel.Token.Issuer} no longer has the item or rule that permitted {upstream.EndpointId}";
@@ -179,7 +177,7 @@ internal sealed class TunnelAdmission(
     public int? TellRefused(string who, string why, IEnumerable<string>? endpoints, VerifiedToken? token, string address, TunnelRecord? tunnel = null)
     {
         var hasSecret = token is { Customer.Length: > 0 };
-        var customer = hasSecret ? token!.Customer : FindCustomer(token, endpoints);
+        var customer = hasSecret ? token!.Customer : rule.FindCustomer(token, endpoints);
         var refusal = new AgentRefusal(who, why, endpoints, customer ?? "", address)
         {
             Permitted = token?.Endpoints.Items,
@@ -209,24 +207,19 @@ internal sealed class TunnelAdmission(
 
     // A check leaves no entry. Any agent can give itself a check's name, so the record still judges it.
     private bool NeedsRecord(TunnelRecord tunnel, string endpointId) =>
-        tunnel.Connection.Remote is { IsDry: false, Name: not CheckEndpoint.Name } && ownership.IsUnrecorded(tunnel.Token, endpointId);
+        tunnel.Connection.Remote is { IsDry: false, Name: not CheckEndpoint.Name } && rule.IsUnrecorded(tunnel.Token, endpointId);
 
     private async Task<string?> AwaitRecordAsync(string endpointId, Task<string?> recording)
     {
         try
         {
-            return await recording.WaitAsync(RecordTimeout, time) is { } obstacle ? EndpointOwnership.ExplainUnrecorded(endpointId, obstacle) : null;
+            return await recording.WaitAsync(RecordTimeout, time) is { } obstacle ? RegistrationRule.ExplainUnrecorded(endpointId, obstacle) : null;
         }
         catch (TimeoutException)
         {
-            return EndpointOwnership.ExplainUnrecorded(endpointId, $"the API server has not confirmed it within {RecordTimeout.TotalSeconds} s");
+            return RegistrationRule.ExplainUnrecorded(endpointId, $"the API server has not confirmed it within {RecordTimeout.TotalSeconds} s");
         }
     }
-
-    // A JWT is taken for the customer's whose ID it was made for. One that permits every endpoint may be anybody's.
-    private string? FindCustomer(VerifiedToken? token, IEnumerable<string>? endpoints) => token is null || token.Endpoints.Items.Contains("*")
-        ? null
-        : endpoints?.Where(id => token.Endpoints.Permit(id)).Select(id => ownership.FindEntry(id).Customer).FirstOrDefault(name => name is not null);
 
     private TunnelEnd? Find(TunnelHello agent, VerifiedToken token, out TunnelRecord? displaced)
     {

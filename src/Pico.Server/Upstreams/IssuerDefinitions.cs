@@ -2,8 +2,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Auth.Issuers;
-using Pico.Server.Auth.Ownership;
 
 namespace Pico.Server.Upstreams;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Pico.Model;
-using Pico.Server.Auth.Ownership;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Policies;
 using Pico.Server.Upstreams.Pooling;
@@ -21,7 +21,6 @@ internal sealed class RouteTable
     private readonly ConcurrentDictionary<string, EndpointUpstreams> _endpoints = new(StringComparer.OrdinalIgnoreCase);
     private readonly ConcurrentDictionary<string, EndpointUpstreams>.AlternateLookup<ReadOnlySpan<char>> _lookup;
     private readonly ExpectedEndpoints _expected;
-    private readonly EndpointOwnership? _ownership;
     private readonly Lock _writing = new();
     private TaskCompletionSource? _noneHere; // under _writing
     private int _here; // upstreams of this node; under _writing
@@ -30,15 +29,14 @@ internal sealed class RouteTable
     private ushort _withdrawals; // of upstreams of this node, of all endpoints; under _writing
 
     /// <param name="defaults">What holds for endpoints that ask for nothing.</param>
-    /// <param name="claims">Knows the PicoEndpoints; null if there are none.</param>
-    /// <param name="time">The clock; the system's if null.</param>
-    /// <param name="ownership">Knows the customers' entries; null if there are none.</param>
-    public RouteTable(EndpointDefaults defaults = default, IEndpointClaims? claims = null, TimeProvider? time = null, EndpointOwnership? ownership = null)
+    /// <param name="catalog">Knows the endpoints' owners.</param>
+    /// <param name="time">The clock.</param>
+    public RouteTable(EndpointDefaults defaults, EndpointCatalog catalog, TimeProvider time)
     {
-        _ownership = ownership;
-        Policies = new PolicyMerger(defaults, claims, ownership);
-        _expected = new ExpectedEndpoints(Absence.Longest(defaults.RestartWait), time ?? TimeProvider.System);
-        Offline = new OfflineEndpoints(this, time ?? TimeProvider.System);
+        Catalog = catalog;
+        Policies = new PolicyMerger(defaults, catalog);
+        _expected = new ExpectedEndpoints(Absence.Longest(defaults.RestartWait), time);
+        Offline = new OfflineEndpoints(this, time);
         _lookup = _endpoints.GetAlternateLookup<ReadOnlySpan<char>>();
     }
 
@@ -68,6 +66,9 @@ internal sealed class RouteTable
 
     /// <summary>The endpoints that have no upstream and are missed, for status and metrics.</summary>
     public OfflineEndpoints Offline { get; }
+
+    /// <summary>The owners and declared settings of the endpoints.</summary>
+    public EndpointCatalog Catalog { get; }
 
     /// <summary>Makes the policies of the endpoints.</summary>
     public PolicyMerger Policies { get; }
@@ -107,14 +108,11 @@ internal sealed class RouteTable
     public bool TryRoute(ReadOnlySpan<char> endpointId, [NotNullWhen(true)] out EndpointUpstreams? endpoint) =>
         TryGet(endpointId, out endpoint) || _expected.TryGet(endpointId, out endpoint) || TryGet(endpointId, out endpoint); // it may have returned just now
 
-    /// <inheritdoc cref="EndpointOwnership.SiteOf"/>
-    public SiteId SiteOf(string endpointId) => _ownership?.SiteOf(endpointId) ?? SiteId.Others;
+    /// <inheritdoc cref="EndpointCatalog.SiteOf"/>
+    public SiteId SiteOf(string endpointId) => Catalog.SiteOf(endpointId);
 
     /// <summary>Raises <see cref="Overflowed"/>.</summary>
     public void RaiseOverflowed(string list, SiteId largest) => Overflowed?.Invoke(list, largest);
-
-    /// <summary>True if <paramref name="endpointId"/> is a workload cluster's item or a customer's entry.</summary>
-    public bool IsDeclared(string endpointId) => _ownership?.FindEntry(endpointId).Endpoint is not null;
 
     /// <summary>The PicoEndpoint or the customer's entry of <paramref name="endpointId"/> may have changed, or the traits of <paramref name="only"/>.</summary>
     public void Reconsider(string endpointId, Upstream? only = null)

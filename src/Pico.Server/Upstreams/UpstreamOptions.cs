@@ -1,6 +1,6 @@
 using Pico.Server.Auth;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Auth.Issuers;
-using Pico.Server.Auth.Ownership;
 using Pico.Server.Auth.Platform;
 using Pico.Server.Limits;
 using Pico.Server.Tls;
@@ -48,9 +48,6 @@ public sealed class UpstreamOptions
 
     /// <summary><c>upstream.auth.unclaimed</c>.</summary>
     public UnclaimedPolicy Unclaimed { get; set; }
-
-    /// <summary>Who knows which namespace of the cluster claims which endpoint ID; it stays the owner's. Null: nobody, and tokens alone decide.</summary>
-    public IEndpointClaims? Claims { get; set; }
 
     /// <summary>Gives the keys of the cluster that the server runs in, a JSON Web Key Set, for issuers that ask for them. Null: they have none.</summary>
     public Func<CancellationToken, Task<string>>? PlatformKeys { get; set; }

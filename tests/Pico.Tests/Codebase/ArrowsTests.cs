@@ -77,6 +77,28 @@ public sealed partial class ArrowsTests
     }
 
     [Fact]
+    public void SourcesOfTheCatalog_AreNamedOnlyInAuthAndHosting() => Assert.Empty(FindSourceUses(FolderUses.ReadProject("Pico.Server")));
+
+    [Theory]
+    [InlineData("internal sealed class Page(CustomerStore customers);", "CustomerStore")]
+    [InlineData("var item = gates.Upstream.Clusters.FindItem(id);", "Upstream.Clusters")]
+    [InlineData("var claim = catalog.ClaimSource.Find(id);", "ClaimSource")]
+    public void FileOfAnotherRoom_ThatAsksASourceOfTheCatalog_IsFound(string code, string source) =>
+        Assert.Contains($"Admin/Page.cs names {source}", FindSourceUses(new() { ["Admin/Page.cs"] = code }));
+
+    [Fact]
+    public void ClaimsOnAnId_AreRankedOnce()
+    {
+        var files = FolderUses.ReadProject("Pico.Server");
+
+        Assert.Equal(["Auth/Catalog/EndpointDeclaration.cs"], Naming("OwnershipRule.Rank("));
+        Assert.Equal(["Auth/Catalog/EndpointCatalog.cs"], Naming(".FindItem("));
+        Assert.Equal(["Auth/Catalog/EndpointCatalog.cs"], Naming("List.FindClaim("));
+
+        IEnumerable<string> Naming(string call) => files.Where(file => file.Value.Contains(call, StringComparison.Ordinal)).Select(file => file.Key).Order();
+    }
+
+    [Fact]
     public void FoldersOfTheOperator_UseOnlyThoseBelowThem()
     {
         var files = FolderUses.ReadProject("Pico.Kubernetes");
@@ -97,6 +119,18 @@ public sealed partial class ArrowsTests
 
         Assert.Contains($"Resources/Cycle.cs uses {used}", FolderUses.FindBackward(files, OperatorFolders));
     }
+
+    private static IEnumerable<string> FindSourceUses(Dictionary<string, string> files) =>
+        from file in files
+        where file.Key.Split('/')[0] is not ("Auth" or "Hosting")
+        from use in CatalogSource().Matches(file.Value)
+        select $"{file.Key} names {use.Value}";
+
+    // The sources' types, and the members through which a file could reach them without naming a type.
+    [GeneratedRegex(
+        @"\b(CustomerStore|CustomerList|WorkloadClusterStore|IEndpointClaims|IIdRegistry|I?(Claim|Customer|WorkloadCluster)Source"
+        + @"|(Upstream|Issuers)\.(Customers|Clusters)|FindClaim|FindItem)\b")]
+    private static partial Regex CatalogSource();
 
     // Namespaces that are not needed do not compile, so each of these is a use.
     [GeneratedRegex(@"Pico\.Server\.(?<room>[A-Z]\w*)")]

@@ -2,7 +2,7 @@ using System.Globalization;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth;
-using Pico.Server.Auth.Customers;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Node;
 using Pico.Server.Relays;
 
@@ -12,7 +12,7 @@ namespace Pico.Server.Admin.Api;
 /// Lists open connections in pages, the oldest first. For a cluster query, each node filters its own connections and returns one page after the same cursor.
 /// So a query transfers at most one page per node, however many connections there are.
 /// </summary>
-internal sealed class ConnectionList(OpenConnections open, PeerReports peers, CustomerBook customers, NodeIdentity node)
+internal sealed class ConnectionList(OpenConnections open, PeerReports peers, EndpointCatalog catalog, NodeIdentity node)
 {
     public const string Path = "/status/connections";
 
@@ -93,7 +93,7 @@ internal sealed class ConnectionList(OpenConnections open, PeerReports peers, Cu
         return new([.. things.Select(Describe)], total, next?.ToString()) { Matching = matching };
     }
 
-    private string? CustomerOf(OpenConnection connection) => customers.List.FindEndpoint(connection.EndpointId)?.Customer.Name;
+    private string? CustomerOf(OpenConnection connection) => catalog.Find(connection.EndpointId).Customer;
 
     private ConnectionStatus Describe(OpenConnection connection)
     {

@@ -1,13 +1,13 @@
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
-using Pico.Server.Auth.Customers;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Node;
 
 namespace Pico.Server.Admin.Api;
 
 /// <summary>Lists all nodes' recent events, the newest first. An event that every node reports is listed once.</summary>
-internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook customers, NodeIdentity node)
+internal sealed class EventList(EventLog events, PeerReports peers, EndpointCatalog catalog, NodeIdentity node)
 {
     /// <summary>Different nodes' reports of the same event within this time count as duplicates.</summary>
     private static readonly TimeSpan Echo = TimeSpan.FromSeconds(5);
@@ -93,7 +93,7 @@ internal sealed class EventList(EventLog events, PeerReports peers, CustomerBook
 
     private bool IsOf(ServerEvent each, string customer)
     {
-        var owner = IsOfEndpoint(each.Kind) ? customers.List.FindEndpoint(each.Subject)?.Customer.Name : each.Customer;
+        var owner = IsOfEndpoint(each.Kind) ? catalog.Find(each.Subject).Customer : each.Customer;
         return customer.Equals(owner, StringComparison.OrdinalIgnoreCase);
     }
 }

@@ -13,8 +13,8 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
     public CustomerHealth Assess(CustomerRecord record, ClusterView cluster) => FactsOf(record, Look(record, cluster), cluster).Assess(time.GetUtcNow());
 
     /// <summary>The warnings about a customer's agents; none if its record is gone.</summary>
-    public IReadOnlyList<HealthFinding> WarningsOf(CustomerPresence presence, CustomerList customers) =>
-        customers.Find(presence.Name) is { } record ? AgentWarnings.Of(record, presence, time.GetUtcNow()) : [];
+    public IReadOnlyList<HealthFinding> WarningsOf(CustomerPresence presence) =>
+        routes.Catalog.Customers.Find(presence.Name) is { } record ? AgentWarnings.Of(record, presence, time.GetUtcNow()) : [];
 
     public CustomerStatus Describe(CustomerRecord record, ClusterView cluster)
     {
@@ -51,13 +51,14 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
         new(record, cluster.Snapshot.PresenceOf(record.Name), [.. views.Select(FactsOf)])
         {
             Problems = [.. cluster.Customers.ProblemsOf(record)],
-            Troubles = [.. record.Endpoints.SelectMany(entry => cluster.Snapshot.TroublesOf(entry.Id))],
+            Troubles = [.. routes.Catalog.FindIdsLeftTo([record]).SelectMany(cluster.Snapshot.TroublesOf)],
             NodeWithoutRecords = cluster.Snapshot.NodeWithoutRecords,
         };
 
     private EndpointFacts FactsOf(EndpointView view) => new(view.Id, IsServed: view.Endpoint is not null)
     {
         Outage = view.Outage,
+        Conflict = routes.Catalog.Find(view.Id).CustomersRival is { } rival ? $"The ID belongs to {rival}. Rename one of the two endpoints." : null,
         StateByTraffic = view.State,
         ServiceErrorAge = endpoints.AgeOfServiceError(view),
         TrafficError = AddOverloadReason(EndpointReporter.ErrorOf(view), EndpointReporter.OverloadReasonOf(view)),
@@ -73,7 +74,13 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
 
     private List<EndpointView> Look(CustomerRecord record, ClusterView cluster) => [.. record.Endpoints.Select(entry => Look(entry.Id, cluster))];
 
-    private EndpointView Look(string endpointId, ClusterView cluster) => routes.TryGet(endpointId, out var endpoint) ? endpoints.Look(endpoint, cluster)
-        : cluster.OutageOf(endpointId) is { } outage ? endpoints.Look(outage, cluster)
-        : endpoints.Look(endpointId, traffic: null);
+    // The agents, traffic and outages of an ID that the customer has lost are its owner's.
+    private EndpointView Look(string endpointId, ClusterView cluster)
+    {
+        if (routes.Catalog.Find(endpointId).CustomersRival is not null)
+            return endpoints.Look(endpointId, traffic: null);
+        if (routes.TryGet(endpointId, out var endpoint))
+            return endpoints.Look(endpoint, cluster);
+        return cluster.OutageOf(endpointId) is { } outage ? endpoints.Look(outage, cluster) : endpoints.Look(endpointId, traffic: null);
+    }
 }

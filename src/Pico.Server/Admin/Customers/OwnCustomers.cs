@@ -1,41 +1,40 @@
 using Pico.Model;
-using Pico.Model.Customers;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
-using Pico.Server.Auth.Customers;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Customers;
 
 /// <summary>What this node knows of the customers: their agents, and what their tunnels have carried. Any thread.</summary>
-internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers, AgentHistory history)
+internal sealed class OwnCustomers(AgentTunnels tunnels, EndpointCatalog catalog, AgentHistory history)
 {
     private readonly Lock _lock = new(); // makes removing a tunnel and adding its bytes to Ended atomic, so that counters never decrease
     private readonly Dictionary<string, Account> _accounts = []; // under _lock
 
     /// <summary>True while this node has not read the records.</summary>
-    public bool AreAwaited => customers is { IsEnabled: true, IsKnown: false };
+    public bool AreAwaited => catalog.Customers.AwaitsList;
 
     /// <summary>Subscribes to events. Call once, before the server starts.</summary>
     public void Listen()
     {
         tunnels.Added += OnAdded;
         tunnels.Removed += OnRemoved;
-        customers.Changed += ForgetDeleted;
+        catalog.Customers.Changed += ForgetDeleted;
     }
 
     /// <summary>The customers of which this node has seen an agent, in no order.</summary>
     public IReadOnlyList<CustomerPresence> Presence()
     {
-        var list = customers.List;
-        if (list.All.Count == 0)
+        var customers = catalog.Customers.All;
+        if (customers.Count == 0)
             return [];
         var connected = tunnels.All.ToLookup(static tunnel => tunnel.Token.Customer);
-        var byToken = TokenAgents(connected[""], list);
+        var byToken = TokenAgents(connected[""]);
         return
         [
-            .. from customer in list.All
+            .. from customer in customers
                let name = customer.Name
                let departure = history.DepartureOfCustomer(name)
                let refusal = history.RefusalOfCustomer(name)
@@ -57,12 +56,12 @@ internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers,
         }
     }
 
-    private ILookup<string, PresentAgent> TokenAgents(IEnumerable<TunnelRecord> withTokens, CustomerList list)
+    private ILookup<string, PresentAgent> TokenAgents(IEnumerable<TunnelRecord> withTokens)
     {
         var served =
             from tunnel in withTokens
             from entry in tunnel.Upstreams
-            let customer = list.FindEndpoint(entry.Value.EndpointId)?.Customer.Name
+            let customer = catalog.Find(entry.Value.EndpointId).Customer
             where customer is not null
             group entry.Value by (Tunnel: tunnel, Customer: customer);
         return served.ToLookup(static upstreams => upstreams.Key.Customer, upstreams => Describe(upstreams.Key.Tunnel, upstreams));
@@ -101,17 +100,16 @@ internal sealed class OwnCustomers(AgentTunnels tunnels, CustomerBook customers,
             if (!_accounts.TryGetValue(name, out var account) || !account.Open.Remove(tunnel))
                 return;
             account.Ended = account.Ended.With(tunnel.Connection);
-            if (customers.List.Find(name) is null)
+            if (catalog.Customers.Find(name) is null)
                 _accounts.Remove(name);
         }
     }
 
     private void ForgetDeleted()
     {
-        var list = customers.List;
         lock (_lock)
         {
-            foreach (var name in _accounts.Keys.Where(name => list.Find(name) is null).ToList())
+            foreach (var name in _accounts.Keys.Where(name => catalog.Customers.Find(name) is null).ToList())
                 _accounts.Remove(name);
         }
     }

@@ -38,7 +38,7 @@ internal sealed class EventSources(EventLog log)
         services.GetService<PeerDirectory>()?.Went += (_, _) => clusters.RecordServerLoss();
         services.GetRequiredService<OwnLists>().Listen();
         var outcomes = services.GetRequiredService<TcpOutcomes>();
-        services.GetRequiredService<CustomerBook>().Recreating += outcomes.Forget;
+        services.GetRequiredService<ICustomerDirectory>().Recreating += outcomes.Forget;
         services.GetRequiredService<ClientAccess>().RequestNotPermitted += (id, token) => outcomes.RecordOpen(id, ProxyError.EndpointNotPermitted, token);
         BackgroundTask.Watch(services.GetRequiredService<Inheritance>().RunAsync(), "fetching history from other servers");
         Listen(services.GetRequiredService<AgentTunnels>());

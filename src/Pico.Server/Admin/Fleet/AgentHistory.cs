@@ -16,8 +16,8 @@ namespace Pico.Server.Admin.Fleet;
 
 /// <summary>Remembers the latest agent departures, refusals and service failures at this node, by customer and by endpoint. Thread-safe.</summary>
 internal sealed class AgentHistory(
-    AgentTunnels tunnels, RouteTable routes, TunnelAdmission admission, UpstreamConnector connector, CustomerBook customers, FleetChanges changes,
-    TimeProvider time)
+    AgentTunnels tunnels, RouteTable routes, TunnelAdmission admission, UpstreamConnector connector, ICustomerDirectory customers,
+    FleetChanges changes, TimeProvider time)
 {
     private const int Capacity = OfflineEndpoints.Capacity;
     private const string CannotConnect = "The agent cannot connect to the service";
@@ -36,9 +36,9 @@ internal sealed class AgentHistory(
 
     private readonly RecentMap<Departure> _customerDepartures = new(Capacity, HistoryExpiry.OfCustomers(customers, time));
     private readonly RecentMap<Refusal> _customerRefusals = new(Capacity, HistoryExpiry.OfCustomers(customers, time));
-    private readonly RecentMap<Withdrawal> _withdrawals = new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time)) { SiteOf = routes.SiteOf };
+    private readonly RecentMap<Withdrawal> _withdrawals = new(Capacity, HistoryExpiry.OfEndpoints(routes, time)) { SiteOf = routes.SiteOf };
     private readonly RecentMap<Refusal> _endpointRefusals = // keyed by ID or PREFIX*
-        new(Capacity, HistoryExpiry.OfEndpoints(routes, customers, time)) { SiteOf = routes.SiteOf };
+        new(Capacity, HistoryExpiry.OfEndpoints(routes, time)) { SiteOf = routes.SiteOf };
     private readonly RecentMap<Refusal> _answers = new(Capacity, new(time, RetryTime)); // detects retries; keyed by customer or endpoint, plus reason
     private readonly ConditionalWeakTable<TunnelRecord, StrongBox<Departure?>> _ends = [];
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
@@ -68,7 +68,7 @@ internal sealed class AgentHistory(
         routes.Disappeared += endpoint =>
         {
             changes.Raise();
-            if (customers.List.FindEndpoint(endpoint.EndpointId) is not null)
+            if (routes.Catalog.Find(endpoint.EndpointId).Customer is not null)
                 _customerLost.Raise();
         };
         routes.ChangedHere += (_, _) => changes.Raise();
@@ -196,11 +196,11 @@ internal sealed class AgentHistory(
             _customerRefusals.Remove(name);
         }
 
-        foreach (var endpoint in records.SelectMany(static record => record.Endpoints))
+        foreach (var endpointId in routes.Catalog.FindIdsLeftTo(records))
         {
-            _withdrawals.Remove(endpoint.Id);
-            _endpointRefusals.Remove(endpoint.Id);
-            routes.Offline.ForgetLoss(endpoint.Id);
+            _withdrawals.Remove(endpointId);
+            _endpointRefusals.Remove(endpointId);
+            routes.Offline.ForgetLoss(endpointId);
         }
     }
 
@@ -235,7 +235,7 @@ internal sealed class AgentHistory(
         && end.Message.Contains(GoAwayText.Replaced, StringComparison.Ordinal);
 
     private Departure Current(string endpointId, Departure departure) =>
-        Suspension.IsNamedIn(departure.Reason) && customers.List.FindEndpoint(endpointId) is { Customer.IsSuspended: false }
+        Suspension.IsNamedIn(departure.Reason) && routes.Catalog.Find(endpointId) is { Customer: not null, IsClosed: false }
             ? departure with { Reason = Suspension.Lifted }
             : departure;
 
@@ -282,7 +282,7 @@ internal sealed class AgentHistory(
     private void OnRefused(AgentRefusal refused)
     {
         var refusal = new Refusal(time.GetUtcNow(), EventLog.Cut(refused.Why), refused.Address);
-        if (customers.List.Find(refused.Customer) is { } record)
+        if (customers.Find(refused.Customer) is { } record)
             _refusedUnder.Add(refusal, record);
         if (refused.Customer.Length > 0)
             Record(_customerRefusals, refused.Customer, refusal, DepartureOfCustomer(refused.Customer));
@@ -302,7 +302,7 @@ internal sealed class AgentHistory(
     // True if a refusal should be stored for this endpoint.
     // An agent can ask for any ID, but its refusal must not appear at another customer's endpoint, and made-up IDs must not evict real ones.
     private bool Concerns(string endpoint, string customer) => customer.Length > 0
-        ? customers.List.FindEndpoint(endpoint)?.Customer.Name == customer
+        ? routes.Catalog.Find(endpoint).Customer == customer
         : endpoint.EndsWith('*') || routes.TryGet(endpoint, out _) || routes.Offline.Find(endpoint) is not null;
 
     // Ignores a retry that is refused for a recently seen reason, even if reasons alternate, unless an agent was admitted in between.
@@ -317,7 +317,7 @@ internal sealed class AgentHistory(
         changes.Raise();
     }
 
-    private bool IsOutdated(Refusal refusal) => _refusedUnder.TryGetValue(refusal, out var record) && !record.Equals(customers.List.Find(record.Name));
+    private bool IsOutdated(Refusal refusal) => _refusedUnder.TryGetValue(refusal, out var record) && !record.Equals(customers.Find(record.Name));
 
     private void OnEjected(Upstream upstream, StreamError error)
     {

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Pico.Server.Admin.Status;
-using Pico.Server.Auth.Ownership;
 using Pico.Server.Proxy.Ports;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
@@ -8,8 +7,7 @@ using Pico.Server.Upstreams.Restarts;
 namespace Pico.Server.Admin.Fleet;
 
 /// <summary>Keeps <see cref="OfflineEndpoints"/> in sync with the routes, and with the endpoints that records, clusters' items and ports name.</summary>
-internal sealed class Expectations(
-    EndpointEntries entries, IPortList ports, RouteTable routes, FleetChanges changes, UpstreamOptions options, TimeProvider time)
+internal sealed class Expectations(IPortList ports, RouteTable routes, FleetChanges changes, TimeProvider time)
 {
     /// <summary>
     /// How long a sidecar agent may keep serving a deleted PicoEndpoint.
@@ -17,7 +15,7 @@ internal sealed class Expectations(
     /// </summary>
     private static readonly TimeSpan TimeToWithdraw = TimeSpan.FromMinutes(3);
 
-    private readonly RecentMap<StrongBox<DateTimeOffset>> _claimChanges =
+    private readonly RecentMap<StrongBox<DateTimeOffset>> _releases =
         new(OfflineEndpoints.Capacity, new(time, TimeToWithdraw, id => routes.Offline.Find(id) is not null));
 
     private readonly Lock _refreshing = new();
@@ -29,18 +27,18 @@ internal sealed class Expectations(
     {
         routes.Appeared += routes.Offline.RecordFound;
         routes.Disappeared += routes.Offline.RecordLost;
-        entries.Customers.Changed += OnChanged;
-        entries.Clusters.Changed += OnChanged;
+        routes.Catalog.Customers.Changed += OnChanged;
+        routes.Catalog.Changed += _ => OnChanged();
         ports.Changed += OnChanged;
-        options.Claims?.Changed += OnClaimChanged;
+        routes.Catalog.Released += endpointId => _releases.Set(endpointId, new(time.GetUtcNow()));
         OnChanged();
     }
 
     /// <summary>True if a PicoEndpoint has <paramref name="endpointId"/>.</summary>
-    public bool IsClaimed(string endpointId) => options.Claims?.OwnerOf(endpointId) is not null;
+    public bool IsClaimed(string endpointId) => routes.Catalog.Find(endpointId).ResourceNamespace is not null;
 
     /// <summary>True if the endpoint's PicoEndpoint was deleted after its last agent went, or shortly before.</summary>
-    public bool WasDeleted(OfflineEndpoint offline) => _claimChanges.Find(offline.Id)?.Value > offline.Since - TimeToWithdraw && !IsClaimed(offline.Id);
+    public bool WasDeleted(OfflineEndpoint offline) => _releases.Find(offline.Id)?.Value > offline.Since - TimeToWithdraw && !IsClaimed(offline.Id);
 
     /// <summary>Applies pending changes of records and ports. Returns each expected endpoint's protocol, which is empty if any is permitted.</summary>
     public IReadOnlyDictionary<string, string> Refresh()
@@ -57,12 +55,6 @@ internal sealed class Expectations(
         }
     }
 
-    private void OnClaimChanged(string endpointId)
-    {
-        _claimChanges.Set(endpointId, new(time.GetUtcNow()));
-        changes.Raise();
-    }
-
     // Queue a single refresh, because ports raise their event under a lock, and a thousand may open at once.
     private void OnChanged()
     {
@@ -76,25 +68,13 @@ internal sealed class Expectations(
         var protocols = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var port in ports.Look().Select(static port => port.Options))
             protocols[port.EndpointId.ToLowerInvariant()] = port.Protocol == PortProtocol.Auto ? "" : PortSpecs.NameOf(port.Protocol);
-        foreach (var customer in entries.Customers.List.All)
+        foreach (var (id, declaration) in routes.Catalog.Reserved)
         {
-            foreach (var endpoint in customer.Endpoints)
-            {
-                // A suspended customer keeps its ports, but its endpoints are not expected online.
-                if (customer.IsSuspended)
-                    protocols.Remove(endpoint.Id);
-                else
-                    protocols[endpoint.Id] = endpoint.Protocol?.ToLowerInvariant() ?? protocols.GetValueOrDefault(endpoint.Id, "");
-            }
-        }
-
-        foreach (var item in entries.Clusters.Items)
-        {
-            // The cluster's own status says why an item is closed.
-            if (item.IsClosed)
-                protocols.Remove(item.Id);
+            // A closed endpoint keeps its port, but is not expected online. Its owner's status says why.
+            if (declaration.IsClosed)
+                protocols.Remove(id);
             else
-                protocols.TryAdd(item.Id, "");
+                protocols[id] = declaration.Entry!.Protocol?.ToLowerInvariant() ?? protocols.GetValueOrDefault(id, "");
         }
 
         return protocols;

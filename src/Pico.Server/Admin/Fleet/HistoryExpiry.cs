@@ -11,11 +11,11 @@ internal static class HistoryExpiry
     public static readonly TimeSpan Shortest = TimeSpan.FromMinutes(5);
 
     /// <summary>Returns the rule for a map keyed by customer name. Entries stay while the record exists, or the records are still unread.</summary>
-    public static MapExpiry OfCustomers(CustomerBook customers, TimeProvider time) =>
-        new(time, Shortest, name => !customers.IsKnown || customers.List.Find(name) is not null);
+    public static MapExpiry OfCustomers(ICustomerDirectory customers, TimeProvider time) =>
+        new(time, Shortest, name => customers.AwaitsList || customers.Find(name) is not null);
 
     /// <summary>Returns the rule for a map keyed by endpoint ID or <c>PREFIX*</c>. IDs stay while the endpoint is known, and prefixes do not expire.</summary>
-    public static MapExpiry OfEndpoints(RouteTable routes, CustomerBook customers, TimeProvider time) => new(
+    public static MapExpiry OfEndpoints(RouteTable routes, TimeProvider time) => new(
         time, Shortest,
-        id => id.EndsWith('*') || routes.TryGet(id, out _) || routes.Offline.Find(id) is not null || customers.List.FindEndpoint(id) is not null);
+        id => id.EndsWith('*') || routes.TryGet(id, out _) || routes.Offline.Find(id) is not null || routes.Catalog.Find(id).Customer is not null);
 }

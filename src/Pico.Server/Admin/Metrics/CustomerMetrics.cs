@@ -17,14 +17,14 @@ internal sealed class CustomerMetrics
 {
     private static readonly CustomerState[] States = [CustomerState.Connected, CustomerState.Offline, CustomerState.Suspended];
 
-    private readonly CustomerBook _customers;
+    private readonly ICustomerDirectory _customers;
     private readonly NodeLifecycle _lifecycle;
     private readonly ClusterViews _views;
     private readonly CustomerReporter _reporter;
     private readonly OwnCustomers _own;
 
     public CustomerMetrics(
-        IMeterFactory meters, CustomerBook customers, RouteTable routes, NodeLifecycle lifecycle, ClusterViews views, CustomerReporter reporter,
+        IMeterFactory meters, ICustomerDirectory customers, RouteTable routes, NodeLifecycle lifecycle, ClusterViews views, CustomerReporter reporter,
         OwnCustomers own)
     {
         (_customers, _lifecycle, _views, _reporter, _own) = (customers, lifecycle, views, reporter, own);
@@ -56,7 +56,7 @@ internal sealed class CustomerMetrics
     // Skips records without endpoints, whose state the routes cannot show.
     private IEnumerable<(string Name, CustomerHealth Health)> Assess()
     {
-        if (!CanJudge || _customers.List.All.Count == 0)
+        if (!CanJudge || _customers.All.Count == 0)
             return [];
         var view = _views.Alone();
         return view.Customers.All.Where(static record => record.Endpoints.Count > 0).Select(record => (record.Name, _reporter.Assess(record, view)));
@@ -79,7 +79,7 @@ internal sealed class CustomerMetrics
 
     private IEnumerable<Measurement<int>> MeasureWarnings()
     {
-        var warnings = _own.Presence().SelectMany(presence => _reporter.WarningsOf(presence, _customers.List));
+        var warnings = _own.Presence().SelectMany(_reporter.WarningsOf);
         var counts = warnings.CountBy(static warning => warning.Cause).ToDictionary();
         return FindingTable.About(FindingSubject.Agents)
             .Select(kind => new Measurement<int>(counts.GetValueOrDefault(kind.Cause), new KeyValuePair<string, object?>("cause", kind.Code)));

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Pico.Server.Auth.Ownership;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
 
@@ -11,15 +10,13 @@ namespace Pico.Server.Admin.Metrics;
 internal sealed class EndpointProblemMetrics
 {
     private readonly RouteTable _routes;
-    private readonly EndpointEntries _entries;
     private readonly NodeLifecycle _lifecycle;
     private readonly WorkloadClusterMetrics _clusters;
     private readonly FailingServices _services;
 
-    public EndpointProblemMetrics(
-        IMeterFactory meters, RouteTable routes, EndpointEntries entries, NodeLifecycle lifecycle, WorkloadClusterMetrics clusters, FailingServices services)
+    public EndpointProblemMetrics(IMeterFactory meters, RouteTable routes, NodeLifecycle lifecycle, WorkloadClusterMetrics clusters, FailingServices services)
     {
-        (_routes, _entries, _lifecycle, _clusters, _services) = (routes, entries, lifecycle, clusters, services);
+        (_routes, _lifecycle, _clusters, _services) = (routes, lifecycle, clusters, services);
         ServerMeter.Of(meters).CreateObservableGauge(
             "pico.endpoint.problem", Measure, null,
             "1 for each endpoint of a connected customer or workload cluster that has lost its agents, or whose service no agent reaches.");
@@ -28,7 +25,7 @@ internal sealed class EndpointProblemMetrics
     private IEnumerable<Measurement<int>> Measure()
     {
         // A server that has not joined the others knows no routes.
-        if (!_entries.IsEnabled || !_lifecycle.IsReady)
+        if (!_routes.Catalog.HasSites || !_lifecycle.IsReady)
             return [];
         var lost = _routes.Offline.All.Where(static offline => offline.WasServed).Select(static offline => offline.Id);
         return lost.Union(_services.Find(), StringComparer.Ordinal)
@@ -39,12 +36,11 @@ internal sealed class EndpointProblemMetrics
     // "Connected" means what it does in the sites' own metrics, so that an outage raises either the site's alert or the endpoint's.
     private bool IsOfConnectedSite(string endpointId)
     {
-        var entry = _entries.Find(endpointId);
+        var entry = _routes.Catalog.Find(endpointId);
         if (entry.IsClosed)
             return false;
         if (entry.Item is { } item)
             return _clusters.IsConnected(item.Cluster);
-        var customer = _entries.Customers.List.FindEndpoint(endpointId)?.Customer;
-        return customer?.Endpoints.Any(endpoint => _routes.TryGet(endpoint.Id, out _)) == true;
+        return entry.Customer is { } customer && _routes.Catalog.IdsOfCustomer(customer).Any(id => _routes.TryGet(id, out _));
     }
 }

@@ -2,7 +2,6 @@ using Pico.Options.Tasks;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;
-using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Metrics;
@@ -11,8 +10,7 @@ namespace Pico.Server.Admin.Metrics;
 /// Finds the customers' and workload clusters' endpoints whose service no agent reaches, by the verdict of the status. That needs the other servers' reports.
 /// A server asks for them only while a service fails through one of its own tunnels, and no scrape waits for the answer: the next one uses it.
 /// </summary>
-internal sealed class FailingServices(
-    EndpointEntries entries, AgentHistory history, RouteTable routes, ClusterViews views, EndpointReporter endpoints, TimeProvider time)
+internal sealed class FailingServices(AgentHistory history, RouteTable routes, ClusterViews views, EndpointReporter endpoints, TimeProvider time)
 {
     /// <summary>How long a verdict is used while its endpoints keep their agents. Reports are large, and a large fleet always has a failing service.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
@@ -57,7 +55,7 @@ internal sealed class FailingServices(
             registrations += upstream.Weight;
         }
 
-        return failsHere && entries.Find(endpoint.EndpointId).Endpoint is not null ? new(endpoint.EndpointId, registrations) : null;
+        return failsHere && routes.Catalog.Find(endpoint.EndpointId).Entry is not null ? new(endpoint.EndpointId, registrations) : null;
     }
 
     private async Task ConfirmAsync(HashSet<Suspect> suspects)

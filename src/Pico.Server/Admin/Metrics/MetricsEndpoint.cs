@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using System.IO.Compression;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Pico.Server.Auth.Ownership;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Admin.Metrics;
@@ -11,7 +11,7 @@ namespace Pico.Server.Admin.Metrics;
 /// Answers a scrape. OpenTelemetry's exporter never frees a set of labels, and takes no new ones once it is full. So (1) it chooses the format and
 /// writes the instruments with fixed labels, and (2) this class adds the series of the endpoints, customers and subjects that exist now.
 /// </summary>
-internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics requests, WorkloadClusterMetrics clusters, EndpointEntries entries, TimeProvider time)
+internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics requests, WorkloadClusterMetrics clusters, EndpointCatalog catalog, TimeProvider time)
 {
     private const string Gzip = "gzip";
     private const string EndOfOpenMetrics = "# EOF";
@@ -32,7 +32,7 @@ internal sealed class MetricsEndpoint(IMeterFactory meters, ServerMetrics reques
 
         var isOpenMetrics = response.ContentType?.StartsWith("application/openmetrics-text", StringComparison.Ordinal) == true;
         await clusters.RefreshAsync(aborted);
-        var lines = Collect(new SeriesText(isOpenMetrics, _startedAt, entries.IsEnabled ? new(entries) : null)); // 2
+        var lines = Collect(new SeriesText(isOpenMetrics, _startedAt, catalog.HasSites ? new(catalog) : null)); // 2
         response.ContentLength = null;
         if (compresses)
             response.Headers.ContentEncoding = Gzip;

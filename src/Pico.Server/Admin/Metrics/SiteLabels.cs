@@ -1,4 +1,4 @@
-using Pico.Server.Auth.Ownership;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Server.Admin.Metrics;
@@ -7,7 +7,7 @@ namespace Pico.Server.Admin.Metrics;
 /// Gives an endpoint's series the label of its customer or workload cluster, for one scrape.
 /// Alerts then have the label without a join, which would need one more series for each endpoint.
 /// </summary>
-internal sealed class SiteLabels(EndpointEntries entries)
+internal sealed class SiteLabels(EndpointCatalog catalog)
 {
     private const string Endpoint = "endpoint";
     private const string Customer = "customer";
@@ -39,7 +39,7 @@ internal sealed class SiteLabels(EndpointEntries entries)
     private (string Name, string Text) Format(string endpointId)
     {
         // The overflow series counts many sites, even if one of them has an endpoint of that name.
-        var entry = endpointId is "" or EndpointSeries.Other ? default : entries.Find(endpointId);
+        var entry = endpointId is "" or EndpointSeries.Other ? default : catalog.Find(endpointId);
         if (entry.Item is { } item)
             return (WorkloadCluster, SeriesText.NextLabel(WorkloadCluster, item.Cluster));
         return entry.Customer is { } customer ? (Customer, SeriesText.NextLabel(Customer, customer)) : ("", "");

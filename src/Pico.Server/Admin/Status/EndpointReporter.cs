@@ -143,8 +143,9 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
 
     private EndpointView Widen(in EndpointView view, ClusterView cluster)
     {
-        var customer = cluster.CustomerOf(view.Id);
-        var widened = view with { Others = [.. cluster.FiguresOf(view.Id)], Customer = customer, Item = cluster.ItemOf(view.Id) };
+        var declaration = cluster.DeclarationOf(view.Id);
+        var customer = declaration.Customer;
+        var widened = view with { Others = [.. cluster.FiguresOf(view.Id)], Customer = customer, Item = declaration.Item };
         if (view.Endpoint is null)
             return widened;
         var unreachable = cluster.UnreachableServices.Find(view.Endpoint);

@@ -9,14 +9,13 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Admin.Status;
 
 /// <summary>Reports the ports that lead to one endpoint, and who serves them.</summary>
-internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdentity node, AgentHistory history, CustomerBook customers)
+internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdentity node, AgentHistory history, ICustomerDirectory customers)
 {
     /// <summary>The path of the report.</summary>
     public const string Path = "/status/ports";
 
     /// <summary>What the controller needs to know of this node beside its ports.</summary>
-    public (string? ServicePorts, string? FileError, bool AwaitsCustomers) Head =>
-        (ports.ServicePorts, ports.FileError, customers is { IsEnabled: true, IsKnown: false });
+    public (string? ServicePorts, string? FileError, bool AwaitsCustomers) Head => (ports.ServicePorts, ports.FileError, customers.AwaitsList);
 
     /// <summary>How many ports cannot be opened.</summary>
     public int CountFailed() => ports.Look().Count(static port => port.State == PortState.Failed);

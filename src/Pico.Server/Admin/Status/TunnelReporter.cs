@@ -5,7 +5,7 @@ using Pico.Server.Upstreams;
 namespace Pico.Server.Admin.Status;
 
 /// <summary>Tells of tunnels.</summary>
-internal sealed class TunnelReporter(NodeIdentity node, CustomerBook customers, TimeProvider time)
+internal sealed class TunnelReporter(NodeIdentity node, ICustomerDirectory customers, TimeProvider time)
 {
     /// <summary>How many endpoints of a tunnel are named.</summary>
     public const int EndpointsInList = 100;

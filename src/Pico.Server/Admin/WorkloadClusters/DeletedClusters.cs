@@ -27,15 +27,15 @@ internal sealed class DeletedClusters(
     private Rules[] _configured = [];
     private DateTimeOffset _lastDeletedAt; // under _lock
 
-    private WorkloadClusterBook Book => gates.Upstream.Clusters;
+    private IWorkloadClusterDirectory Clusters => routes.Catalog.WorkloadClusters;
 
     /// <summary>Subscribes to events. Call once, before the server starts.</summary>
     public void Listen()
     {
         _configured = [.. gates.Upstream.Issuers.Issuers.Where(static issuer => issuer.IsWorkloadCluster).Select(static issuer => Rules.Of(issuer.Named!))];
-        if (!Book.IsEnabled)
+        if (!Clusters.IsEnabled)
             return;
-        Book.Changed += OnClustersChanged;
+        Clusters.Changed += OnClustersChanged;
         routes.Disappeared += OnLost;
         OnClustersChanged();
     }
@@ -52,8 +52,7 @@ internal sealed class DeletedClusters(
 
     private bool IsOfFormerCluster(string endpointId, string name)
     {
-        var awaitsList = Book.IsEnabled && !Book.HasList;
-        if (awaitsList || Book.Find(name) is not null)
+        if (Clusters.AwaitsList || Clusters.Find(name) is not null)
             return false;
         var former = new Rules(name, EndpointPatterns.None);
         OnClustersChanged(); // the event may be pending
@@ -66,8 +65,7 @@ internal sealed class DeletedClusters(
         lock (_lock)
         {
             var before = _resources;
-            _resources = Book.Snapshot.Ranked.Select(static entry => entry.Terms.Issuer)
-                .ToDictionary(static issuer => issuer, issuer => before.GetValueOrDefault(issuer) ?? Rules.Of(issuer));
+            _resources = Clusters.Resources.ToDictionary(static issuer => issuer, issuer => before.GetValueOrDefault(issuer) ?? Rules.Of(issuer));
             var names = _resources.Values.Select(static rules => rules.Name).ToHashSet();
             foreach (var name in names)
                 _deleted.Remove(name);

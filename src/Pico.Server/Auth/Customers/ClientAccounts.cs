@@ -1,10 +1,10 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Pico.Model.Customers;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Inspecting;
 using Pico.Server.Auth.Issuers;
-using Pico.Server.Auth.Ownership;
 
 namespace Pico.Server.Auth.Customers;
 
@@ -14,11 +14,15 @@ namespace Pico.Server.Auth.Customers;
 /// </summary>
 /// <param name="settings">Has the audience of these tokens, and the cluster's keys.</param>
 /// <param name="proxy">The proxy port's token verifier. Its revocation list and refusal counts cover ServiceAccounts too.</param>
-/// <param name="entries">The customers' entries and the clusters' items.</param>
+/// <param name="upstream">The upstream port's token verifier, which loads the customers and workload clusters.</param>
+/// <param name="catalog">Lists each endpoint's clients.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">The log.</param>
-internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, EndpointEntries entries, TimeProvider time, ILogger logger)
+internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, TokenGate upstream, EndpointCatalog catalog, TimeProvider time, ILogger logger)
 {
+    private static readonly TokenResult ClustersNotKnown =
+        TokenResult.Refused(TokenFailure.CustomersNotKnown, "this server has not loaded the PicoWorkloadClusters yet");
+
     /// <summary>Checks signature, lifetime and audience. The owner of this instance starts and disposes of this verifier.</summary>
     public TokenGate Gate { get; } = new(
         new(), "proxy.client-audience", time, logger, [IssuerOptions.OfThisCluster(settings.ClientAudience)], settings.Platform);
@@ -43,7 +47,7 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, End
             ? TokenResult.Valid(known)
             : await Gate.VerifyAsync(authorization, cancellationToken);
         // Until the records are loaded, the client should try another node, and must not be told that no record lists its account.
-        if (result.IsValid && entries.FindWait() is { } wait)
+        if (result.IsValid && FindWait() is { } wait)
             result = wait;
         if (!result.IsValid)
             return proxy.Count(result);
@@ -51,7 +55,7 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, End
         var token = result.Token with
         {
             IsClientAccount = true,
-            Endpoints = EndpointPatterns.Following(id => CustomerClients.Admit(entries.ClientsOf(id), account)),
+            Endpoints = EndpointPatterns.Following(id => CustomerClients.Admit(catalog.Find(id).Clients, account)),
         };
         return proxy.FindWithdrawal(token) is { } withdrawal ? proxy.Count(withdrawal) : TokenResult.Valid(token);
     }
@@ -61,6 +65,13 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, End
         $"no PicoCustomer or PicoWorkloadCluster lists {token.Account} for the endpoint '{endpointId}'. "
         + $"Check the ID's spelling, and add 'clients: [{token.Account}]' to the PicoCustomer's spec, "
         + "or to the item in the PicoWorkloadCluster's spec.endpoints";
+
+    private TokenResult? FindWait()
+    {
+        if (upstream.Customers.AwaitsList)
+            return CustomerStore.NotKnown;
+        return upstream.Clusters.IsKnown ? null : ClustersNotKnown;
+    }
 
     private static bool Says(string authorization, Func<DecodedToken, bool> condition)
     {

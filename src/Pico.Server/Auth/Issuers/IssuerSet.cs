@@ -63,7 +63,7 @@ internal sealed class IssuerSet : IAsyncDisposable
     public IReadOnlyList<ConfiguredIssuer> Issuers => _issuers;
 
     /// <summary>The issuers that are resources.</summary>
-    public WorkloadClusterBook Clusters { get; }
+    public WorkloadClusterStore Clusters { get; }
 
     /// <summary>Another number whenever an issuer in the options has other keys.</summary>
     public int KeysVersion => Volatile.Read(ref _keysVersion);

@@ -12,7 +12,7 @@ internal sealed partial class RevokedList : IDisposable
 {
     private readonly RevokedFeed _feed;
     private readonly ListFile? _file;
-    private readonly CustomerBook _customers;
+    private readonly CustomerStore _customers;
     private readonly string _prefix;
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
@@ -25,7 +25,7 @@ internal sealed partial class RevokedList : IDisposable
     private volatile string? _undecodable;
 
     /// <summary>Reads nothing yet; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
-    public RevokedList(TokenAuthOptions options, string prefix, CustomerBook customers, TimeProvider time, ILogger logger)
+    public RevokedList(TokenAuthOptions options, string prefix, CustomerStore customers, TimeProvider time, ILogger logger)
     {
         (_feed, _prefix, _customers, _logger) = (options.RevokedFeed, prefix, customers, logger);
         // A file that is removed keeps its last content: an accident must not let anybody back in.

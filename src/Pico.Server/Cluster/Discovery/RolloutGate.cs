@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Server.Auth;
-using Pico.Server.Auth.Ownership;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 
@@ -24,16 +24,16 @@ internal sealed partial class RolloutGate(
 
     private readonly Lock _lock = new();
     private volatile bool _isOpen;
-    private IIdRecord? _record;
+    private RegistrationRule? _registration;
     private (long At, long Failures)? _first; // of the first judgment; under _lock
     private string? _logged; // under _lock
 
     /// <summary>Begins to judge.</summary>
     /// <param name="self">This server.</param>
-    /// <param name="record">The record of endpoint IDs; null if there is none.</param>
-    public void Start(GossipMember self, IIdRecord? record = null)
+    /// <param name="registration">Says whether this server can record endpoint IDs.</param>
+    public void Start(GossipMember self, RegistrationRule? registration = null)
     {
-        _record = record;
+        _registration = registration;
         lifecycle.HasIssuerKeys = auth.HaveIssuerKeys;
         lifecycle.JudgeRollout = hasJoined => _isOpen ? null : Judge(self, hasJoined);
     }
@@ -53,7 +53,7 @@ internal sealed partial class RolloutGate(
                 return Hold(unsupported, isEarly: false);
 
             var missingKeys = auth.ExplainMissingIssuerKeys();
-            var obstacle = _record?.FindRolloutObstacle() is { } cause ? $"this server cannot record endpoint IDs: {cause}" : null;
+            var obstacle = _registration?.FindRolloutObstacle() is { } cause ? $"this server cannot record endpoint IDs: {cause}" : null;
             if (!watch.HasListed)
             {
                 // Earlier failures do not count: the server may have waited for the same API server, which has just come back.

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Errors;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
@@ -10,9 +11,6 @@ namespace Pico.Server.Proxy.Routing;
 /// </summary>
 internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable routes)
 {
-    /// <summary>The first labels that were looked up last, by their hash, because records and claims are found by strings.</summary>
-    private readonly string?[] _labels = new string?[256];
-
     /// <inheritdoc cref="RouteTable.Offline"/>
     public OfflineEndpoints Offline => routes.Offline;
 
@@ -55,17 +53,8 @@ internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable route
     private bool IsOther(ReadOnlySpan<char> label, ReadOnlySpan<char> target) =>
         !label.Equals(target, StringComparison.OrdinalIgnoreCase) && (resolver.HasBaseDomain || IsKnown(label));
 
-    private bool IsKnown(ReadOnlySpan<char> label)
-    {
-        if (routes.TryRoute(label, out _) || routes.Offline.Find(label) is not null)
-            return true;
-        if (!routes.Policies.HasDeclarations)
-            return false;
-        ref var slot = ref _labels[(uint)string.GetHashCode(label, StringComparison.OrdinalIgnoreCase) % _labels.Length];
-        if (slot is not { } id || !label.Equals(id, StringComparison.OrdinalIgnoreCase))
-            slot = id = label.ToString().ToLowerInvariant();
-        return routes.Policies.IsRecorded(id);
-    }
+    private bool IsKnown(ReadOnlySpan<char> label) =>
+        routes.TryRoute(label, out _) || routes.Offline.Find(label) is not null || routes.Catalog.Find(label).Owner != OwnerKind.None;
 
     private ProxyError Find(ProxyError error, ref EndpointName name, out EndpointUpstreams? endpoint)
     {

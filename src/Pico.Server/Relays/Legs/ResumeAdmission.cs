@@ -110,7 +110,7 @@ internal sealed class ResumeAdmission(
     {
         if (caller.Token?.Endpoints.Permit(endpointId) == true)
             return true;
-        var policy = routes.TryRoute(endpointId, out var endpoint) ? endpoint.Policy : routes.Policies.Declared(endpointId);
+        var policy = routes.TryRoute(endpointId, out var endpoint) ? endpoint.Policy : routes.Catalog.Find(endpointId).Policy;
         var facts = caller.FactsFor(access, endpointId, endpoint, policy, ProxyError.None);
         return !facts.PortNeedsToken && !facts.IsAtOtherHost && !Admission.IsStranger(facts);
     }

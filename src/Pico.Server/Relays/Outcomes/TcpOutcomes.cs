@@ -2,7 +2,6 @@ using Pico.Model;
 using Pico.Model.Customers;
 using Pico.Options;
 using Pico.Server.Auth;
-using Pico.Server.Auth.Ownership;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
@@ -15,7 +14,7 @@ namespace Pico.Server.Relays.Outcomes;
 /// Counts failed and cut TCP connections for the metrics and the status. Any thread.
 /// It decides which refusals count as failures, at the client's node. Its callers have already decided what is a cut.
 /// </summary>
-internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, EndpointEntries entries, TimeProvider time)
+internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, TimeProvider time)
 {
     private const int MaxClientName = 320; // fits a Kubernetes namespace and ServiceAccount name
 
@@ -42,7 +41,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, EndpointE
     /// <summary>Removes from the status what happened to the endpoints of <paramref name="records"/> before those records existed.</summary>
     public void Forget(IReadOnlyList<CustomerRecord> records)
     {
-        var ids = records.SelectMany(static record => record.Endpoints).Select(static endpoint => endpoint.Id).ToHashSet();
+        var ids = routes.Catalog.FindIdsLeftTo(records).ToHashSet();
         _refusals.Forget(ids);
         _cuts.Forget(ids);
         _notHttp.Forget(ids);
@@ -62,7 +61,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, EndpointE
         if (token is null && (isUnadmitted || SpeaksHttp(endpointId)))
             return;
         // Do not count refusals due to a suspended customer or an invalid record, because the status already shows those causes.
-        if (error != ProxyError.None && entries.Find(endpointId).IsClosed)
+        if (error != ProxyError.None && routes.Catalog.Find(endpointId).IsClosed)
             return;
         if (Find(endpointId) is not var (id, traffic))
         {
@@ -123,7 +122,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, EndpointE
     private void RecordUnadmitted(string endpointId, ProxyError error, VerifiedToken token)
     {
         series.CountFailure(endpointId, FailureCause.NotAdmitted);
-        var isUnlisted = token.IsClientAccount && error == ProxyError.EndpointNotPermitted && entries.Find(endpointId).Endpoint is not null;
+        var isUnlisted = token.IsClientAccount && error == ProxyError.EndpointNotPermitted && routes.Catalog.Find(endpointId).Entry is not null;
         _refusals.Add(endpointId, isUnlisted ? TcpWarnings.Unlisted : TcpWarnings.NotAdmitted, NameOf(token), count: 1);
     }
 
@@ -138,7 +137,7 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, EndpointE
     private bool SpeaksHttp(string endpointId) => routes.TryGet(endpointId, out var endpoint) && endpoint.Protocol != EndpointProtocol.Tcp;
 
     private bool IsListedAgain(TcpTrouble refusal) =>
-        refusal.Cause == TcpWarnings.Unlisted && CustomerClients.Admit(entries.ClientsOf(refusal.EndpointId), refusal.Client);
+        refusal.Cause == TcpWarnings.Unlisted && CustomerClients.Admit(routes.Catalog.Find(refusal.EndpointId).Clients, refusal.Client);
 
     /// <summary>The endpoint's ID as the node spells it, and its traffic counters if it has any; null if no such endpoint is known.</summary>
     private (string Id, EndpointTraffic? Traffic)? Find(string endpointId)
@@ -147,6 +146,6 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, EndpointE
             return (endpoint.EndpointId, endpoint.Traffic);
         if (routes.Offline.Find(endpointId) is { } offline)
             return (offline.Id, offline.Traffic);
-        return entries.Find(endpointId).Endpoint is { } entry ? (entry.Id, null) : null;
+        return routes.Catalog.Find(endpointId).Entry is { } entry ? (entry.Id, null) : null;
     }
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Pico.Server.Auth.Customers;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
@@ -36,13 +35,12 @@ internal sealed class TcpSeries
     private readonly EndpointNames<Counts> _endpoints;
     private readonly Counts _other = new();
     private readonly RouteTable _routes;
-    private readonly CustomerBook _customers;
     private readonly TimeProvider _time;
     private long _unknownEndpoints;
 
-    public TcpSeries(IMeterFactory meters, RouteTable routes, CustomerBook customers, TimeProvider time)
+    public TcpSeries(IMeterFactory meters, RouteTable routes, TimeProvider time)
     {
-        (_routes, _customers, _time) = (routes, customers, time);
+        (_routes, _time) = (routes, time);
         _endpoints = new(MaxEndpoints, static _ => new(), routes, time);
         var meter = ServerMeter.Of(meters);
         meter.CreateObservableCounter(
@@ -75,7 +73,7 @@ internal sealed class TcpSeries
         var causes = Enum.GetValues<TCause>();
         foreach (var (id, counts) in _other.IsInUse || _endpoints.IsFull ? all.Append(("other", _other)) : all)
         {
-            var customer = counts == _other ? "" : _customers.List.FindEndpoint(id)?.Customer.Name ?? "";
+            var customer = counts == _other ? "" : _routes.Catalog.Find(id).Customer ?? "";
             for (var i = 0; i < causes.Length; i++)
                 yield return new(Volatile.Read(ref countsOf(counts)[i]), new("endpoint", id), new("customer", customer), MetricLabel.Of("cause", causes[i]));
         }
@@ -84,17 +82,17 @@ internal sealed class TcpSeries
     /// <summary>Forgets the endpoints that are gone, and adds the new ones.</summary>
     private void Refresh()
     {
-        var (now, list) = (_time.GetUtcNow(), _customers.List);
+        var now = _time.GetUtcNow();
         foreach (var (id, counts) in _endpoints.All)
         {
-            if (_routes.TryGet(id, out _) || list.FindEndpoint(id) is not null || _routes.Offline.Find(id) is not null)
+            if (_routes.TryGet(id, out _) || _routes.Catalog.Find(id).Customer is not null || _routes.Offline.Find(id) is not null)
                 counts.GoneSince = null;
             else if (now - (counts.GoneSince ??= now) >= EndpointSeries.Memory)
                 _endpoints.Remove(id);
         }
 
         var served = _routes.Endpoints.Where(static endpoint => endpoint.Protocol == EndpointProtocol.Tcp).Select(static endpoint => endpoint.EndpointId);
-        var expected = list.All.SelectMany(static record => record.Endpoints).Where(static entry => entry.IsTcp).Select(static entry => entry.Id);
+        var expected = _routes.Catalog.Reserved.Where(static each => each.Declaration.Entry is { IsTcp: true }).Select(static each => each.Id);
         foreach (var id in served.Concat(expected))
             Of(id);
     }

@@ -1,5 +1,6 @@
 using Pico.Model.Customers;
 using Pico.Options.Endpoints;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Auth.WorkloadClusters;
 using Pico.Tunnel.Protocol;
 
@@ -9,16 +10,19 @@ namespace Pico.Server.Upstreams.Access;
 /// The conditions that this node's records and PicoEndpoints set for one endpoint's open streams.
 /// Agents' settings and gossip are excluded, so that one misconfigured replica cannot disconnect every client. Has no side effects.
 /// </summary>
-/// <param name="Rule">Who may be a client.</param>
-/// <param name="Entry">The endpoint's entry in a customer's record, or its cluster's item; null if there is none.</param>
-/// <param name="IsClosed">Its customer or cluster is suspended or not in effect, or its entry has a mistake.</param>
-internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, bool IsClosed)
+internal sealed class StreamTerms(EndpointDeclaration declaration)
 {
-    /// <summary>True if a PicoEndpoint of this cluster claims the ID.</summary>
-    public bool IsClaimed { get; init; }
+    /// <summary>Who may be a client.</summary>
+    public AccessRule Rule { get; } = declaration.StreamRule;
 
-    /// <summary>The workload cluster's item that has the ID; null if there is none.</summary>
-    public ClusterItem? Item { get; init; }
+    /// <inheritdoc cref="EndpointDeclaration.AgentsEntry"/>
+    public CustomerEndpoint? Entry => declaration.AgentsEntry;
+
+    /// <inheritdoc cref="EndpointDeclaration.IsClosed"/>
+    public bool IsClosed => declaration.IsClosed;
+
+    /// <inheritdoc cref="EndpointDeclaration.Item"/>
+    public ClusterItem? Item => declaration.Item;
 
     /// <summary>Why the endpoint is closed; null unless it <see cref="IsClosed"/>. A customer's valid entry is closed only by a suspension.</summary>
     public Withdrawal? Closure => this switch
@@ -38,7 +42,7 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
     {
         if (IsClosed)
             return Closure;
-        if (upstream is LocalUpstream local && local.HasLostRule(isReserved: IsClaimed || Entry is not null))
+        if (upstream is LocalUpstream local && local.HasLostRule(isReserved: declaration.ResourceNamespace is not null || Entry is not null))
             return Withdrawal.NoRule;
         // An agent that registered here with a customer's secret needed a matching entry. If none matches now, its permission was withdrawn.
         var isPermitted = Entry is not null && (Entry.Protocol is null || Entry.IsTcp == (upstream.Protocol == EndpointProtocol.Tcp));
@@ -61,7 +65,8 @@ internal sealed record StreamTerms(AccessRule Rule, CustomerEndpoint? Entry, boo
     }
 
     /// <summary>Why the rule or a private entry refuses <paramref name="client"/>, whichever agent serves the endpoint.</summary>
-    public AccessRefusal FindRefusal(AdmittedClient client, string endpointId) => client.FindRefusal(endpointId, Rule, isPrivate: Entry is { IsPublic: false });
+    public AccessRefusal FindRefusal(AdmittedClient client, string endpointId) =>
+        client.FindRefusal(endpointId, Rule, isPrivate: declaration.Entry is { IsPublic: false });
 
     /// <summary>True if only the endpoint's own ports, and tokens that name it without a wildcard, may lead to <paramref name="upstream"/>.</summary>
     public bool IsPrivate(Upstream upstream) => Item is { IsPrivate: true } || (upstream.IsOfCustomer && Entry is not { IsPublic: true });

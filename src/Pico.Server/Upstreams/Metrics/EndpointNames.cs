@@ -33,7 +33,7 @@ internal sealed class EndpointNames<T>(int capacity, Func<string, T> create, Rou
     {
         if (_named.TryGetValue(endpointId, out var counters))
             return counters;
-        if (IsFull && !routes.IsDeclared(endpointId))
+        if (IsFull && routes.Catalog.Find(endpointId).Entry is null)
             return null;
         lock (_writing)
         {
@@ -96,7 +96,7 @@ internal sealed class EndpointNames<T>(int capacity, Func<string, T> create, Rou
 
     private bool IsGone(string endpointId)
     {
-        if (routes.TryGet(endpointId, out _) || routes.IsDeclared(endpointId) || IsStillRequested(endpointId))
+        if (routes.TryGet(endpointId, out _) || routes.Catalog.Find(endpointId).Entry is not null || IsStillRequested(endpointId))
             return false;
         return !routes.TryRoute(endpointId, out _) || routes.SiteOf(endpointId) == _flooding;
     }

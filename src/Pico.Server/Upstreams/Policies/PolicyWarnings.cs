@@ -21,7 +21,7 @@ internal sealed class PolicyWarnings(AuthGates gates, EndpointDefaults defaults)
                 warnings.Add($"'{endpointId}' allows all of {network}. {doubt}.");
         }
 
-        var hasAccounts = gates.Accounts is not null && gates.Entries.ClientsOf(endpointId).Count > 0;
+        var hasAccounts = gates.Accounts is not null && gates.Catalog.Find(endpointId) is { IsReserved: true, Clients.Count: > 0 };
         if (policy.Access.NeedsToken && !gates.Proxy.IsEnabled && !hasAccounts)
             warnings.Add($"'{endpointId}' requires tokens, but the server has no keys in proxy.auth: all clients are rejected.");
         if (defaults.MaxRequests != 0 && policy.MaxStreams > defaults.MaxRequests)

@@ -112,7 +112,7 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
         {
             foreach (var (id, _) in _expected)
             {
-                if (!endpointIds.Contains(id) && _expected.TryRemove(id, out _))
+                if (!endpointIds.Contains(id) && _expected.TryRemove(id, out _) && !IsLostToPods(id))
                     _retired.Set(id, new OfflineEndpoint(id, now));
             }
 
@@ -138,6 +138,9 @@ internal sealed class OfflineEndpoints(RouteTable routes, TimeProvider time)
                 _lost.Set(lost.Id, lost);
         }
     }
+
+    // A customer's entry is expected until the server has read a claim that outranks it. That retires nobody's endpoint.
+    private bool IsLostToPods(string endpointId) => routes.Catalog.Find(endpointId) is { IsReserved: false, AgentsEntry: not null };
 
     private bool IsRemembered(OfflineEndpoint lost) => time.GetUtcNow() - lost.Since < Memory;
 

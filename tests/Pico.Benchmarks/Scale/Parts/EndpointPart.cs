@@ -1,7 +1,10 @@
 using System.Diagnostics;
 using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Benchmarks.Scale.Processes;
 using Pico.Benchmarks.Scale.Reports;
+using Pico.Server.Auth;
+using Pico.Server.Hosting;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Opening;
 using Pico.Tunnel;
@@ -53,8 +56,9 @@ internal static class EndpointPart
 
     private static (int Count, double Nanoseconds, long Bytes) LookUp(int count, TimeProvider time)
     {
+        var gates = new AuthGates(new ServerOptions().Auth, time, NullLogger<AuthGates>.Instance); // never started, and only asked for its empty catalog
         var heap = GC.GetTotalMemory(forceFullCollection: true);
-        var routes = new RouteTable();
+        var routes = new RouteTable(defaults: default, gates.Catalog, time);
         for (var i = 0; i < count; i++)
             routes.AddRemote(new Elsewhere(AgentsVerb.EndpointId(i), time));
         var bytes = GC.GetTotalMemory(forceFullCollection: true) - heap;

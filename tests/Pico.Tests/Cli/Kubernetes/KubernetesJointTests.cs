@@ -167,7 +167,7 @@ public sealed class KubernetesJointTests : IDisposable
             o =>
             {
                 o.Upstream.Issuers = settings.Server.Upstream.Issuers;
-                o.Upstream.Claims = settings.Server.Upstream.Claims;
+                o.Upstream.Auth.ClaimSource = settings.Server.Upstream.Auth.ClaimSource;
                 o.Upstream.PlatformKeys = settings.Server.Upstream.PlatformKeys;
                 o.Cluster.Discovery = settings.Server.Cluster.Discovery;
                 o.Cluster.BindAddress = "127.0.0.1:0";

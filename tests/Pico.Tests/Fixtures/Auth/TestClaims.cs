@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
+using Pico.Model.Catalog;
 using Pico.Options.Endpoints;
-using Pico.Server.Auth.Ownership;
 
 namespace Pico.Tests.Fixtures.Auth;
 
 /// <summary>Who has which endpoint, as a test says.</summary>
-internal sealed class TestClaims : IEndpointClaims, IRemoteEndpoints
+internal sealed class TestClaims : IEndpointClaims
 {
     private readonly ConcurrentDictionary<string, string> _owners = new(StringComparer.OrdinalIgnoreCase);
     private readonly ConcurrentDictionary<string, EndpointPolicy> _policies = new(StringComparer.OrdinalIgnoreCase);
@@ -14,15 +14,19 @@ internal sealed class TestClaims : IEndpointClaims, IRemoteEndpoints
 
     public event Action<string>? Changed;
 
+    public event Action<string>? Released;
+
     public Task Known => _known.Task;
 
-    public IRemoteEndpoints Remotes => this;
+    public string? WhyUnknown => null;
 
-    public bool AreRead => true;
+    public IIdRegistry? Registry => null;
 
-    public bool AreDenied => false;
+    public bool HasReadRemotes => true;
 
-    public IEnumerable<string> Ids => _remotes.Keys;
+    public bool WasDeniedRemotes => false;
+
+    public IEnumerable<string> RemoteIds => _remotes.Keys;
 
     public bool IsKnown
     {
@@ -32,13 +36,16 @@ internal sealed class TestClaims : IEndpointClaims, IRemoteEndpoints
     /// <summary>Nothing can be said for now.</summary>
     public bool IsBroken { get; set; }
 
-    public string? OwnerOf(string endpointId) => IsBroken ? throw new InvalidOperationException("broken") : _owners.GetValueOrDefault(endpointId);
-
     /// <summary>The endpoint whose policy cannot be read; null for none.</summary>
     public string? BrokenPolicy { get; set; }
 
-    public EndpointPolicy PolicyOf(string endpointId) =>
-        endpointId == BrokenPolicy ? throw new InvalidOperationException("broken") : _policies.GetValueOrDefault(endpointId, EndpointPolicy.None);
+    public EndpointClaim Find(ReadOnlySpan<char> endpointId)
+    {
+        if (IsBroken || endpointId.SequenceEqual(BrokenPolicy ?? " "))
+            throw new InvalidOperationException("broken");
+        var (owner, policy) = (Get(_owners, endpointId), Get(_policies, endpointId));
+        return owner is null && policy is null ? EndpointClaim.None : new(owner, policy ?? EndpointPolicy.None, Get(_remotes, endpointId));
+    }
 
     public void Declare(string endpointId, string settings)
     {
@@ -49,14 +56,12 @@ internal sealed class TestClaims : IEndpointClaims, IRemoteEndpoints
 
     public void Claim(string endpointId, string? @namespace)
     {
-        if (@namespace is null)
-            _owners.TryRemove(endpointId, out _);
-        else
+        if (@namespace is not null)
             _owners[endpointId] = @namespace;
+        else if (_owners.TryRemove(endpointId, out _))
+            Released?.Invoke(endpointId);
         Changed?.Invoke(endpointId);
     }
-
-    public RemoteEndpoint? Find(string endpointId) => _remotes.GetValueOrDefault(endpointId);
 
     public void SetRemote(string endpointId, RemoteEndpoint remote)
     {
@@ -65,6 +70,9 @@ internal sealed class TestClaims : IEndpointClaims, IRemoteEndpoints
     }
 
     public Task RunAsync(CancellationToken stop) => Task.CompletedTask;
+
+    private static T? Get<T>(ConcurrentDictionary<string, T> values, ReadOnlySpan<char> endpointId)
+        where T : class => values.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId, out var value) ? value : null;
 
     private static TaskCompletionSource Completed()
     {

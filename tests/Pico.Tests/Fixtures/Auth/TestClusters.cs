@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Pico.Model;
+using Pico.Model.Catalog;
 using Pico.Model.WorkloadClusters;
-using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Tests.Fixtures.Auth;
 

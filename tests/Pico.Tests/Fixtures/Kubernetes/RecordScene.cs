@@ -1,6 +1,5 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Cli.Kubernetes;
 using Pico.Kubernetes.Discovery;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Hosting;
@@ -51,8 +50,8 @@ internal sealed class RecordScene : IAsyncDisposable
         var store = new IssuerOptions { Name = "store", Namespaces = rules ?? [], Tokens = { JwksFile = _folder.Write("store", new Accounts("key-2").Jwks) } };
         options.Upstream.Issuers = rules is null ? [local] : [local, store];
         var claims = new EndpointClaims(_access, [], NullLoggerFactory.Instance, PacedClock.Shared, "pico", ("pico", "pico-ids"));
-        options.Upstream.Claims = new KubernetesClaims(claims);
-        options.Upstream.Auth.CustomerSource = new KubernetesCustomers(new(_access, "pico", NullLoggerFactory.Instance, PacedClock.Shared) { Claims = claims });
+        options.Upstream.Auth.ClaimSource = claims;
+        options.Upstream.Auth.CustomerSource = new CustomerRecords(_access, "pico", NullLoggerFactory.Instance, PacedClock.Shared) { Claims = claims };
     }
 
     /// <summary>Starts a server that has no peers.</summary>

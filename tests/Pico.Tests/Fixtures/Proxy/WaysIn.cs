@@ -48,7 +48,7 @@ internal sealed class WaysIn : IAsyncDisposable
         claims.Declare("guarded", "access=token");
         ways._server = await TestServer.StartAsync(o =>
         {
-            (o.Proxy.Auth.PublicKey, o.Upstream.Claims) = (hasAuth ? TokenMint.Es256Key : "", claims);
+            (o.Proxy.Auth.PublicKey, o.Upstream.Auth.ClaimSource) = (hasAuth ? TokenMint.Es256Key : "", claims);
             (o.Proxy.Limits.RequestBodySize, o.Proxy.MaxRequestHeadSize, o.Proxy.RestartWait) = (100, 8192, TimeSpan.Zero);
             o.Proxy.Ports = [.. endpoints.Select(id => Port(id) with { Protocol = PortProtocol.Http, Tokens = hasAuth })];
             configure?.Invoke(o);

@@ -1,11 +1,11 @@
 using System.Net;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.Logging;
+using Pico.Model.Catalog;
 using Pico.Model.Customers;
 using Pico.Options.Customers;
 using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Status;
-using Pico.Server.Auth.Customers;
 using Pico.Server.Hosting;
 using Pico.Tunnel.Protocol;
 

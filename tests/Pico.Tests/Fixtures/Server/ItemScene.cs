@@ -45,7 +45,7 @@ internal sealed class ItemScene : IAsyncDisposable
         scene.Access = await AccessScene.StartWithoutCustomersAsync(isRelayed, options =>
         {
             options.Upstream.Auth.WorkloadClusterSource = isRelayed && options.NodeId == "node-1" ? scene.AtClientsNode : scene.AtTunnelsNode;
-            options.Upstream.Claims = scene.Claims;
+            options.Upstream.Auth.ClaimSource = scene.Claims;
             options.Proxy.OpenEndpoints = ["acme-*", "wiki-*"];
             configure?.Invoke(scene, options);
         });

@@ -3,8 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Gossip;
+using Pico.Model.Catalog;
 using Pico.Server.Auth;
-using Pico.Server.Auth.Ownership;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Discovery;
@@ -40,7 +40,7 @@ internal sealed class LinkedNode : IAsyncDisposable
         options.Cluster.Join = ["127.0.0.1"];
         options.Cluster.Zone = zone;
         options.Cluster.Discovery = discovery;
-        options.Upstream.Claims = claims;
+        options.Upstream.Auth.ClaimSource = claims;
         configure?.Invoke(options);
         _services = new ServiceCollection()
             .AddSingleton(options)

@@ -58,7 +58,7 @@ internal sealed class SiteScene : IAsyncDisposable
             options.Upstream.Auth.Secret = TokenMint.Secret;
             options.Upstream.Auth.WorkloadClusterSource = scene.Clusters;
             options.Upstream.Auth.CustomerSource = scene.Customers;
-            options.Upstream.Claims = scene.Claims;
+            options.Upstream.Auth.ClaimSource = scene.Claims;
             options.Proxy.RestartWait = TimeSpan.Zero;
             configure?.Invoke(options);
         }

@@ -1,7 +1,10 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Auth;
+using Pico.Server.Auth.Catalog;
+using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.WorkloadClusters;
 using Pico.Server.Upstreams;
 
 namespace Pico.Tests.Fixtures.Server;
@@ -9,8 +12,13 @@ namespace Pico.Tests.Fixtures.Server;
 /// <summary>Builds parts of a server for tests that need no running one, so that a new dependency changes only this file.</summary>
 internal static class TestParts
 {
-    /// <summary>A route table that knows no resources.</summary>
-    public static RouteTable Routes(TimeProvider? time = null, EndpointDefaults defaults = default) => new(defaults, time: time ?? PacedClock.Shared);
+    /// <summary>A route table that knows no resources but <paramref name="customers"/>.</summary>
+    public static RouteTable Routes(TimeProvider? time = null, EndpointDefaults defaults = default, CustomerStore? customers = null)
+    {
+        time ??= PacedClock.Shared;
+        var clusters = new WorkloadClusterStore(source: null, new(AsksForTokens: false, [], TimeSpan.Zero, ""), time, NullLogger.Instance);
+        return new(defaults, new EndpointCatalog(customers ?? new(new(), time, NullLogger.Instance), clusters, claims: null), time);
+    }
 
     /// <summary>The gates of all ports, not yet started.</summary>
     public static AuthGates Gates(AuthSettings settings, TimeProvider? time = null, ILoggerFactory? loggers = null) =>

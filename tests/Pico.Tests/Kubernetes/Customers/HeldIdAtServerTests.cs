@@ -25,14 +25,14 @@ public sealed class HeldIdAtServerTests
         var running = claims.RunAsync(stop.Token);
         await claims.Known;
         // As at a server's start, when the PicoEndpoints are read first.
-        Assert.True(claims.PolicyOf("acme-db").Access.Restricts);
+        Assert.True(claims.Find("acme-db").Policy.Access.Restricts);
         var owners = Channel.CreateUnbounded<string>();
-        claims.Changed += id => owners.Writer.TryWrite($"{id} {claims.OwnerOf(id)}");
+        claims.Changed += id => owners.Writer.TryWrite($"{id} {claims.Find(id).Namespace}");
 
         var reading = new CustomerRecords(access, "pico", NullLoggerFactory.Instance, PacedClock.Shared) { Claims = claims }.RunAsync(_ => { }, stop.Token);
 
         Assert.Equal("acme-db ", await owners.Reader.ReadAsync(stop.Token));
-        Assert.Equal((EndpointPolicy.None, "shop"), (claims.PolicyOf("acme-db"), claims.OwnerOf("orders")));
+        Assert.Equal((EndpointPolicy.None, "shop"), (claims.Find("acme-db").Policy, claims.Find("orders").Namespace));
         api.Remove(Record);
         Assert.Equal("acme-db shop", await owners.Reader.ReadAsync(stop.Token));
         await stop.CancelAsync();

@@ -39,9 +39,9 @@ public sealed class ClaimRankingTests : IAsyncDisposable
 
         _api.Remove(PathOf("a"));
         await UntilOwnerAsync("web", "b");
-        await Eventually.TrueAsync(() => !_server.PolicyOf("web").Access.Restricts);
+        await Eventually.TrueAsync(() => !_server.Find("web").Policy.Access.Restricts);
 
-        void AssertKept() => Assert.Equal(("a", true), (_server.OwnerOf("web"), _server.PolicyOf("web").Access.Restricts));
+        void AssertKept() => Assert.Equal(("a", true), (_server.Find("web").Namespace, _server.Find("web").Policy.Access.Restricts));
     }
 
     [Fact]
@@ -54,7 +54,7 @@ public sealed class ClaimRankingTests : IAsyncDisposable
         await StopControllerAsync();
 
         await RenameAsync("a", "web");
-        await Eventually.TrueAsync(() => _server.OwnerOf("web") == "a" && _server.PolicyOf("web").Access.Restricts);
+        await Eventually.TrueAsync(() => _server.Find("web").Namespace == "a" && _server.Find("web").Policy.Access.Restricts);
 
         await RestartAsync();
         await UntilOwnerAsync("web", "a");
@@ -72,7 +72,7 @@ public sealed class ClaimRankingTests : IAsyncDisposable
         await StopControllerAsync();
         foreach (var team in teams)
             await RenameAsync(team, "web");
-        Assert.Equal("d", _server.OwnerOf("web"));
+        Assert.Equal("d", _server.Find("web").Namespace);
 
         await RestartAsync();
 
@@ -111,7 +111,7 @@ public sealed class ClaimRankingTests : IAsyncDisposable
 
         Edit("a", resource => resource["status"]!["claim"] = record);
         await UntilOwnerAsync("web", "a");
-        await Eventually.TrueAsync(() => _server.PolicyOf("web").Access.Restricts);
+        await Eventually.TrueAsync(() => _server.Find("web").Policy.Access.Restricts);
     }
 
     [Fact]
@@ -167,7 +167,7 @@ public sealed class ClaimRankingTests : IAsyncDisposable
     {
         var former = IdOf(_api.Get(PathOf(team))!["spec"])!;
         Edit(team, resource => resource["spec"]!["endpointId"] = id);
-        return Eventually.TrueAsync(() => _server.OwnerOf(former) is null);
+        return Eventually.TrueAsync(() => _server.Find(former).Namespace is null);
     }
 
     private async Task RestartAsync()
@@ -190,7 +190,7 @@ public sealed class ClaimRankingTests : IAsyncDisposable
     private async Task UntilOwnerAsync(string id, string team)
     {
         await _api.WaitAsync(api => api.Objects("/picoendpoints/").All(r => IsRecorded(r) && (IdOf(r["spec"]) != id || IsJudged(r))), $"{team} owns {id}");
-        await Eventually.TrueAsync(() => _server.OwnerOf(id) == team);
+        await Eventually.TrueAsync(() => _server.Find(id).Namespace == team);
 
         bool IsJudged(JsonObject resource) =>
             (string?)resource["status"]!["conditions"]?[0]!["status"] == ((string?)resource["metadata"]!["namespace"] == team ? "True" : "False");

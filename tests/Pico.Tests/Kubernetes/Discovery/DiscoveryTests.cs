@@ -162,7 +162,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
     {
         const string Path = "/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/a";
         var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, PacedClock.Shared);
-        claims.Changed += id => _told.Writer.TryWrite($"{id} {claims.OwnerOf(id)}");
+        claims.Changed += id => _told.Writer.TryWrite($"{id} {claims.Find(id).Namespace}");
         _ = claims.RunAsync(_stop.Token);
         await claims.Known;
 
@@ -176,7 +176,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _api.CutWatches();
         _api.Remove(Path);
         await _api.WaitAsync(a => a.Count("GET /apis/pico.dev/v1alpha1/picoendpoints?") >= 4, "it tries again");
-        Assert.Equal("shop", claims.OwnerOf("bills"));
+        Assert.Equal("shop", claims.Find("bills").Namespace);
         _api.Intercept = static _ => null;
         Assert.Equal("bills ", await NextAsync());
     }
@@ -187,13 +187,13 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         const string Path = "/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/a";
         var time = new TestClock();
         var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, time);
-        claims.Changed += id => _told.Writer.TryWrite($"{claims.PolicyOf(id)}");
+        claims.Changed += id => _told.Writer.TryWrite($"{claims.Find(id).Policy}");
         _ = claims.RunAsync(_stop.Token);
         await claims.Known;
 
         _api.Put(Path, Manifests.ForPods("orders", "orders", more: "  access: {token: true}"));
         Assert.Equal("access=token", await NextAsync());
-        Assert.Same(claims.PolicyOf("orders"), claims.PolicyOf("ORDERS"));
+        Assert.Same(claims.Find("orders").Policy, claims.Find("ORDERS").Policy);
         _api.Put(Path, Manifests.ForPods("orders", "orders", more: "  access: {tokn: true}"));
         Assert.Equal("access=nobody", await NextAsync());
         _api.Remove(Path);
@@ -223,7 +223,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _ = claims.RunAsync(_stop.Token);
 
         await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
-        Assert.Null(claims.OwnerOf("orders"));
+        Assert.Null(claims.Find("orders").Namespace);
     }
 
     [Fact]
@@ -236,7 +236,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _ = claims.RunAsync(_stop.Token);
 
         await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
-        Assert.Equal("shop", claims.OwnerOf("orders"));
+        Assert.Equal("shop", claims.Find("orders").Namespace);
     }
 
     [Theory]
@@ -248,7 +248,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _api.Intercept = static r => r.RequestUri!.AbsolutePath.Contains("/billing/", StringComparison.Ordinal) ? FakeApiServer.Fail(HttpStatusCode.NotFound, "NotFound") : null;
         var time = new TestClock();
         var claims = new EndpointClaims(Access(), namespaces.Split(' ', StringSplitOptions.RemoveEmptyEntries), NullLoggerFactory.Instance, time);
-        claims.Changed += id => _told.Writer.TryWrite($"{id} {claims.OwnerOf(id)}");
+        claims.Changed += id => _told.Writer.TryWrite($"{id} {claims.Find(id).Namespace}");
         _ = claims.RunAsync(_stop.Token);
         Assert.Equal("orders shop", await NextAsync());
 
@@ -257,7 +257,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _api.CutWatches();
         await time.SkipPausesAsync(_api.WaitAsync(a => a.Requests.Count >= before + 6, "it tries again"), TimeSpan.FromSeconds(30), typeof(Informer<,>));
 
-        Assert.Equal("shop", claims.OwnerOf("orders"));
+        Assert.Equal("shop", claims.Find("orders").Namespace);
         Assert.Equal(namespaces.Length == 0, claims.Known.IsCompleted);
     }
 
@@ -270,7 +270,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _ = claims.RunAsync(_stop.Token);
         await claims.Known.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared, TestContext.Current.CancellationToken);
 
-        Assert.Equal(("shop", null), (claims.OwnerOf("orders"), claims.OwnerOf("else")));
+        Assert.Equal(("shop", null), (claims.Find("orders").Namespace, claims.Find("else").Namespace));
         Assert.Equal(0, _api.Count("GET /apis/pico.dev/v1alpha1/picoendpoints"));
     }
 
@@ -295,8 +295,8 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _ = claims.RunAsync(_stop.Token);
         await claims.Known;
 
-        Assert.Equal("shop", claims.OwnerOf("ORDERS"));
-        Assert.Null(claims.OwnerOf("free"));
+        Assert.Equal("shop", claims.Find("ORDERS").Namespace);
+        Assert.Null(claims.Find("free").Namespace);
     }
 
     [Theory]

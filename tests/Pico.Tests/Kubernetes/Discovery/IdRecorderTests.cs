@@ -1,7 +1,8 @@
 using System.Net;
 using Pico.Model;
+using Pico.Model.Catalog;
 using Pico.Options.Customers;
-using Pico.Server.Auth.Ownership;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams;
 using Pico.Tests.Fixtures.Kubernetes;
@@ -55,7 +56,7 @@ public sealed class IdRecorderTests : IAsyncDisposable
 
         Assert.EndsWith(OfShop, await thief.RegisterAsync("orders"), StringComparison.Ordinal);
         Assert.Null(await owner.RegisterAsync("orders"));
-        Assert.False(server.Get<RouteTable>().Policies.Declared("orders").Access.Restricts);
+        Assert.False(server.Get<EndpointCatalog>().Find("orders").Policy.Access.Restricts);
     }
 
     [Fact(Timeout = 240_000)]
@@ -199,7 +200,7 @@ public sealed class IdRecorderTests : IAsyncDisposable
         await Eventually.TrueAsync(() => RecordOf(server).NamespacesOf("orders") is not null);
 
         Api.Remove(Resources + "shop/picoendpoints/orders");
-        await Eventually.TrueAsync(() => server.Get<UpstreamOptions>().Claims!.OwnerOf("orders") is null);
+        await Eventually.TrueAsync(() => server.Get<EndpointCatalog>().Find("orders").ResourceNamespace is null);
 
         Assert.EndsWith(OfShop, await copy.RegisterAsync("orders"), StringComparison.Ordinal);
         Assert.Equal("orders=shop", _scene.Entries);
@@ -218,7 +219,7 @@ public sealed class IdRecorderTests : IAsyncDisposable
         await Eventually.TrueAsync(() => RecordOf(server).NamespacesOf("orders") is not null);
 
         Api.Put(Resources + "shop/picoendpoints/orders", Manifests.ForPods("orders", "web", more: "  access: {netwroks: [10.0.0.0/8]}"));
-        await Eventually.TrueAsync(() => server.Get<UpstreamOptions>().Claims!.OwnerOf("orders") is null);
+        await Eventually.TrueAsync(() => server.Get<EndpointCatalog>().Find("orders").ResourceNamespace is null);
 
         Assert.EndsWith(OfShop, await (await _scene.ConnectAsync(server, "other")).RegisterAsync("orders"), StringComparison.Ordinal);
         Assert.Equal("orders=shop", _scene.Entries);
@@ -266,7 +267,7 @@ public sealed class IdRecorderTests : IAsyncDisposable
         var resource = Manifests.Parse($"spec: {{credentials: [{{sha256: '{CustomerSecret.Hash(secret)}'}}], endpoints: [{{name: web}}]}}");
 
         Api.Put(Resources + "pico/picocustomers/acme", resource);
-        await Eventually.TrueAsync(() => server.Get<EndpointEntries>().Find("acme-web").IsReserved);
+        await Eventually.TrueAsync(() => server.Get<EndpointCatalog>().Customers.Find("acme") is not null);
         var customer = await _scene.ConnectByTokenAsync(server, secret);
         Assert.Contains("belongs to pods in the server's cluster", await customer.RegisterAsync("acme-web"), StringComparison.Ordinal);
         Assert.Null(await team.RegisterAsync("acme-web"));
@@ -302,5 +303,5 @@ public sealed class IdRecorderTests : IAsyncDisposable
         Assert.False(finder.NamesOther("pico.example.com", "secret"));
     }
 
-    private static IIdRecord RecordOf(TestServer server) => server.Get<EndpointOwnership>().Record!;
+    private static IIdRegistry RecordOf(TestServer server) => server.Get<EndpointCatalog>().ClaimSource!.Registry!;
 }

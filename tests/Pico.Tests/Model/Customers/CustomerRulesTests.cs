@@ -163,7 +163,7 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
 
         output.WriteLine($"{PacedClock.Shared.GetElapsedTime(began).TotalMilliseconds:F0} ms");
         Assert.Equal(10_000, list.All.Count);
-        Assert.Equal("c9999", list.FindEndpoint("C9999-DB")?.Customer.Name);
+        Assert.Equal("c9999", list.FindClaim("C9999-DB")?.Customer.Name);
         Assert.Equal("c9", Assert.Single(list.HoldersOf($"{9:x64}")).Name);
         Assert.StartsWith("line 110001: found a tab", YamlDocuments.Read($"{text}\tx: 1")[^1].Mistake, StringComparison.Ordinal);
     }

@@ -93,8 +93,8 @@ public sealed class SlipTests
         var file = Read([RecordOf("acme"), appended], CustomerList.Empty);
 
         Assert.True(file is { NamesAll: true, Error: not null } && file.List.Find("acme")!.IsSuspended);
-        Assert.True(file.List.IsClosed("ACME-db"));
-        Assert.False(file.List.IsClosed("acme-eu-db"));
+        Assert.True(file.List.FindClaim("ACME-db")?.IsClosed);
+        Assert.False(file.List.FindClaim("acme-eu-db") is { IsClosed: true });
     }
 
     [Fact]
@@ -155,7 +155,7 @@ public sealed class SlipTests
         .. from name in Names
            from id in new[] { $"{name}-db", $"{name}-web" }
            from client in Clients
-           where !list.IsClosed(id) && list.FindEndpoint(id)?.Endpoint.Policy.Access.Admits(client) != false
+           where list.FindClaim(id) is not { IsClosed: true } && list.FindClaim(id)?.Entry!.Policy.Access.Admits(client) != false
            select (name, $"{client} reaches {id} by a JWT's agent"),
     ];
 }

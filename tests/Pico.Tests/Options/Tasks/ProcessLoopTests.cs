@@ -1,7 +1,7 @@
 using System.Net;
+using Pico.Model.Catalog;
 using Pico.Model.Customers;
 using Pico.Options.Tasks;
-using Pico.Server.Auth.Customers;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
 

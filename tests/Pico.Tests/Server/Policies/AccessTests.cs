@@ -177,7 +177,7 @@ public sealed class AccessTests
     public async Task PicoEndpoint_WithAnAgentThatKnowsNoSettings_HoldsAndFollowsChanges()
     {
         var claims = new TestClaims();
-        await using var site = await Site.StartAsync(nodes: 2, configure: o => o.Upstream.Claims = claims);
+        await using var site = await Site.StartAsync(nodes: 2, configure: o => o.Upstream.Auth.ClaimSource = claims);
         claims.Declare("web", "access=10.0.0.0/8");
         await using var agent = await TestAgent.ConnectAsync(site.Cluster[0], serve: TestService.Answering("hello"));
         Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));

@@ -66,7 +66,7 @@ public sealed class AdmissionPathTests
         });
         var (claims, clock) = (new TestClaims(), new TestClock(PacedClock.Shared.GetUtcNow()));
         await using var server = await TestServer.StartAsync(
-            o => (o.Proxy.Auth.JwksUrl, o.Proxy.Auth.RequireEndpoints, o.Upstream.Claims) = ($"http://127.0.0.1:{issuer.Port}/", true, claims), time: clock);
+            o => (o.Proxy.Auth.JwksUrl, o.Proxy.Auth.RequireEndpoints, o.Upstream.Auth.ClaimSource) = ($"http://127.0.0.1:{issuer.Port}/", true, claims), time: clock);
         clock.Advance(TimeSpan.FromSeconds(11)); // from now on an unknown key makes the server fetch again
         await using var agent = await server.ServeHttpAsync("web");
         using var http = new HttpClient { DefaultRequestVersion = new(version), DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };

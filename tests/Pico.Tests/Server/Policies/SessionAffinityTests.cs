@@ -17,7 +17,7 @@ public sealed class SessionAffinityTests
     {
         var claims = new TestClaims();
         claims.Declare("web", "session=cookie");
-        await using var site = await Site.StartAsync(way, configure: o => (o.Upstream.Auth.PublicKey, o.Upstream.Claims) = (TokenMint.Es256Key, claims));
+        await using var site = await Site.StartAsync(way, configure: o => (o.Upstream.Auth.PublicKey, o.Upstream.Auth.ClaimSource) = (TokenMint.Es256Key, claims));
         var (held, goOn) = (new TaskCompletionSource(), new TaskCompletionSource());
         await using var a = await AddAgentAsync("a");
         await using var b = await AddAgentAsync("b");
@@ -72,7 +72,7 @@ public sealed class SessionAffinityTests
     {
         var claims = new TestClaims();
         claims.Declare("db", "session=address");
-        await using var site = await Site.StartAsync(nodes: 2, configure: o => (o.Proxy.Ports, o.Upstream.Claims) = ([Port("db")], claims));
+        await using var site = await Site.StartAsync(nodes: 2, configure: o => (o.Proxy.Ports, o.Upstream.Auth.ClaimSource) = ([Port("db")], claims));
         await using var a = await AddAgentAsync("a", node: 0);
         await using var b = await AddAgentAsync("b", node: 1);
         await site.Cluster.KnowAsync("db", 2);

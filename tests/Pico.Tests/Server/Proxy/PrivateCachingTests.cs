@@ -42,7 +42,7 @@ public sealed class PrivateCachingTests
     [MemberData(nameof(Ways))]
     public async Task Response_IsPrivateBehindAnAllowlist_AndUnchangedAtAnOpenEndpoint(string way)
     {
-        await using var ways = await StartAsync(hasAuth: false, o => ((TestClaims)o.Upstream.Claims!).Declare("fenced", "access=127.0.0.1"));
+        await using var ways = await StartAsync(hasAuth: false, o => ((TestClaims)o.Upstream.Auth.ClaimSource!).Declare("fenced", "access=127.0.0.1"));
         ways.Response = Answer(200, "Cache-Control: public, s-maxage=60");
 
         Assert.Equal("Cache-Control: private", await AskAsync(ways, way, "GET", "fenced"));

@@ -41,7 +41,7 @@ internal static class BalancerProblem
         {
             "endpoint" => outage.Includes(problem.Name, view.OutageOf(problem.Name)),
             // An agent with a token can serve a customer's endpoints.
-            SiteId.Customer => view.Customers.Find(problem.Name)!.Endpoints.Any(entry => outage.Includes(entry.Id, view.OutageOf(entry.Id))),
+            SiteId.Customer => view.IdsOfCustomer(problem.Name).Any(id => outage.Includes(id, view.OutageOf(id))),
             _ => false,
         };
     }
@@ -76,5 +76,5 @@ internal static class BalancerProblem
     }
 
     private static bool HasLostOwnAgent(ClusterView view, string endpointId) =>
-        view.CustomerOf(endpointId) is { } customer && view.Snapshot.PresenceOf(customer).LastSeen is not null;
+        view.DeclarationOf(endpointId).Customer is { } customer && view.Snapshot.PresenceOf(customer).LastSeen is not null;
 }

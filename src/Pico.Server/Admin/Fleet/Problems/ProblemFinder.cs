@@ -25,7 +25,7 @@ internal sealed class ProblemFinder(
         var clusterVerdicts = workloadClusters.Assess(cluster.Others);
         var now = time.GetUtcNow();
         var workloads = new WorkloadClusterProblems(clusterVerdicts, cluster.Snapshot);
-        var ofEndpoints = unhealthy.Where(view => cluster.CustomerOf(view.Id) is null && !workloads.Explains(view))
+        var ofEndpoints = unhealthy.Where(view => view.Customer is null && !workloads.Explains(view))
             .Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
         var ofRoutes = RouteFindings.Assess(cluster.Snapshot).ToLookup(static finding => finding.Kind.Subject);
         List<ClusterProblem> ofServers =
@@ -104,7 +104,7 @@ internal sealed class ProblemFinder(
     }
 
     private static IEnumerable<ClusterProblem> OfConnections(ClusterView cluster) => cluster.Snapshot.TroubledEndpoints
-        .Where(id => cluster.CustomerOf(id) is null && cluster.IsServed(id))
+        .Where(id => cluster.DeclarationOf(id).Customer is null && cluster.IsServed(id))
         .Select(id => Join("endpoint", id, cluster.WarningsOf(id)))
         .OfType<ClusterProblem>();
 

@@ -1,8 +1,7 @@
 using Pico.Model;
-using Pico.Model.Customers;
 using Pico.Server.Admin.Fleet.Problems;
-using Pico.Server.Auth.Ownership;
-using Pico.Server.Auth.WorkloadClusters;
+using Pico.Server.Auth.Catalog;
+using Pico.Server.Auth.Customers;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Fleet.Reports;
@@ -12,13 +11,11 @@ internal sealed class ClusterView
 {
     private readonly ILookup<string, EndpointAtNode> _figures;
     private readonly RouteTable _routes;
-    private readonly EndpointEntries _entries;
     private readonly DateTimeOffset _now;
 
-    public ClusterView(Survey<NodeReport> others, NodeReport own, RouteTable routes, EndpointEntries entries, AgentHistory history, DateTimeOffset now)
+    public ClusterView(Survey<NodeReport> others, NodeReport own, RouteTable routes, AgentHistory history, DateTimeOffset now)
     {
-        (Others, Customers, _routes, _now) = (others, entries.Customers.List, routes, now);
-        _entries = entries;
+        (Others, _routes, _now) = (others, routes, now);
         Snapshot = FleetSnapshot.Merge([own, .. others.Answers]);
         UnreachableServices = new(history, others.Answers);
         _figures = others.Answers.SelectMany(static report => report.Endpoints).ToLookup(static endpoint => endpoint.Id, StringComparer.Ordinal);
@@ -32,8 +29,8 @@ internal sealed class ClusterView
     /// <summary>The other nodes' reports.</summary>
     public Survey<NodeReport> Others { get; }
 
-    /// <summary>The customers' records.</summary>
-    public CustomerList Customers { get; }
+    /// <summary>The customers.</summary>
+    public ICustomerDirectory Customers => _routes.Catalog.Customers;
 
     /// <summary>The services that no agent reaches.</summary>
     public UnreachableServices UnreachableServices { get; }
@@ -56,11 +53,11 @@ internal sealed class ClusterView
     /// <summary>The endpoint's health and traffic statistics from each peer node that reports them.</summary>
     public IEnumerable<EndpointAtNode> FiguresOf(string endpointId) => _figures[endpointId];
 
-    /// <summary>The name of the customer whose record has the endpoint; null if none has, or if a cluster's item has taken the ID.</summary>
-    public string? CustomerOf(string endpointId) => _entries.Find(endpointId).Customer;
+    /// <inheritdoc cref="EndpointCatalog.Find"/>
+    public EndpointDeclaration DeclarationOf(string endpointId) => _routes.Catalog.Find(endpointId);
 
-    /// <summary>The workload cluster's item that has the endpoint; null if there is none.</summary>
-    public ClusterItem? ItemOf(string endpointId) => _entries.Clusters.FindItem(endpointId);
+    /// <inheritdoc cref="EndpointCatalog.IdsOfCustomer"/>
+    public IEnumerable<string> IdsOfCustomer(string name) => _routes.Catalog.IdsOfCustomer(name);
 
     private bool IsMissed(Outage outage) => !_routes.TryGet(outage.Id, out _) && !outage.IsAbandoned(_now);
 }

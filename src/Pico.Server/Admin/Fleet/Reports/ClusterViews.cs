@@ -1,11 +1,10 @@
 using Pico.Server.Admin.Api;
-using Pico.Server.Auth.Ownership;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Gives the Admin API's resources a <see cref="ClusterView"/>.</summary>
-internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable routes, EndpointEntries entries, AgentHistory history, TimeProvider time)
+internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable routes, AgentHistory history, TimeProvider time)
 {
     /// <summary>True if the query has <c>scope=cluster</c>.</summary>
     public static bool IsAsked(AdminQuery query) => query.Choice(AdminParameter.Scope) == "cluster";
@@ -14,7 +13,7 @@ internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable 
     public async Task<Func<ClusterView>> PrepareAsync(CancellationToken cancellationToken)
     {
         var others = await peers.ReportsAsync(cancellationToken);
-        return () => new ClusterView(others, own.Facts(), routes, entries, history, time.GetUtcNow());
+        return () => new ClusterView(others, own.Facts(), routes, history, time.GetUtcNow());
     }
 
     /// <summary>Wraps a handler that always needs the cluster's view.</summary>
@@ -25,7 +24,7 @@ internal sealed class ClusterViews(PeerReports peers, OwnReport own, RouteTable 
     };
 
     /// <summary>A view for which no other node is asked. It has the whole cluster's routes, and this node's agents.</summary>
-    public ClusterView Alone() => new(new([], []), own.Facts(), routes, entries, history, time.GetUtcNow());
+    public ClusterView Alone() => new(new([], []), own.Facts(), routes, history, time.GetUtcNow());
 
     /// <summary>
     /// Wraps a handler that gets the cluster-wide view only with <c>scope=cluster</c>. Without it, the view is this server's own.

@@ -7,7 +7,7 @@ using Pico.Server.Upstreams;
 namespace Pico.Server.Admin.Fleet.Reports;
 
 /// <summary>Finds the credentials of this server's tunnels that are about to expire.</summary>
-internal sealed class OwnCredentials(AgentTunnels tunnels, CustomerBook customers, TimeProvider time)
+internal sealed class OwnCredentials(AgentTunnels tunnels, ICustomerDirectory customers, TimeProvider time)
 {
     private const int MaxHolders = 1000;
 

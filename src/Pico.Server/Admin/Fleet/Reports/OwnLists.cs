@@ -11,7 +11,8 @@ namespace Pico.Server.Admin.Fleet.Reports;
 /// Reports errors in this node's lists of customers, revoked tokens, ports and discovered keys, and the digests by which nodes compare lists.
 /// Thread-safe.
 /// </summary>
-internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSettings settings, IPortList ports, NodeLifecycle lifecycle, TimeProvider time)
+internal sealed class OwnLists(
+    ICustomerDirectory customers, AuthGates gates, AuthSettings settings, IPortList ports, NodeLifecycle lifecycle, TimeProvider time)
 {
     private readonly DigestHistory _customers = new(time);
 
@@ -23,14 +24,12 @@ internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSett
         ("admin.auth.revoked-file", gates.Admin.Revoked, new(time)),
     ];
 
-    private bool AwaitsCustomers => customers is { IsEnabled: true, IsKnown: false };
-
     /// <summary>Subscribes to events. Call once, before the server starts.</summary>
     public void Listen()
     {
-        customers.Changed += () => _customers.Record(customers.List.Digest);
-        if (!AwaitsCustomers)
-            _customers.Record(customers.List.Digest);
+        customers.Changed += () => _customers.Record(customers.Digest);
+        if (!customers.AwaitsList)
+            _customers.Record(customers.Digest);
         foreach (var (_, list, history) in _revoked)
         {
             list.Changed += () => history.Record(list.Digest);
@@ -44,9 +43,9 @@ internal sealed class OwnLists(CustomerBook customers, AuthGates gates, AuthSett
         var name = settings.Upstream.CustomersFile.Length > 0 ? "upstream.auth.customers-file" : "customers";
         return
         [
-            AwaitsCustomers
+            customers.AwaitsList
                 ? new(name, customers.FileError ?? "The server has not loaded the PicoCustomers, so it rejects all customers. See its log for the cause.")
-                : new(name, customers.FileError, customers.List.Digest, _customers.Earlier()),
+                : new(name, customers.FileError, customers.Digest, _customers.Earlier()),
             // The kubelet does not update a lingering pod's files, so the node may keep revocations that other nodes have dropped.
             // Extra revocations grant no access, so omit the digest, which would flag the lists as different.
             .. _revoked.Select(each => each.List.IsFed && lifecycle.Lingering is not null

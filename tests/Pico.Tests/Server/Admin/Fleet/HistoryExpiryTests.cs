@@ -17,9 +17,9 @@ public sealed class HistoryExpiryTests
     {
         var (clock, records) = (new TestClock(), new TestCustomers());
         records.Add("acme", "{name: db, protocol: TCP}");
-        using var customers = new CustomerBook(new() { CustomerSource = records }, clock, NullLogger.Instance);
+        using var customers = new CustomerStore(new() { CustomerSource = records }, clock, NullLogger.Instance);
         customers.Start();
-        var expiry = isByEndpoint ? HistoryExpiry.OfEndpoints(TestParts.Routes(), customers, clock) : HistoryExpiry.OfCustomers(customers, clock);
+        var expiry = isByEndpoint ? HistoryExpiry.OfEndpoints(TestParts.Routes(customers: customers), clock) : HistoryExpiry.OfCustomers(customers, clock);
         var history = new RecentMap<string>(capacity: 1000, expiry);
         var present = isByEndpoint ? customers.List.Find("acme")!.Endpoints[0].Id : "acme";
         history.Set(present, "left");

@@ -167,9 +167,9 @@ public sealed class CustomersFileTests : IDisposable
         clock.Advance(TokenKeys.RefreshInterval);
     }
 
-    private CustomerBook Open(string text, TimeProvider time)
+    private CustomerStore Open(string text, TimeProvider time)
     {
-        var book = new CustomerBook(new() { CustomersFile = _folder.Write("customers.yaml", text), ReadDocuments = YamlDocuments.Read }, time, _log);
+        var book = new CustomerStore(new() { CustomersFile = _folder.Write("customers.yaml", text), ReadDocuments = YamlDocuments.Read }, time, _log);
         book.Start();
         return book;
     }

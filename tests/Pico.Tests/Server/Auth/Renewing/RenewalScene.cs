@@ -111,7 +111,7 @@ internal sealed class RenewalScene : IAsyncDisposable
         _revoked = options.Upstream.Auth.RevokedFeed;
         Revoke("");
         options.Proxy.Ports = [Port("db")];
-        options.Upstream.Claims = Claims;
+        options.Upstream.Auth.ClaimSource = Claims;
         options.Upstream.Auth.CustomerSource = Customers;
         options.Upstream.Auth.SecretFiles = [Folder.Write("first", KeyOf("first")), Folder.Write("second", KeyOf("second"))];
         options.Upstream.Issuers =

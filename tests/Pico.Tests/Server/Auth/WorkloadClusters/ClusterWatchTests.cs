@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using Pico.Cli.Kubernetes;
 using Pico.Kubernetes.Discovery;
 using Pico.Kubernetes.Watching;
 using Pico.Server.Auth;
@@ -24,7 +23,7 @@ public sealed class ClusterWatchTests : IAsyncDisposable
     {
         _api.Intercept = _ => _status == HttpStatusCode.OK ? null : FakeApiServer.Fail(_status, $"{_status}");
         _access = KubeAccess.Over(_api.Connect(PacedClock.Shared), "pico");
-        _scene.Options.WorkloadClusterSource = new KubernetesWorkloadClusters(new(_access, "pico", _scene.Log, _scene.Clock));
+        _scene.Options.WorkloadClusterSource = new WorkloadClusterResources(_access, "pico", _scene.Log, _scene.Clock);
     }
 
     public async ValueTask DisposeAsync()

@@ -199,7 +199,7 @@ public sealed class ItemAccessTests
     public async Task Item_NeedsNeitherCustomersNorPicoEndpoints()
     {
         await using var scene = await ItemScene.StartAsync(
-            isRelayed: true, configure: (_, options) => (options.Upstream.Auth.CustomerSource, options.Upstream.Claims) = (null, null));
+            isRelayed: true, configure: (_, options) => (options.Upstream.Auth.CustomerSource, options.Upstream.Auth.ClaimSource) = (null, null));
         await using var open = await scene.OpenAsync(scene.Access.Token("jobs/sync"));
 
         scene.Change("endpoints: [{name: net, namespace: shop}]", atClientsNode: false);

@@ -93,7 +93,7 @@ internal sealed class StoreScene : IAsyncDisposable
     {
         options.Proxy.Ports = [Port("db"), Port("cache")];
         options.GracePeriod = TimeSpan.FromHours(1);
-        options.Upstream.Claims = claims;
+        options.Upstream.Auth.ClaimSource = claims;
         options.Upstream.Auth.Secret = TokenMint.Secret;
         options.Upstream.Auth.WorkloadClusterSource = options.NodeId == "node-0" ? Clusters : null;
     }

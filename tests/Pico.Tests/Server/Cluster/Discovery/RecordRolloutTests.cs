@@ -1,5 +1,4 @@
 using System.Net;
-using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 using Pico.Tests.Fixtures.Kubernetes;
@@ -35,12 +34,4 @@ public sealed class RecordRolloutTests
         record.FailWrites(null);
         await Eventually.TrueAsync(() => lifecycle.IsReady);
     }
-
-    [Theory]
-    [InlineData("pico/0.15.0", true)]
-    [InlineData("pico/0.16.0-rc.1", false)]
-    [InlineData("pico/1.0.0", false)]
-    [InlineData("", false)]
-    public void Server_BeginsAMigration_OnlyIfItIsKnownToBeOlderThanTheRecord(string software, bool isOlder) =>
-        Assert.Equal(isOlder, DiscoveryUsers.AdmitsWithoutRecord(new NodeFacts("", software, "", Draining: false, "", StartedAt: null)));
 }

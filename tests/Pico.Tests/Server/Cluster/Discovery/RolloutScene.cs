@@ -95,7 +95,7 @@ internal sealed class RolloutScene : IAsyncDisposable
         options.Upstream.PlatformToken = _ => Task.FromResult<string?>(token);
         var mirror = new IssuerOptions { Name = "mirror", IsLocal = true, Tokens = { JwksFile = _folder.Write(options.NodeId, _signer.Jwks) } };
         options.Upstream.Issuers = hasKeys ? [IssuerOptions.OfThisCluster("pico"), mirror] : [IssuerOptions.OfThisCluster("pico")];
-        options.Upstream.Claims = new KubernetesClaims(new EndpointClaims(_access, [], NullLoggerFactory.Instance, PacedClock.Shared));
+        options.Upstream.Auth.ClaimSource = new EndpointClaims(_access, [], NullLoggerFactory.Instance, PacedClock.Shared);
     };
 
     /// <summary>The gossip address of a pod's server.</summary>

@@ -38,7 +38,7 @@ public sealed class HttpPortTests : IDisposable
         claims.Declare("ruled", "access=token");
         await using var server = await TestServer.StartAsync(o =>
         {
-            (o.Proxy.Auth.Secret, o.Proxy.OpenEndpoints, o.Upstream.Claims) = (TokenMint.Secret, ["guarded"], claims);
+            (o.Proxy.Auth.Secret, o.Proxy.OpenEndpoints, o.Upstream.Auth.ClaimSource) = (TokenMint.Secret, ["guarded"], claims);
             o.Proxy.Ports = [Port("guarded") with { Tokens = true }, Port("open") with { Open = true }, Port("ruled") with { Open = true }];
         });
         await using var a = await server.ServeHttpAsync("guarded");

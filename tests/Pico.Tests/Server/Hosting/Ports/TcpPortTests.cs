@@ -185,7 +185,7 @@ public sealed class TcpPortTests
         var claims = new TestClaims();
         claims.Declare("db", "access=192.0.2.0/24&max-streams=1");
         await using var server = await TestServer.StartAsync(
-            o => (o.Proxy.Ports, o.Proxy.TrustedProxies, o.Upstream.Claims) = ([Port("db") with { ProxyProtocol = true }], ["127.0.0.1"], claims));
+            o => (o.Proxy.Ports, o.Proxy.TrustedProxies, o.Upstream.Auth.ClaimSource) = ([Port("db") with { ProxyProtocol = true }], ["127.0.0.1"], claims));
         await using var agent = await server.ServeTcpAsync("db");
         var port = (await server.PortAsync("db")).Port;
 

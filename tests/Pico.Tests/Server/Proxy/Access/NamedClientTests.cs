@@ -14,7 +14,7 @@ public sealed class NamedClientTests
     public async Task Allowlist_ThatHasAnUnlistedBalancer_MustHaveItsClientToo(string way)
     {
         await using var ways = await StartAsync(
-            hasAuth: false, o => ((Fixtures.Auth.TestClaims)o.Upstream.Claims!).Declare("fenced", "access=127.0.0.1+192.0.2.0/24"));
+            hasAuth: false, o => ((Fixtures.Auth.TestClaims)o.Upstream.Auth.ClaimSource!).Declare("fenced", "access=127.0.0.1+192.0.2.0/24"));
         (string Headers, string Outcome)[] cases =
         [
             ("", "200"),

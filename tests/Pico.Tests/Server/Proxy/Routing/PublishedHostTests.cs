@@ -45,7 +45,7 @@ public sealed class PublishedHostTests
         await using var ways = await StartAsync(hasAuth: false, o =>
         {
             o.Proxy.BaseDomain = domain;
-            ((TestClaims)o.Upstream.Claims!).Claim("recorded", "shop");
+            ((TestClaims)o.Upstream.Auth.ClaimSource!).Claim("recorded", "shop");
         });
         (string Host, string Outcome)[] cases =
         [

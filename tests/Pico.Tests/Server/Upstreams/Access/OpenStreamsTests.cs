@@ -18,7 +18,7 @@ public sealed class OpenStreamsTests
     {
         using var log = new RecordingLogger();
         var claims = new TestClaims();
-        await using var server = await TestServer.StartAsync(o => o.Upstream.Claims = claims, log);
+        await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.ClaimSource = claims, log);
         await using var agent = await ServeAsync(server, "db", token: null);
         await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
         var stream = await OpenAsync(client, "db");
@@ -37,7 +37,7 @@ public sealed class OpenStreamsTests
     {
         using var log = new RecordingLogger();
         var claims = new TestClaims();
-        await using var server = await TestServer.StartAsync(o => o.Upstream.Claims = claims, log);
+        await using var server = await TestServer.StartAsync(o => o.Upstream.Auth.ClaimSource = claims, log);
         await using var agent = await ServeAsync(server, "db", token: null);
         await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
         var stream = await OpenAsync(client, "db");

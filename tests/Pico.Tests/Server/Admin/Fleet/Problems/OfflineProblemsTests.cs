@@ -20,7 +20,7 @@ public sealed class OfflineProblemsTests
         var (date, claims) = (new HeldDate(), new TestClaims());
         claims.Claim("claimed", "shop");
         await using var server = await TestServer.StartAsync(
-            options => (options.Upstream.Claims, options.Proxy.Ports, options.Proxy.RestartWait) = (claims, [Port("has-port")], TimeSpan.Zero), time: date);
+            options => (options.Upstream.Auth.ClaimSource, options.Proxy.Ports, options.Proxy.RestartWait) = (claims, [Port("has-port")], TimeSpan.Zero), time: date);
         foreach (var id in (string[])["removed", "claimed", "has-port", "asked-for"])
             await StopAgentAsync(await server.ServeTcpAsync(id));
         await using var withdrawn = await server.ServeTcpAsync("unhealthy");
@@ -41,7 +41,7 @@ public sealed class OfflineProblemsTests
         var claims = new TestClaims();
         string[] ids = ["agent-first", "claim-first", "kept"];
         Array.ForEach(ids, id => claims.Claim(id, "shop"));
-        await using var server = await TestServer.StartAsync(options => options.Upstream.Claims = claims, time: new HeldDate());
+        await using var server = await TestServer.StartAsync(options => options.Upstream.Auth.ClaimSource = claims, time: new HeldDate());
         var agents = await Task.WhenAll(ids.Select(id => server.ServeTcpAsync(id)));
 
         claims.Claim("claim-first", null);

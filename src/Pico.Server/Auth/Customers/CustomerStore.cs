@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Model;
+using Pico.Model.Catalog;
 using Pico.Model.Customers;
 using Pico.Options;
 using Pico.Options.Customers;
@@ -13,7 +14,7 @@ namespace Pico.Server.Auth.Customers;
 /// Holds the customers' records, from the customers file or an <see cref="ICustomerSource"/>, and verifies agents' secrets against them.
 /// Readers take no lock, since each change replaces the whole <see cref="List"/>.
 /// </summary>
-internal sealed partial class CustomerBook : IDisposable
+internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
 {
     private readonly ICustomerSource? _source;
     private readonly ListFile? _file;
@@ -28,7 +29,7 @@ internal sealed partial class CustomerBook : IDisposable
     private volatile CustomerList _list = CustomerList.Empty;
 
     /// <summary>Reads nothing yet.</summary>
-    public CustomerBook(TokenAuthOptions options, TimeProvider time, ILogger logger)
+    public CustomerStore(TokenAuthOptions options, TimeProvider time, ILogger logger)
     {
         (_time, _logger) = (time, logger);
         if (options.CustomersFile is not { Length: > 0 } path)
@@ -41,13 +42,13 @@ internal sealed partial class CustomerBook : IDisposable
         _file = new ListFile($"--upstream.auth.customers-file ({path})", file, text => ApplyFile(options.ReadDocuments(text)), time, logger);
     }
 
-    /// <summary>Raised just before new records that reuse the names of deleted records take effect.</summary>
+    /// <inheritdoc/>
     public event Action<IReadOnlyList<CustomerRecord>>? Recreating;
 
-    /// <summary>Raised after the records have changed, or a credential has expired.</summary>
+    /// <inheritdoc/>
     public event Action? Changed;
 
-    /// <summary>Raised after <see cref="Changed"/>, for each endpoint ID whose entry, permitted clients or <c>CustomerList.IsClosed</c> changed.</summary>
+    /// <summary>Raised after <see cref="Changed"/>, for each endpoint ID whose entry, clients or closure changed.</summary>
     public event Action<string>? EndpointChanged;
 
     /// <summary>Raised with a customer's name when its <see cref="CustomerRecord.HasUnknownIds"/> changes, which concerns IDs that no entry names.</summary>
@@ -65,10 +66,19 @@ internal sealed partial class CustomerBook : IDisposable
     /// <summary>True once the records have been read.</summary>
     public bool IsKnown => Known.IsCompleted;
 
+    /// <inheritdoc/>
+    public bool AwaitsList => IsEnabled && !IsKnown;
+
+    /// <inheritdoc/>
+    public IReadOnlyCollection<CustomerRecord> All => _list.All;
+
+    /// <inheritdoc/>
+    public string Digest => _list.Digest;
+
     /// <summary>The records in force; empty until they are known.</summary>
     public CustomerList List => _list;
 
-    /// <summary>Why the customers file is not fully applied; null if it is.</summary>
+    /// <inheritdoc/>
     public string? FileError => _file?.Error;
 
     /// <summary>
@@ -81,6 +91,12 @@ internal sealed partial class CustomerBook : IDisposable
         if (_source is { } source)
             ProcessLoop.Start("watching PicoCustomers", () => source.RunAsync(records => Apply(new(records)), stop), _time, stop);
     }
+
+    /// <inheritdoc/>
+    public CustomerRecord? Find(string name) => _list.Find(name);
+
+    /// <inheritdoc/>
+    public IEnumerable<string> ProblemsOf(CustomerRecord record) => _list.ProblemsOf(record);
 
     /// <summary>Verifies an agent's credential that starts with <c>CustomerSecret.Prefix</c>. Returns its customer's token, or the refusal.</summary>
     public async ValueTask<TokenResult> VerifyAsync(string secret, CancellationToken cancellationToken)
@@ -109,7 +125,7 @@ internal sealed partial class CustomerBook : IDisposable
         return Judge(list, record, token.Hash);
     }
 
-    /// <summary>When <paramref name="token"/> expires; null: never. A customer's record can change that while the tunnel is open.</summary>
+    /// <inheritdoc/>
     public DateTimeOffset? ExpiryOf(VerifiedToken token) =>
         token.Customer.Length == 0 ? token.Expires : _list.Find(token.Customer)?.Credentials.FirstOrDefault(c => c.Sha256 == token.Hash)?.Expires;
 
@@ -213,8 +229,9 @@ internal sealed partial class CustomerBook : IDisposable
         RaiseChanged();
         foreach (var id in changed.SelectMany(record => record.Endpoints.Select(endpoint => endpoint.Id).Concat(record.WrongIds)).Distinct())
         {
-            var hasOtherEntry = before.FindEndpoint(id)?.Endpoint != after.FindEndpoint(id)?.Endpoint;
-            if (hasOtherEntry || before.IsClosed(id) != after.IsClosed(id) || !before.ClientsOf(id).SequenceEqual(after.ClientsOf(id)))
+            var (former, present) = (before.FindClaim(id), after.FindClaim(id));
+            var hasSameClients = (former?.Clients ?? []).SequenceEqual(present?.Clients ?? []);
+            if (former?.Entry != present?.Entry || former?.IsClosed != present?.IsClosed || !hasSameClients)
                 EndpointChanged?.Invoke(id);
         }
 
@@ -283,5 +300,4 @@ internal sealed partial class CustomerBook : IDisposable
 
     [LoggerMessage(2770, LogLevel.Error, "Internal error after a change to the PicoCustomers; the new versions are in effect.")]
     private static partial void LogNotApplied(ILogger logger, Exception exception);
-
 }

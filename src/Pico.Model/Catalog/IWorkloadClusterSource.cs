@@ -1,7 +1,6 @@
-using Pico.Model;
 using Pico.Model.WorkloadClusters;
 
-namespace Pico.Server.Auth.WorkloadClusters;
+namespace Pico.Model.Catalog;
 
 /// <summary>Supplies a server with the PicoWorkloadClusters of its namespace.</summary>
 public interface IWorkloadClusterSource

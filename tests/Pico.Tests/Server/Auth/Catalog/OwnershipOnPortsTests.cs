@@ -6,7 +6,7 @@ using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Auth.Ownership;
+namespace Pico.Tests.Server.Auth.Catalog;
 
 /// <summary>Agents with ServiceAccount tokens at a running server.</summary>
 public sealed class OwnershipOnPortsTests : IDisposable
@@ -88,6 +88,6 @@ public sealed class OwnershipOnPortsTests : IDisposable
     {
         var issuer = new IssuerOptions { Name = "cluster", IsLocal = true };
         issuer.Tokens.JwksFile = _folder.Write("home.jwks", _home.Jwks);
-        return TestServer.StartAsync(o => (o.Upstream.Issuers, o.Upstream.Claims) = ([issuer], _claims), loggers);
+        return TestServer.StartAsync(o => (o.Upstream.Issuers, o.Upstream.Auth.ClaimSource) = ([issuer], _claims), loggers);
     }
 }

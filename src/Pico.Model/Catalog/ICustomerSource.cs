@@ -1,6 +1,6 @@
 using Pico.Model.Customers;
 
-namespace Pico.Server.Auth.Customers;
+namespace Pico.Model.Catalog;
 
 /// <summary>Hands the customers' records to a server from outside, as Kubernetes does.</summary>
 /// <remarks>A node keeps no copy of the records over a restart, since an old copy could admit what was withdrawn since.</remarks>

@@ -1,13 +1,20 @@
 using Pico.Server.Auth;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Auth.Claims;
-using Pico.Server.Auth.Ownership;
+using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Auth;
+using Pico.Tests.Fixtures.Server;
 
-namespace Pico.Tests.Server.Auth.Ownership;
+namespace Pico.Tests.Server.Auth.Catalog;
 
-public sealed class EndpointOwnershipTests
+public sealed class RegistrationRuleTests : IAsyncDisposable
 {
     private readonly TestClaims _claims = new();
+    private readonly AuthGates _gates;
+
+    public RegistrationRuleTests() => _gates = TestParts.Gates(new ServerOptions { Upstream = { Auth = { ClaimSource = _claims } } }.Auth);
+
+    public ValueTask DisposeAsync() => _gates.DisposeAsync();
 
     [Theory]
     [InlineData("shop", "orders", UnclaimedPolicy.Open, null)] // its own
@@ -59,18 +66,19 @@ public sealed class EndpointOwnershipTests
     }
 
     [Fact]
-    public void WithoutClaims_TokensAloneDecide()
+    public async Task WithoutClaims_TokensAloneDecide()
     {
-        var ownership = new EndpointOwnership(null, UnclaimedPolicy.Open);
-        Assert.Null(ownership.Judge(new VerifiedToken { Identity = "x", Endpoints = EndpointPatterns.All }, "orders"));
-        Assert.Null(ownership.Judge(VerifiedToken.Anonymous, "orders"));
+        await using var gates = TestParts.Gates(new ServerOptions().Auth);
+        var rule = new RegistrationRule(gates, UnclaimedPolicy.Open);
+        Assert.Null(rule.Authorize(new VerifiedToken { Identity = "x", Endpoints = EndpointPatterns.All }, "orders"));
+        Assert.Null(rule.Authorize(VerifiedToken.Anonymous, "orders"));
     }
 
     private static VerifiedToken Account(string @namespace) => new() { Identity = "x", Endpoints = EndpointPatterns.All, Namespace = @namespace };
 
     private void Judge(VerifiedToken token, string endpoint, string? refusal, UnclaimedPolicy policy = UnclaimedPolicy.Open)
     {
-        var judged = new EndpointOwnership(_claims, policy).Judge(token, endpoint);
+        var judged = new RegistrationRule(_gates, policy).Authorize(token, endpoint);
         if (refusal is null)
             Assert.Null(judged);
         else

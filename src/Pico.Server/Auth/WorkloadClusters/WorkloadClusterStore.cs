@@ -1,9 +1,11 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Pico.Model;
+using Pico.Model.Catalog;
 using Pico.Model.WorkloadClusters;
 using Pico.Options.Tasks;
 using Pico.Server.Auth.Claims;
+using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.WorkloadClusters;
@@ -15,7 +17,7 @@ namespace Pico.Server.Auth.WorkloadClusters;
 /// </code>
 /// A token may be verified with an outdated snapshot, because its <see cref="ClusterGrant"/> is then checked against the current resource.
 /// </summary>
-internal sealed partial class WorkloadClusterBook : IAsyncDisposable
+internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, IAsyncDisposable
 {
     private readonly IWorkloadClusterSource? _source;
     private readonly ClusterPort _port;
@@ -33,7 +35,7 @@ internal sealed partial class WorkloadClusterBook : IAsyncDisposable
     private Task _following = Task.CompletedTask;
 
     /// <summary>Reads nothing yet. <paramref name="source"/> is null outside of Kubernetes, and at all ports but the agents'.</summary>
-    public WorkloadClusterBook(IWorkloadClusterSource? source, ClusterPort port, TimeProvider time, ILogger logger)
+    public WorkloadClusterStore(IWorkloadClusterSource? source, ClusterPort port, TimeProvider time, ILogger logger)
     {
         _source = source;
         _port = port;
@@ -44,7 +46,7 @@ internal sealed partial class WorkloadClusterBook : IAsyncDisposable
         Known = IsEnabled ? Task.WhenAny(_listed.Task, source!.Denied) : Task.CompletedTask;
     }
 
-    /// <summary>Raised on the thread pool after <see cref="All"/> may have changed. Several changes can cause one event.</summary>
+    /// <inheritdoc/>
     public event Action? Changed;
 
     /// <summary>Raised when tokens that were admitted may have lost their access, or lost or regained their key.</summary>
@@ -56,17 +58,17 @@ internal sealed partial class WorkloadClusterBook : IAsyncDisposable
     /// <summary>Raised for the ID of each item that a changed resource has or had, also if only its keys have changed.</summary>
     public event Action<string>? EndpointChanged;
 
-    /// <summary>True if resources can admit agents at this port.</summary>
+    /// <inheritdoc/>
     public bool IsEnabled => _source is not null && _port.AsksForTokens;
 
     /// <summary>Completes when verification need not wait for a first list any more.</summary>
     public Task Known { get; }
 
     /// <summary>False only while the first list is awaited.</summary>
-    public bool IsKnown => HasList || Known.IsCompleted;
+    public bool IsKnown => _listed.Task.IsCompleted || Known.IsCompleted;
 
-    /// <summary>True once the resources have been read.</summary>
-    public bool HasList => _listed.Task.IsCompleted;
+    /// <inheritdoc/>
+    public bool AwaitsList => IsEnabled && !_listed.Task.IsCompleted;
 
     /// <summary>True if there are resources, or it is not yet known whether there are.</summary>
     public bool MayHaveResources => !IsKnown || _byName.Count > 0;
@@ -77,13 +79,16 @@ internal sealed partial class WorkloadClusterBook : IAsyncDisposable
     /// <summary>The current state. Each change of a resource or of its keys replaces it.</summary>
     public ClusterSnapshot Snapshot => _snapshot;
 
-    /// <summary>The resources, and the issuers with <c>namespaces</c>, sorted by name.</summary>
+    /// <inheritdoc/>
     public IReadOnlyList<WorkloadClusterSetup> All => _snapshot.Setups;
+
+    /// <inheritdoc/>
+    public IEnumerable<IssuerOptions> Resources => _snapshot.Ranked.Select(static entry => entry.Terms.Issuer);
 
     /// <summary>The items of all resources.</summary>
     public IEnumerable<ClusterItem> Items => _snapshot.Ranked.SelectMany(static entry => entry.Terms.Items);
 
-    /// <summary>The workload cluster of that name; null if there is none.</summary>
+    /// <inheritdoc/>
     public WorkloadClusterSetup? Find(string name) => _snapshot.Find(name);
 
     /// <summary>The item that has <paramref name="endpointId"/>, in either case; null if there is none. Allocates nothing.</summary>
@@ -102,7 +107,7 @@ internal sealed partial class WorkloadClusterBook : IAsyncDisposable
         return null;
     }
 
-    /// <inheritdoc cref="IWorkloadClusterSource.StoredOf"/>
+    /// <inheritdoc/>
     public WorkloadClusterConnection? StoredOf(string name) => _source?.StoredOf(name);
 
     /// <summary>Begins to follow the source, and the keys of the issuers in the options.</summary>
