@@ -23,7 +23,7 @@ internal sealed class EndpointList(RouteTable routes, EndpointReporter endpoints
     /// Gives a page of the cluster's view, or without <paramref name="cluster"/> of this node's. <paramref name="onEach"/> sees every endpoint,
     /// whatever the filters say.
     /// </summary>
-    public StatusPage<EndpointStatus> List(AdminQuery query, ClusterView? cluster = null, Action<EndpointView>? onEach = null)
+    public StatusPage<EndpointStatus> List(AdminQuery query, ClusterView? cluster = null, Action<EndpointSnapshot>? onEach = null)
     {
         var search = query.Text(AdminParameter.Search);
         var protocol = query.Choice(AdminParameter.Protocol);
@@ -35,50 +35,50 @@ internal sealed class EndpointList(RouteTable routes, EndpointReporter endpoints
         if (state == "offline" && cluster is null)
             throw new QueryException("state=offline requires scope=cluster.");
 
-        var selection = new PageSelection<EndpointView>(query.Limit(), after);
-        var needsLook = onEach is not null || state is not null || sort is not ("id" or OfflineFirst);
+        // Without a snapshot of each endpoint, a page in order of ID needs no more memory in a large fleet than in a small one.
+        var selection = new PageSelection<(EndpointUpstreams? Endpoint, EndpointSnapshot? Snapshot)>(query.Limit(), after);
+        var needsSnapshots = onEach is not null || state is not null || sort is not ("id" or OfflineFirst);
         foreach (var endpoint in routes.Endpoints)
-            Offer(needsLook ? endpoints.Look(endpoint, cluster) : new EndpointView(endpoint.EndpointId, endpoint, null, default, default));
+            Offer(endpoint.EndpointId, endpoint, needsSnapshots ? endpoints.Snapshot(endpoint, cluster) : null);
         foreach (var outage in cluster?.Outages ?? [])
-            Offer(endpoints.Look(outage, cluster!));
+            Offer(outage.Id, endpoint: null, endpoints.Snapshot(outage, cluster!));
 
         var (things, next) = selection.Take(sort);
-        var views = things.Select(view => needsLook || view.Endpoint is null ? view : endpoints.Look(view.Endpoint, cluster));
-        var total = routes.Count + (cluster?.Outages.Count ?? 0);
-        return new StatusPage<EndpointStatus>([.. views.Select(view => endpoints.Describe(view, EndpointReporter.UpstreamsInList))], total, next?.ToString())
+        var items = things.Select(each => EndpointStatus.Of(each.Snapshot ?? endpoints.Snapshot(each.Endpoint!, cluster), EndpointReporter.UpstreamsInList));
+        return new StatusPage<EndpointStatus>([.. items], routes.Count + (cluster?.Outages.Count ?? 0), next?.ToString())
         {
             Matching = selection.Count,
             Unanswered = cluster?.Others.Unanswered,
         };
 
-        void Offer(in EndpointView view)
+        void Offer(string id, EndpointUpstreams? endpoint, EndpointSnapshot? snapshot)
         {
-            onEach?.Invoke(view);
-            var isWanted = (search is null || view.Id.Contains(search, StringComparison.OrdinalIgnoreCase))
-                && (protocol is null || view.Protocol == protocol)
-                && (holder is null || IsAt(view, holder))
-                && (state is null || IsState(view.State, state));
+            onEach?.Invoke(snapshot!);
+            var isWanted = (search is null || id.Contains(search, StringComparison.OrdinalIgnoreCase))
+                && (protocol is null || protocol == (snapshot?.Protocol ?? ProtocolNames.Of(endpoint!.Protocol)))
+                && (holder is null || IsAt(endpoint, holder))
+                && (state is null || IsState(snapshot!.State, state));
             if (isWanted)
-                selection.Add(FigureOf(view, sort), view.Id, view);
+                selection.Add(snapshot is null ? 0 : FigureOf(snapshot, sort), id, (endpoint, snapshot));
         }
     }
 
     private static bool IsState(EndpointState state, string wanted) =>
         wanted == AdminParameter.Unhealthy ? state != EndpointState.Healthy : EndpointStates.NameOf(state) == wanted;
 
-    private double FigureOf(in EndpointView view, string sort) => sort switch
+    private static double FigureOf(EndpointSnapshot each, string sort) => sort switch
     {
-        "state" or OfflineFirst when view.Outage is { } outage => (double)EndpointState.Offline + PageSelection.Recency(outage.WasServed ? outage.Since : null),
-        "state" => (double)view.State,
-        "rate" => view.RequestsPerSecond,
-        "errors" => view.ErrorsPerSecond,
-        "latency" => endpoints.P99Of(view),
+        "state" or OfflineFirst when each.Outage is { } outage => (double)EndpointState.Offline + PageSelection.Recency(outage.WasServed ? outage.Since : null),
+        "state" => (double)each.State,
+        "rate" => each.Traffic.RequestsPerSecond,
+        "errors" => each.Traffic.ErrorsPerSecond,
+        "latency" => each.Traffic.P99Milliseconds ?? 0,
         _ => 0,
     };
 
-    private bool IsAt(in EndpointView endpoint, string holder)
+    private bool IsAt(EndpointUpstreams? endpoint, string holder)
     {
-        foreach (var upstream in endpoint.Upstreams)
+        foreach (var upstream in endpoint is null ? [] : endpoint.Upstreams)
         {
             if ((upstream.NodeId.Length > 0 ? upstream.NodeId : node.Id) == holder)
                 return true;

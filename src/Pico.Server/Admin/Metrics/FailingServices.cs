@@ -76,8 +76,7 @@ internal sealed class FailingServices(AgentHistory history, RouteTable routes, C
         }
 
         // The status keeps a customer's refuted failure, in order to agree with the controller. It must not raise an alert.
-        var view = endpoints.Look(endpoint, cluster);
-        return view.ServiceFailure is not null && !endpoints.IsServiceErrorRefuted(view);
+        return endpoints.Snapshot(endpoint, cluster) is { ServiceFailure: not null, IsServiceErrorRefuted: false };
     }
 
     private sealed record Suspect(string EndpointId, int Registrations);

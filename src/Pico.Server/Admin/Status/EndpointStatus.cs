@@ -1,5 +1,6 @@
 using Pico.Model;
 using Pico.Server.Admin.Customers;
+using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Status;
 
@@ -87,21 +88,42 @@ public sealed record EndpointStatus
     /// <summary>Its refused or cut TCP connections, and conflicting access rules. Null in a list of endpoints, and without <c>scope=cluster</c>.</summary>
     public IReadOnlyList<CustomerWarning>? Warnings { get; init; }
 
-    /// <summary>Its figures for the report of <paramref name="node"/>, which has described it.</summary>
-    internal EndpointAtNode At(string node) => new()
+    /// <summary>Projects <paramref name="snapshot"/>, and names at most <paramref name="mostUpstreams"/>.</summary>
+    internal static EndpointStatus Of(EndpointSnapshot snapshot, int mostUpstreams)
     {
-        Id = Id,
-        Node = node,
-        State = State,
-        Reason = Reason,
-        OverloadReason = OverloadReason,
-        FailingSince = FailingSince,
-        RequestsPerSecond = RequestsPerSecond,
-        ErrorsPerSecond = ErrorsPerSecond,
-        MedianMilliseconds = MedianMilliseconds,
-        P99Milliseconds = P99Milliseconds,
-        InFlight = InFlight,
-    };
+        var summary = snapshot.Summary;
+        var upstreams = snapshot.Upstreams.ToArray();
+        return new()
+        {
+            Id = snapshot.Id,
+            Protocol = snapshot.Protocol,
+            State = summary.State,
+            Reason = summary.Reason,
+            OverloadReason = summary.OverloadReason,
+            ServiceError = snapshot.ServiceFailure?.Error,
+            IsServiceErrorStale = snapshot.IsServiceErrorStale,
+            FailingSince = summary.FailingSince,
+            RequestsPerSecond = summary.RequestsPerSecond,
+            ErrorsPerSecond = summary.ErrorsPerSecond,
+            MedianMilliseconds = summary.MedianMilliseconds,
+            P99Milliseconds = summary.P99Milliseconds,
+            InFlight = summary.InFlight,
+            UpstreamCount = upstreams.Sum(static upstream => upstream.Weight),
+            Upstreams = [.. upstreams.Take(mostUpstreams).Select(upstream => Describe(upstream, summary.Node))],
+            Customer = snapshot.Declaration.Customer,
+            WorkloadCluster = snapshot.Declaration.Item?.Cluster,
+            Outage = snapshot.Outage,
+        };
+    }
+
+    private static UpstreamStatus Describe(Upstream upstream, string ownNode) => new(
+        upstream.NodeId.Length > 0 ? upstream.NodeId : ownNode,
+        (upstream as LocalUpstream)?.Tunnel.Remote.Id ?? "",
+        upstream.Description,
+        !upstream.IsOpen ? "closed" : upstream.IsEjected ? "ejected" : "open",
+        upstream.Weight,
+        upstream.Outstanding,
+        upstream.IdleCount);
 }
 
 /// <summary>One setting that is in force for an endpoint.</summary>

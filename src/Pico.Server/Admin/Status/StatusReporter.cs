@@ -16,11 +16,11 @@ internal sealed class StatusReporter(
     public ServerStatus Report(AdminQuery query, ClusterView? cluster)
     {
         var (rate, errors, failing, degraded) = (0.0, 0.0, 0, 0);
-        var unhealthy = new List<EndpointView>();
+        var unhealthy = new List<EndpointSnapshot>();
         var endpointPage = endpoints.List(query, cluster, endpoint =>
         {
-            rate += endpoint.RequestsPerSecond;
-            errors += endpoint.ErrorsPerSecond;
+            rate += endpoint.Traffic.RequestsPerSecond;
+            errors += endpoint.Traffic.ErrorsPerSecond;
             failing += endpoint.State is EndpointState.Failing or EndpointState.Unavailable ? 1 : 0;
             degraded += endpoint.State == EndpointState.Degraded ? 1 : 0;
             if (endpoint.State != EndpointState.Healthy)

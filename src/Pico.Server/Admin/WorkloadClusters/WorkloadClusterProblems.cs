@@ -30,14 +30,14 @@ internal sealed class WorkloadClusterProblems
     public int Count(WorkloadClusterState state) => _verdicts.Count(verdict => verdict.Health.IsProblem && verdict.Health.State == state);
 
     /// <summary>True if the endpoint is unhealthy only because a cluster is down, and so is no problem of its own.</summary>
-    public bool Explains(EndpointView endpoint)
+    public bool Explains(EndpointSnapshot endpoint)
     {
-        if (endpoint is { Outage: not null, Item: { } item })
+        if (endpoint is { Outage: not null, Declaration.Item: { } item })
             return !_connected.Contains(item.Cluster);
         if (endpoint.Outage?.LastSeen?.Cluster is { } cluster)
             return _disconnected.Contains(cluster);
         // An endpoint that another cluster still serves is degraded for as long as the servers keep the silent tunnels.
-        var hasFailedOver = endpoint is { State: EndpointState.Degraded, ErrorsPerSecond: 0 };
+        var hasFailedOver = endpoint is { State: EndpointState.Degraded, Traffic.ErrorsPerSecond: 0 };
         return _unresponsiveEndpoints.Contains(endpoint.Id) && (hasFailedOver || !_servedEndpoints.Contains(endpoint.Id));
     }
 

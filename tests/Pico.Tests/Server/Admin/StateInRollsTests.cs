@@ -111,5 +111,5 @@ public sealed class StateInRollsTests
     }
 
     private static EndpointState StateAt(LinkedNode node) =>
-        new EndpointReporter(node.Get<NodeIdentity>(), node.Get<NodeLifecycle>(), node.Get<TimeProvider>()).Look(node.Routes.Endpoints.Single()).State;
+        new EndpointReporter(node.Get<NodeIdentity>(), node.Get<NodeLifecycle>(), node.Get<TimeProvider>()).Snapshot(node.Routes.Endpoints.Single()).State;
 }

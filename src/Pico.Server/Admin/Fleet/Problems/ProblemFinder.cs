@@ -13,20 +13,18 @@ namespace Pico.Server.Admin.Fleet.Problems;
 /// Lists the cluster's problems in this order: nodes and files, workload clusters, recent outages, failing endpoints,
 /// and customers or endpoints that never connected.
 /// </summary>
-internal sealed class ProblemFinder(
-    CustomerReporter customers, EndpointReporter endpoints, OwnWorkloadClusters workloadClusters, IPortList ports, ICluster servers, TimeProvider time)
+internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClusters workloadClusters, IPortList ports, ICluster servers, TimeProvider time)
 {
     private const int MaxProblems = 10;
 
     /// <summary>Sums up the cluster. <paramref name="unhealthy"/> are all endpoints that are not healthy.</summary>
-    public ClusterSummary Summarize(ClusterView cluster, IReadOnlyList<NodeStatus> nodes, IReadOnlyList<EndpointView> unhealthy)
+    public ClusterSummary Summarize(ClusterView cluster, IReadOnlyList<NodeStatus> nodes, IReadOnlyList<EndpointSnapshot> unhealthy)
     {
         var verdicts = cluster.Customers.All.Select(record => (record.Name, Health: customers.Assess(record, cluster))).ToList();
         var clusterVerdicts = workloadClusters.Assess(cluster.Others);
         var now = time.GetUtcNow();
         var workloads = new WorkloadClusterProblems(clusterVerdicts, cluster.Snapshot);
-        var ofEndpoints = unhealthy.Where(view => view.Customer is null && !workloads.Explains(view))
-            .Select(view => Of(endpoints.Describe(view, mostUpstreams: 0)));
+        var ofEndpoints = unhealthy.Where(endpoint => endpoint.Declaration.Customer is null && !workloads.Explains(endpoint)).Select(Of);
         var ofRoutes = RouteFindings.Assess(cluster.Snapshot).ToLookup(static finding => finding.Kind.Subject);
         List<ClusterProblem> ofServers =
         [
@@ -135,18 +133,13 @@ internal sealed class ProblemFinder(
     private static ClusterProblem Of(HealthFinding finding) =>
         new(MetricLabel.Of(finding.Kind.Subject), finding.Name, finding.Kind.ProblemState, finding.Reason, finding.Since) { Cause = finding.Kind.Code };
 
-    private static ClusterProblem Of(EndpointStatus endpoint)
+    private static ClusterProblem Of(EndpointSnapshot endpoint)
     {
-        var since = endpoint.Outage is not { } outage ? endpoint.FailingSince : outage.WasServed ? outage.Since : null;
-        var facts = new EndpointFacts(endpoint.Id, IsServed: endpoint.State != EndpointState.Offline)
+        var summary = endpoint.Summary;
+        var since = endpoint.Outage is not { } outage ? summary.FailingSince : outage.WasServed ? outage.Since : null;
+        return new ClusterProblem("endpoint", endpoint.Id, EndpointStates.NameOf(summary.State), summary.Reason, since)
         {
-            Outage = endpoint.Outage,
-            StateByTraffic = endpoint.State,
-        };
-        var health = EndpointHealth.Assess(facts, endpoint.ServiceError, isUnresponsive: endpoint.Reason == EndpointHealth.NoAnswer);
-        return new ClusterProblem("endpoint", endpoint.Id, EndpointStates.NameOf(endpoint.State), endpoint.Reason, since)
-        {
-            Cause = FindingTable.CodeOf(health.Cause),
+            Cause = FindingTable.CodeOf(endpoint.Cause),
             IsNeverSeen = endpoint.Outage is { WasServed: false, LastSeen: null, LastRefusal: null },
         };
     }

@@ -36,11 +36,11 @@ internal sealed class OwnReport(
     public NodeReport Report()
     {
         var facts = Facts();
-        var views = routes.Endpoints.Select(endpoint => endpoints.Look(endpoint))
-            .Concat(routes.Offline.All.Select(offline => endpoints.Look(offline.Id, offline.KnownTraffic)));
+        var snapshots = routes.Endpoints.Select(endpoint => endpoints.Snapshot(endpoint))
+            .Concat(routes.Offline.All.Select(offline => endpoints.Snapshot(offline.Id, offline.KnownTraffic)));
         return facts with
         {
-            Endpoints = [.. views.Where(IsNoteworthy).Select(view => endpoints.Describe(view, mostUpstreams: 0).At(facts.Node))],
+            Endpoints = [.. snapshots.Where(static each => IsNoteworthy(each.Here)).Select(static each => each.Summary)],
             WorkloadClusters = setup.Clusters.Report(),
             UnreachableServices = new UnreachableServices(history, peers: []).ListHere(routes),
             Outages = [.. facts.Outages.Where(static outage => outage.WasServed || outage.LastRefusal is not null)],
@@ -74,24 +74,14 @@ internal sealed class OwnReport(
         };
     }
 
-    private static bool IsNoteworthy(EndpointView view)
-    {
-        if (view.RequestsPerSecond > 0 || view.State is not (EndpointState.Healthy or EndpointState.Offline))
-            return true;
-        foreach (var upstream in view.Upstreams)
-        {
-            if (upstream.Outstanding > 0)
-                return true;
-        }
-
-        return false;
-    }
+    private static bool IsNoteworthy(EndpointAtNode traffic) =>
+        traffic.RequestsPerSecond > 0 || traffic.InFlight > 0 || traffic.State is not (EndpointState.Healthy or EndpointState.Offline);
 
     private Outage Describe(OfflineEndpoint offline, string? expectedProtocol)
     {
         var (departure, refusal) = (history.DepartureOfEndpoint(offline.Id), history.RefusalOfEndpoint(offline.Id));
         var wasServed = offline.WasServed;
-        var figures = endpoints.Look(offline.Id, offline.KnownTraffic).Figures;
+        var figures = endpoints.FiguresOf(offline.KnownTraffic);
         var isAskedFor = figures.FailingFor is not null && figures.SinceLastError < Outage.Grace;
         // Ignore departures and refusals that happened while another agent still served the endpoint. They do not explain the outage.
         return new Outage(
