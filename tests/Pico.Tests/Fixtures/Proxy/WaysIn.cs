@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Pico.Server.Hosting;
 using Pico.Server.Proxy.Ports;
+using Pico.Server.Upstreams.Metrics;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
@@ -26,8 +27,14 @@ internal sealed class WaysIn : IAsyncDisposable
     private readonly Dictionary<string, int> _ports = [];
     private TestServer _server = null!;
     private TestAgent _agent = null!;
+    private Func<TunnelStream, Task>? _service;
+    private int _streams;
 
     public static string[] All { get; } = [Fresh, HandedOver, Http2, OwnPort];
+
+    public static TheoryData<string> EveryWay => [.. All];
+
+    public static TheoryData<string> Http1Ways => [Fresh, HandedOver, OwnPort];
 
     /// <summary>A header with a token that permits every endpoint.</summary>
     public static string AnyToken { get; } = $"x-pico-authorization: Bearer {TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow())}\r\n";
@@ -37,6 +44,12 @@ internal sealed class WaysIn : IAsyncDisposable
 
     /// <summary>What the services answer.</summary>
     public string Response { get; set; } = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
+
+    /// <summary>How many streams the services have got.</summary>
+    public int Streams => Volatile.Read(ref _streams);
+
+    /// <summary>How many requests the server has not finished. A finished one has given its stream back.</summary>
+    public long InFlight => _server.Get<ServerMetrics>().InFlight;
 
     public IPEndPoint Proxy => _server.Server.ProxyAddress;
 
@@ -53,12 +66,44 @@ internal sealed class WaysIn : IAsyncDisposable
             o.Proxy.Ports = [.. endpoints.Select(id => Port(id) with { Protocol = PortProtocol.Http, Tokens = hasAuth })];
             configure?.Invoke(o);
         });
-        ways._agent = await TestAgent.ConnectAsync(ways._server, serve: ways.AnswerAsync);
+        ways._agent = await TestAgent.ConnectAsync(ways._server, serve: ways.ServeAsync);
         foreach (var id in endpoints[..^1])
             Assert.Null(await ways._agent.RegisterAsync(id, id == "db" ? EndpointProtocol.Tcp : EndpointProtocol.Http));
         foreach (var id in endpoints)
             ways._ports[id] = (await ways._server.PortAsync(id)).Port;
         return ways;
+    }
+
+    /// <summary>Starts a server with open ports, and without keys or a limit for bodies. <paramref name="service"/> gets each stream.</summary>
+    public static async Task<WaysIn> StartAsync(Func<TunnelStream, Task> service)
+    {
+        var ways = await StartAsync(hasAuth: false, o =>
+        {
+            o.Proxy.Limits.RequestBodySize = new ServerOptions().Proxy.Limits.RequestBodySize;
+            o.Proxy.Ports = [.. o.Proxy.Ports.Select(port => port with { Open = true })];
+        });
+        ways._service = service;
+        return ways;
+    }
+
+    /// <summary>The same with a service that answers every request by <paramref name="answer"/>, given the request's head.</summary>
+    public static Task<WaysIn> StartAsync(Func<string, string> answer) => StartAsync(async stream =>
+    {
+        while (await Server.TestService.ReadHeadAsync(stream) is { } head)
+            await stream.WriteAsync(Encoding.Latin1.GetBytes(answer(head)));
+    });
+
+    /// <summary>A client whose requests take <paramref name="way"/> to <c>orders</c>.</summary>
+    public HttpClient CreateClient(string way)
+    {
+        var handler = new SocketsHttpHandler { UseProxy = false, ConnectCallback = async (_, _) => (await ConnectAsync(way)).Stream };
+        return new(handler)
+        {
+            BaseAddress = new("http://orders.test/"),
+            DefaultRequestVersion = way == Http2 ? HttpVersion.Version20 : HttpVersion.Version11,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Timeout = PacedClock.RealPatience,
+        };
     }
 
     /// <summary>A connection on which the next request of HTTP/1.1 takes <paramref name="way"/>.</summary>
@@ -87,9 +132,7 @@ internal sealed class WaysIn : IAsyncDisposable
     /// <summary>Reads one response that has a length.</summary>
     public static async Task<string> ReadOutcomeAsync(DoorCaller client)
     {
-        var before = client.Heard.Length;
-        await client.ReadStatusAsync();
-        var lines = client.Heard[before..].Split("\r\n");
+        var lines = (await client.ReadHeadAsync()).Split("\r\n");
         if (int.Parse(Field("Content-Length") ?? "0") is > 0 and var length)
             await client.ReadAsync(length);
         return $"{lines[0].Split(' ')[1]} {Field("x-pico-error")}".TrimEnd();
@@ -125,6 +168,12 @@ internal sealed class WaysIn : IAsyncDisposable
         }
 
         return status;
+    }
+
+    private Task ServeAsync(TunnelStream stream)
+    {
+        Interlocked.Increment(ref _streams);
+        return _service is null ? AnswerAsync(stream) : _service(stream);
     }
 
     private async Task AnswerAsync(TunnelStream stream)

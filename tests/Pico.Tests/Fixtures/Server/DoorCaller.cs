@@ -63,18 +63,21 @@ internal sealed class DoorCaller(Stream stream) : IAsyncDisposable
     }
 
     /// <summary>Reads the head of an answer of HTTP.</summary>
-    public async Task<string> ReadStatusAsync()
+    public async Task<string> ReadHeadAsync()
     {
         var head = "";
         while (!head.EndsWith("\r\n\r\n", StringComparison.Ordinal))
             head += await ReadAsync(1);
-        return head.Split(' ')[1] switch
-        {
-            "200" => Open,
-            "407" => LoginRefused,
-            var status => status,
-        };
+        return head;
     }
+
+    /// <summary>Reads such a head, and gives <see cref="Open"/>, <see cref="LoginRefused"/> or its status.</summary>
+    public async Task<string> ReadStatusAsync() => (await ReadHeadAsync()).Split(' ')[1] switch
+    {
+        "200" => Open,
+        "407" => LoginRefused,
+        var status => status,
+    };
 
     public async Task SendAsync(string text) => await stream.WriteAsync(Encoding.Latin1.GetBytes(text), Stop);
 

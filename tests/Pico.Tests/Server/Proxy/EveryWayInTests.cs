@@ -98,8 +98,6 @@ public sealed class EveryWayInTests
 
     public static MatrixTheoryData<string, bool> Ways => new(All, [false, true]);
 
-    public static TheoryData<string> Http1Ways => [Fresh, HandedOver, OwnPort];
-
     [Theory(Timeout = 120_000)]
     [MemberData(nameof(Ways))]
     public async Task Request_OfEachRow_HasItsOutcome_AndReachesTheServiceOnlyIfItIsAdmitted(string way, bool hasAuth)
@@ -119,7 +117,7 @@ public sealed class EveryWayInTests
     }
 
     [Theory(Timeout = 120_000)]
-    [MemberData(nameof(Http1Ways))]
+    [MemberData(nameof(Http1Ways), MemberType = typeof(WaysIn))]
     public async Task Framing_ThatLeavesADoubt_EndsTheConnection(string way)
     {
         await using var ways = await StartAsync(hasAuth: false);

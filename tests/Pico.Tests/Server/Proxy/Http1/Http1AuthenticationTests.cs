@@ -4,120 +4,9 @@ using Pico.Tests.Fixtures.Proxy;
 
 namespace Pico.Tests.Server.Proxy.Http1;
 
-/// <summary>Services that authenticate the connection and not the request (NTLM, Negotiate).</summary>
+/// <summary>Services that authenticate the connection and not the request (NTLM, Negotiate), with the bodies and deadlines of the lean path.</summary>
 public sealed class Http1AuthenticationTests
 {
-    [Fact]
-    public async Task Login_IsItsClientsAlone()
-    {
-        await using var harness = await Http1Harness.StartAsync(LoginAsync);
-        var (alice, bob) = (harness.Connect(), harness.Connect());
-
-        await LogInAsync(alice, "alice");
-
-        Assert.StartsWith("HTTP/1.1 401", await AskAsync(bob), StringComparison.Ordinal);
-        Assert.EndsWith("\r\n\r\nalice", await AskAsync(alice), StringComparison.Ordinal);
-        await LogInAsync(bob, "bob");
-        Assert.EndsWith("\r\n\r\nalice", await AskAsync(alice), StringComparison.Ordinal);
-        Assert.EndsWith("\r\n\r\nbob", await AskAsync(bob), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Login_WithoutBeingAsked_IsItsClientsAlone()
-    {
-        await using var harness = await Http1Harness.StartAsync(_ => "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
-        var alice = harness.Connect();
-        await AskAsync(alice, "Negotiate YIIabc");
-        await AskAsync(alice);
-        Assert.Equal(1, harness.Streams);
-
-        await AskAsync(harness.Connect());
-
-        Assert.Equal(2, harness.Streams);
-    }
-
-    [Fact]
-    public async Task Client_ThatLeaves_TakesItsLoginAlong()
-    {
-        var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var harness = await Http1Harness.StartAsync(async stream =>
-        {
-            try
-            {
-                await LoginAsync(stream);
-            }
-            catch (EndOfStreamException)
-            {
-                closed.SetResult();
-            }
-        });
-        var alice = harness.Connect();
-        await LogInAsync(alice, "alice");
-
-        alice.EndSending();
-        await alice.Served;
-
-        await closed.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared);
-        Assert.StartsWith("HTTP/1.1 401", await AskAsync(harness.Connect()), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task ServiceClosesBetweenTheSteps_LoginBeginsAnewOnAnother()
-    {
-        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var harness = await Http1Harness.StartAsync(async stream =>
-        {
-            if (stream.Number > 0)
-            {
-                await LoginAsync(stream);
-                return;
-            }
-
-            // The first refusal is the last word on this connection.
-            await stream.WriteAsync(new WindowsLogin().Answer(await stream.ReadHeadAsync()));
-            await stream.ReadHeadAsync();
-            stream.End();
-            asked.SetResult();
-        });
-        var alice = harness.Connect();
-        Assert.StartsWith("HTTP/1.1 401", await AskAsync(alice), StringComparison.Ordinal);
-
-        await LogInAsync(alice, "alice");
-
-        await asked.Task;
-        Assert.Equal(2, harness.Streams);
-        Assert.EndsWith("\r\n\r\nalice", await AskAsync(alice), StringComparison.Ordinal);
-        Assert.StartsWith("HTTP/1.1 401", await AskAsync(harness.Connect()), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task ServiceClosesInTheMidstOfTheHandshake_ClientsConnectionClosesToo(bool whenAsked)
-    {
-        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var harness = await Http1Harness.StartAsync(async stream =>
-        {
-            await stream.WriteAsync(new WindowsLogin().Answer(await stream.ReadHeadAsync()));
-            if (whenAsked)
-                await stream.ReadHeadAsync();
-            stream.End();
-            ended.TrySetResult();
-        });
-        var alice = harness.Connect();
-        await AskAsync(alice, WindowsLogin.Begin);
-        if (!whenAsked)
-        {
-            // What another client is answered afterwards comes after the end of this stream.
-            await ended.Task;
-            await AskAsync(harness.Connect());
-        }
-
-        await alice.SendAsync(Request(WindowsLogin.Finish("alice")));
-
-        Assert.Equal("", await alice.ReadToEndAsync());
-    }
-
     [Fact]
     public async Task ServiceChallengesAndTakesNoMoreOfTheBody_LastStepGoesToNoOtherConnection()
     {
@@ -245,12 +134,6 @@ public sealed class Http1AuthenticationTests
         return head + await client.ReadAsync(int.Parse(length));
     }
 
-    private static async Task LogInAsync(MemoryConnection client, string user)
-    {
-        Assert.Contains("\r\nWWW-Authenticate: NTLM TlRM", await AskAsync(client, WindowsLogin.Begin), StringComparison.Ordinal);
-        Assert.EndsWith($"\r\n\r\n{user}", await AskAsync(client, WindowsLogin.Finish(user)), StringComparison.Ordinal);
-    }
-
     /// <summary>Begins the login, and says nothing more when <paramref name="asked"/> to finish it.</summary>
     private static async Task ChallengeAsync(ServiceStream stream, TaskCompletionSource asked)
     {
@@ -258,12 +141,5 @@ public sealed class Http1AuthenticationTests
         await stream.ReadHeadAsync();
         asked.SetResult();
         await stream.ReadToEndAsync();
-    }
-
-    private static async Task LoginAsync(ServiceStream stream)
-    {
-        var login = new WindowsLogin();
-        while (true)
-            await stream.WriteAsync(login.Answer(await stream.ReadHeadAsync()));
     }
 }

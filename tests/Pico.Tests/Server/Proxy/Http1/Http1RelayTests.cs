@@ -53,49 +53,6 @@ public sealed class Http1RelayTests
         Assert.Equal("HTTP/1.1 200 OK\r\nA: 1\r\nB: 2\r\nContent-Length: 0\r\n\r\n", await client.ReadHeadAsync());
     }
 
-    [Fact]
-    public async Task KeepAlive_ManyRequests_UseOneStream()
-    {
-        await using var harness = await Http1Harness.StartAsync(_ => Ok);
-        var client = harness.Connect();
-
-        for (var i = 0; i < 20; i++)
-        {
-            await client.SendAsync(Get);
-            Assert.Equal(Ok, await client.ReadAsync(Ok.Length));
-        }
-
-        Assert.Equal(1, harness.Streams);
-    }
-
-    [Fact]
-    public async Task Pipelining_AnswersComeInOrder()
-    {
-        await using var harness = await Http1Harness.StartAsync(head =>
-        {
-            var path = head[4..head.IndexOf(' ', 4)];
-            return $"HTTP/1.1 200 OK\r\nContent-Length: {path.Length}\r\n\r\n{path}";
-        });
-        var client = harness.Connect();
-
-        await client.SendAsync(string.Concat(Enumerable.Range(0, 50).Select(i => $"GET /{i:000} HTTP/1.1\r\nHost: orders.test\r\n\r\n")));
-
-        for (var i = 0; i < 50; i++)
-            Assert.Equal($"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n/{i:000}", await client.ReadAsync(42));
-    }
-
-    [Fact]
-    public async Task Request_ByteByByte_IsServed()
-    {
-        await using var harness = await Http1Harness.StartAsync(_ => Ok);
-        var client = harness.Connect();
-
-        foreach (var b in "\r\n" + Get)
-            await client.SendAsync(b.ToString());
-
-        Assert.Equal(Ok, await client.ReadAsync(Ok.Length));
-    }
-
     [Theory]
     [InlineData("HEAD", "HTTP/1.1 200 OK\r\nContent-Length: 500\r\n\r\n")]
     [InlineData("HEAD", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")]
@@ -131,35 +88,6 @@ public sealed class Http1RelayTests
 
         Assert.Equal("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + Body, await client.ReadToAsync("Digest: x\r\n\r\n"));
         Assert.Equal(Body, await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared));
-    }
-
-    [Fact]
-    public async Task Echo_WhileTheServiceStillReceives_ArrivesWhole()
-    {
-        const int Pieces = 200;
-        var piece = new string('x', 16 * 1024);
-        await using var harness = await Http1Harness.StartAsync(async stream =>
-        {
-            await stream.ReadHeadAsync();
-            await stream.WriteAsync($"HTTP/1.1 200 OK\r\nContent-Length: {Pieces * piece.Length}\r\n\r\n");
-            for (var i = 0; i < Pieces; i++)
-                await stream.WriteAsync(await stream.ReadAsync(piece.Length));
-            await stream.ReadHeadAsync();
-            await stream.WriteAsync(Ok);
-        });
-        var client = harness.Connect();
-
-        await client.SendAsync($"POST / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: {Pieces * piece.Length}\r\n\r\n");
-        Assert.StartsWith("HTTP/1.1 200 OK\r\n", await client.ReadHeadAsync(), StringComparison.Ordinal);
-        for (var i = 0; i < Pieces; i++)
-        {
-            await client.SendAsync(piece);
-            Assert.Equal(piece, await client.ReadAsync(piece.Length));
-        }
-
-        await client.SendAsync(Get);
-        Assert.Equal(Ok, await client.ReadAsync(Ok.Length));
-        Assert.Equal(1, harness.Streams);
     }
 
     [Fact]
@@ -284,24 +212,6 @@ public sealed class Http1RelayTests
 
         await client.ReadHeadAsync();
         Assert.Equal("GET /?a=%2F HTTP/1.1\r\nHost: orders.test:81\r\n" + Trail("orders.test:81") + "\r\n", await seen.Task.WaitAsync(TimeSpan.FromSeconds(20), PacedClock.Shared));
-    }
-
-    [Fact]
-    public async Task LargeBody_ToAndFro_ArrivesWhole()
-    {
-        var body = string.Concat(Enumerable.Range(0, 300_000).Select(i => (char)('a' + i % 26)));
-        await using var harness = await Http1Harness.StartAsync(async stream =>
-        {
-            await stream.ReadHeadAsync();
-            var received = await stream.ReadAsync(body.Length);
-            await stream.WriteAsync($"HTTP/1.1 200 OK\r\nContent-Length: {received.Length}\r\n\r\n{received}");
-        });
-        var client = harness.Connect();
-
-        await client.SendAsync($"PUT / HTTP/1.1\r\nHost: orders.test\r\nContent-Length: {body.Length}\r\n\r\n{body}");
-
-        await client.ReadHeadAsync();
-        Assert.Equal(body, await client.ReadAsync(body.Length));
     }
 
     [Theory]

@@ -15,97 +15,6 @@ public sealed class Http1ForwarderTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    public static TheoryData<string> Versions => ["1.1", "2.0"];
-
-    [Theory]
-    [MemberData(nameof(Versions))]
-    public async Task Get_HeadIsFaithfulAndTheTrailIsAdded(string version)
-    {
-        await using var server = await ProxyTestServer.StartAsync();
-        var seen = "";
-        await server.AddAsync("a", EndpointProtocol.Http, ProxyTestServer.Script(
-            "HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\nHTTP/1.1 207 Fine\r\nDate: Thu, 01 Jan 2026 00:00:00 GMT\r\nX-A: 1\r\nX-A: \u00e4\r\nConnection: x-hop\r\n"
-            + "X-Hop: 1\r\nx-pico-error: forged\r\nContent-Length: 2\r\n\r\nok", head => seen = head));
-        using var client = server.CreateClient("a", new Version(version));
-        client.DefaultRequestHeaders.Add("X-Forwarded-For", "6.6.6.6");
-        client.DefaultRequestHeaders.Add("Cookie", ["a=1", "b=2"]);
-        client.DefaultRequestHeaders.Add("X-Twice", "1");
-        client.DefaultRequestHeaders.Add("Expect", "100-continue");
-        var target = new Uri(server.Url + "a%2Fb/../c/%7Ex?q=%41", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
-
-        using var response = await client.GetAsync(target, Cancel);
-
-        Assert.Equal(HttpStatusCode.MultiStatus, response.StatusCode);
-        Assert.Equal("ok", await response.Content.ReadAsStringAsync(Cancel));
-        Assert.Equal("Thu, 01 Jan 2026 00:00:00 GMT", Assert.Single(response.Headers.NonValidated["Date"]));
-        Assert.Equal(2, response.Headers.NonValidated["X-A"].Count);
-        Assert.False(response.Headers.Contains("X-Hop"));
-        Assert.False(response.Headers.Contains("x-pico-error"));
-        Assert.StartsWith("GET /a%2Fb/../c/%7Ex?q=%41 HTTP/1.1\r\nHost: a.example.com\r\n", seen, StringComparison.Ordinal);
-        Assert.Contains("\r\nX-Forwarded-For: 127.0.0.1\r\n", seen, StringComparison.Ordinal);
-        Assert.Contains("\r\nForwarded: for=127.0.0.1;host=a.example.com;proto=http\r\n", seen, StringComparison.Ordinal);
-        Assert.Contains("a=1; b=2\r\n", seen, StringComparison.Ordinal);
-        Assert.Contains("\r\nX-Twice: 1\r\n", seen, StringComparison.OrdinalIgnoreCase);
-        Assert.DoesNotContain("6.6.6.6", seen, StringComparison.Ordinal);
-        Assert.DoesNotContain("Content-Length", seen, StringComparison.OrdinalIgnoreCase);
-        Assert.DoesNotContain("\n:", seen, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [MemberData(nameof(Versions))]
-    public async Task Post_Echo20MiBWhileStillReceiving(string version)
-    {
-        await using var server = await ProxyTestServer.StartAsync();
-        await server.AddAsync("echo", EndpointProtocol.Http, EchoAsync);
-        using var client = server.CreateClient("echo", new Version(version));
-        var body = new byte[20 * 1024 * 1024];
-        new Random(1).NextBytes(body);
-
-        using var request = new HttpRequestMessage(HttpMethod.Post, server.Url) { Version = new Version(version), VersionPolicy = HttpVersionPolicy.RequestVersionExact, Content = new StreamedContent(content => content.WriteAsync(body).AsTask()) };
-        request.Content.Headers.ContentLength = body.Length;
-        // HttpClient on HTTP/1.1 reads nothing before it has sent everything; a raw client does (see below).
-        using var response = version == "2.0" ? await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Cancel) : null;
-        var echoed = response is null ? await EchoRawAsync(server, body) : await response.Content.ReadAsByteArrayAsync(Cancel);
-
-        Assert.True(body.AsSpan().SequenceEqual(echoed));
-    }
-
-    [Theory]
-    [InlineData("1.1", true, HttpStatusCode.OK)]
-    [InlineData("2.0", true, HttpStatusCode.OK)]
-    [InlineData("1.1", false, HttpStatusCode.BadGateway)]
-    [InlineData("2.0", false, HttpStatusCode.BadGateway)]
-    public async Task Post_CrossingWithTheEndOfAnIdleConnection_IsSentAgainIfNothingWasDelivered(string version, bool isTold, HttpStatusCode expected)
-    {
-        await using var server = await ProxyTestServer.StartAsync();
-        var streams = 0;
-        await server.AddAsync("a", EndpointProtocol.Http, async stream =>
-        {
-            var isFirst = Interlocked.Increment(ref streams) == 1;
-            var head = await ProxyTestServer.ReadHeadAsync(stream);
-            if (isFirst)
-            {
-                await stream.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"u8.ToArray());
-                await ProxyTestServer.ReadHeadAsync(stream);
-                if (isTold)
-                    stream.TellDelivered(head.Length);
-                stream.CompleteOutput();
-                return;
-            }
-
-            var body = await stream.Input.ReadAtLeastAsync(5);
-            await stream.WriteAsync(Encoding.ASCII.GetBytes("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n" + Encoding.ASCII.GetString(body.Buffer)));
-        });
-        using var client = server.CreateClient("a", new Version(version));
-        Assert.Equal("ok", await client.GetStringAsync(server.Url, Cancel));
-
-        using var response = await client.PostAsync(server.Url, new StringContent("hello"), Cancel);
-
-        Assert.Equal(expected, response.StatusCode);
-        if (isTold)
-            Assert.Equal("hello", await response.Content.ReadAsStringAsync(Cancel));
-    }
-
     [Fact]
     public async Task Client_HalfClosedBehindItsRequest_GetsItsAnswer()
     {
@@ -130,85 +39,6 @@ public sealed class Http1ForwarderTests
         answers.SetResult();
 
         Assert.EndsWith("ok", await new StreamReader(connection).ReadToEndAsync(Cancel), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [MemberData(nameof(Versions))]
-    public async Task Post_RefusedBeforeItsBodyWasRead_ClientGetsTheRefusal(string version)
-    {
-        await using var server = await ProxyTestServer.StartAsync();
-        await server.AddAsync("a", EndpointProtocol.Http, async stream =>
-        {
-            await ProxyTestServer.ReadHeadAsync(stream);
-            await stream.WriteAsync("HTTP/1.1 413 Too Large\r\nConnection: close\r\nContent-Length: 5\r\n\r\nlarge"u8.ToArray());
-        });
-        using var client = server.CreateClient("a", new Version(version));
-        var forever = new TaskCompletionSource();
-        using var content = new StreamedContent(async body =>
-        {
-            await body.WriteAsync(new byte[64 * 1024]);
-            await body.FlushAsync();
-            await forever.Task;
-        });
-        using var request = new HttpRequestMessage(HttpMethod.Post, server.Url) { Version = new Version(version), VersionPolicy = HttpVersionPolicy.RequestVersionExact, Content = content };
-        // HttpClient waits for its own content on HTTP/1.1 unless it was told to expect a final answer first.
-        request.Headers.ExpectContinue = version == "1.1" ? true : null;
-        if (version == "1.1")
-            forever.SetResult();
-
-        using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Cancel);
-
-        Assert.Equal(HttpStatusCode.RequestEntityTooLarge, response.StatusCode);
-        Assert.Equal("large", await response.Content.ReadAsStringAsync(Cancel));
-        forever.TrySetResult();
-    }
-
-    [Theory]
-    [MemberData(nameof(Versions))]
-    public async Task Trailers_PassBothWays(string version)
-    {
-        await using var server = await ProxyTestServer.StartAsync();
-        var seen = new TaskCompletionSource<string>();
-        await server.AddAsync("a", EndpointProtocol.Http, async stream =>
-        {
-            var text = await ProxyTestServer.ReadHeadAsync(stream);
-            while (!text.EndsWith("\r\n\r\n", StringComparison.Ordinal) || !text.Contains("\r\n0\r\n", StringComparison.Ordinal))
-            {
-                var result = await stream.Input.ReadAsync();
-                text += Encoding.Latin1.GetString(result.Buffer);
-                stream.Input.AdvanceTo(result.Buffer.End);
-            }
-
-            seen.SetResult(text);
-            await stream.WriteAsync("HTTP/1.1 200 OK\r\nTrailer: x-sum\r\nTransfer-Encoding: chunked\r\n\r\n2;x\r\nok\r\n0\r\nx-sum: 42\r\n\r\n"u8.ToArray());
-        });
-        using var client = server.CreateClient("a", new Version(version));
-        using var content = new StreamedContent(body => body.WriteAsync("hello"u8.ToArray()).AsTask());
-        using var request = new HttpRequestMessage(HttpMethod.Post, server.Url) { Version = new Version(version), VersionPolicy = HttpVersionPolicy.RequestVersionExact, Content = content };
-        request.Headers.TransferEncodingChunked = version == "1.1" ? true : null;
-
-        using var response = await client.SendAsync(request, Cancel);
-
-        Assert.Equal("ok", await response.Content.ReadAsStringAsync(Cancel));
-        Assert.Equal(["42"], response.TrailingHeaders.NonValidated.SelectMany(t => t.Value));
-        var sent = await seen.Task.WaitAsync(Patience, PacedClock.Shared, Cancel);
-        Assert.Contains("Transfer-Encoding: chunked\r\n", sent, StringComparison.Ordinal);
-        Assert.Contains("5\r\nhello\r\n0\r\n", sent, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("1.1", "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")]
-    [InlineData("2.0", "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")]
-    [InlineData("1.1", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n")]
-    [InlineData("2.0", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n")]
-    [InlineData("2.0", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\nrubbish")]
-    public async Task Response_CutInTheMiddle_IsNeverEndedAsIfComplete(string version, string response)
-    {
-        await using var server = await ProxyTestServer.StartAsync();
-        await server.AddAsync("a", EndpointProtocol.Http, ProxyTestServer.Script(response, _ => { }, close: true));
-        using var client = server.CreateClient("a", new Version(version));
-
-        await Assert.ThrowsAnyAsync<HttpRequestException>(() => client.GetStringAsync("/", Cancel));
     }
 
     [Theory]
@@ -358,33 +188,6 @@ public sealed class Http1ForwarderTests
         Assert.All(answers, answer => Assert.Equal("ok", answer));
     }
 
-    [Theory]
-    [MemberData(nameof(Versions))]
-    public async Task Events_HeadAndEachEventComeAtOnce(string version)
-    {
-        await using var server = await ProxyTestServer.StartAsync();
-        var headSeen = new TaskCompletionSource();
-        var eventSeen = new TaskCompletionSource();
-        await server.AddAsync("sse", EndpointProtocol.Http, async stream =>
-        {
-            await ProxyTestServer.ReadHeadAsync(stream);
-            await stream.WriteAsync("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"u8.ToArray());
-            await headSeen.Task.WaitAsync(Patience, PacedClock.Shared);
-            await stream.WriteAsync("9\r\ndata: 1\n\n\r\n"u8.ToArray());
-            await eventSeen.Task.WaitAsync(Patience, PacedClock.Shared);
-            await stream.WriteAsync("0\r\n\r\n"u8.ToArray());
-        });
-        using var client = server.CreateClient("sse", new Version(version));
-
-        using var response = await client.GetAsync("/", HttpCompletionOption.ResponseHeadersRead, Cancel);
-        headSeen.SetResult();
-        using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(Cancel));
-        Assert.Equal("data: 1", await lines.ReadLineAsync(Cancel));
-        eventSeen.SetResult();
-
-        Assert.Equal("\n", await lines.ReadToEndAsync(Cancel));
-    }
-
     [Fact]
     public async Task Head_And304_HaveLengthsWithoutBodies()
     {
@@ -400,46 +203,6 @@ public sealed class Http1ForwarderTests
         Assert.Equal(12, first.Content.Headers.ContentLength);
         Assert.Equal(HttpStatusCode.NotModified, second.StatusCode);
         Assert.Equal("\"1\"", second.Headers.ETag!.Tag);
-    }
-
-    private static async Task EchoAsync(TunnelStream stream)
-    {
-        var head = await ProxyTestServer.ReadHeadAsync(stream);
-        var length = long.Parse(head.Split("Content-Length: ")[1].Split("\r\n")[0]);
-        await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n"));
-        while (length > 0)
-        {
-            var result = await stream.Input.ReadAsync();
-            await stream.WriteAsync(result.Buffer);
-            length -= result.Buffer.Length;
-            stream.Input.AdvanceTo(result.Buffer.End);
-        }
-    }
-
-    private static async Task<byte[]> EchoRawAsync(ProxyTestServer server, byte[] body)
-    {
-        using var socket = new TcpClient();
-        await socket.ConnectAsync(IPAddress.Loopback, server.Url.Port, Cancel);
-        var stream = socket.GetStream();
-        var sending = Task.Run(
-            async () =>
-            {
-                await stream.WriteAsync(Encoding.ASCII.GetBytes($"POST / HTTP/1.1\r\nHost: echo.example.com\r\nContent-Length: {body.Length}\r\n\r\n"), Cancel);
-                await stream.WriteAsync(body, Cancel);
-            },
-            Cancel);
-        var head = new List<byte>();
-        while (head.Count < 4 || !head[^4..].SequenceEqual("\r\n\r\n"u8.ToArray()))
-        {
-            var one = new byte[1];
-            await stream.ReadExactlyAsync(one, Cancel);
-            head.Add(one[0]);
-        }
-
-        var echoed = new byte[body.Length];
-        await stream.ReadExactlyAsync(echoed, Cancel);
-        await sending;
-        return echoed;
     }
 
     private static Task RefuseAsync(TunnelStream stream)
