@@ -42,9 +42,6 @@ internal ref struct RequestFacts
     /// <summary>The client: as trusted proxies name it, else the peer.</summary>
     public IPAddress? Client;
 
-    /// <summary>False for the length of a name that <see cref="Take"/> has no use for.</summary>
-    public static bool MayTake(int length) => length is >= 9 and <= 12 or 16 or 17;
-
     /// <summary>Keeps a request header if it is relevant.</summary>
     public void Take(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
 using Pico.Server.Proxy;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Relays;
 
 namespace Pico.Server.Tcp;

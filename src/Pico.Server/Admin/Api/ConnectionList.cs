@@ -4,6 +4,7 @@ using Pico.Server.Admin.Status;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Catalog;
 using Pico.Server.Node;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Relays;
 
 namespace Pico.Server.Admin.Api;

@@ -91,6 +91,9 @@ internal static class Admission
         return !hasAllowlist || facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) != AccessRefusal.None;
     }
 
+    /// <summary>True if the port lets a client without a token ask for the endpoint. A resume is held only to this, since its agent judges the rest.</summary>
+    public static bool PassesPort(in AdmissionFacts facts) => !facts.PortNeedsToken && !facts.IsAtOtherHost && !IsStranger(facts);
+
     private static AdmissionFacts WithoutEndpoint(AdmissionFacts facts, ProxyError error) =>
         facts with { Endpoint = null, Policy = EndpointPolicy.None, RoutingError = error };
 

@@ -8,7 +8,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.Access;
 
-/// <summary>All that <see cref="Admission"/> needs to know of one request or TCP connection. Callers only collect these facts.</summary>
+/// <summary>All that <see cref="Admission"/> needs to know of one request or TCP connection. <see cref="Requests.RequestGate"/> collects these facts.</summary>
 internal ref struct AdmissionFacts
 {
     /// <summary>True if this port's configuration requires a token for the requested endpoint.</summary>

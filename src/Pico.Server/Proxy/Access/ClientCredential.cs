@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Proxy.Wire;
 using Pico.Tunnel.Proxying;
 
@@ -43,6 +44,16 @@ internal ref struct ClientCredential
 
     /// <summary>True if this value of <c>Proxy-Authorization</c> is meant for the door, and not for another proxy.</summary>
     public static bool IsDoorLogin(string? value) => ProxyLogin.Parse(value) is { HoldsJwt: true };
+
+    /// <summary>The credential in <paramref name="head"/>.</summary>
+    public static ClientCredential Of(RequestHead head)
+    {
+        ClientCredential credential = default;
+        var bytes = head.Bytes;
+        foreach (ref readonly var field in head.Fields)
+            credential.Take(field.Known, field.Value(bytes));
+        return credential;
+    }
 
     /// <summary>If it is of the scheme Basic (RFC 7617), its password counts as a bearer token from now on. The user's name is ignored.</summary>
     public void TakePassword()

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Proxy.Forwarded;
-using Pico.Server.Proxy.General;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Proxy.Connections;
@@ -46,7 +45,7 @@ internal sealed partial class AgentBalancers
         // A balancer that uses the PROXY protocol passes on the agent's own headers, so they are not trusted.
         var isFromProxy = context.Features.Get<ProxySender>() is null && _trusted.Contains(context.Connection.RemoteIpAddress);
         context.Features.Set(ForwardedClient.OriginOf(context, isFromProxy ? _trusted : null));
-        if (isFromProxy && ContextObservation.FindClient(context, _trusted) is { } agent)
+        if (isFromProxy && ForwardedClient.Find(context, _trusted) is { } agent)
             (context.Connection.RemoteIpAddress, context.Connection.RemotePort) = (agent, 0);
         return next(context);
     }

@@ -7,7 +7,7 @@ using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Errors;
-using Pico.Server.Proxy.Http1;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Proxy.Wire;
 using Pico.Tunnel.Proxying;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
@@ -95,12 +95,12 @@ internal sealed partial class PlainHttpAtTls(ProxyOptions options, TimeProvider 
         if (request.Parse(head) != HeadStatus.Complete || request.Method is not (HttpMethod.Get or HttpMethod.Head) || request.IsUpgrade)
             return null;
         // Behind a proxy that speaks plain HTTP to this port, the redirect would lead here again.
-        if (request.HasPassedProxy(head))
+        if (request.HasPassedProxy)
             return null;
-        var target = request.Target(head);
-        return request.Host(head).IsEmpty || !target.StartsWith("/"u8) || target.ContainsAnyExceptInRange((byte)'!', (byte)'~')
+        var target = request.Target;
+        return request.Host.IsEmpty || !target.StartsWith("/"u8) || target.ContainsAnyExceptInRange((byte)'!', (byte)'~')
             ? null
-            : $"https://{Encoding.Latin1.GetString(request.Host(head))}{Encoding.Latin1.GetString(target)}";
+            : $"https://{Encoding.Latin1.GetString(request.Host)}{Encoding.Latin1.GetString(target)}";
     }
 
     [LoggerMessage(2109, LogLevel.Information,

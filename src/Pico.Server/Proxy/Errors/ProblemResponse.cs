@@ -3,12 +3,13 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.Net.Http.Headers;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
-using Pico.Server.Proxy.General;
 using Pico.Server.Proxy.General.H2c;
+using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.Errors;
 
@@ -63,7 +64,7 @@ internal static class ProblemResponse
         response.ContentLength = prepared.Body.Length;
         // Where a malformed request ends is not known, and what is too large is not read to its end.
         // A client that waits for 100 (Continue) may or may not send its body now.
-        var isEndInDoubt = error is ProxyError.BadRequest or ProxyError.BodyTooLarge || ContextHeaders.MayWaitForContinue(context.Request);
+        var isEndInDoubt = error is ProxyError.BadRequest or ProxyError.BodyTooLarge || MayWaitForContinue(context);
         if (isEndInDoubt && !HttpProtocol.IsHttp2(context.Request.Protocol))
             response.Headers.Connection = "close";
         return HttpMethods.IsHead(context.Request.Method)
@@ -78,6 +79,11 @@ internal static class ProblemResponse
         ProblemCase.UnsupportedExpectation => StatusCodes.Status417ExpectationFailed,
         _ => ProxyErrors.Status(error),
     };
+
+    private static bool MayWaitForContinue(HttpContext context) =>
+        HttpProtocol.IsHttp11(context.Request.Protocol)
+        && HopByHop.AddExpectations(Expectation.None, Encoding.Latin1.GetBytes(context.Request.Headers.Expect.ToString())) == Expectation.Continue
+        && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
 
     private static Prepared Prepare(ProxyError error, in TokenResult token, ProblemCase problem) =>
         problem is ProblemCase.AsksForLogin or ProblemCase.RefusesLogin ? NoLogin

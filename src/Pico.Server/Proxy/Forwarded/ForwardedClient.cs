@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Node;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.Forwarded;
@@ -15,18 +16,36 @@ internal static class ForwardedClient
     /// <summary>How many different clients untrusted senders may name. An open stream keeps them, and a session's ticket carries them.</summary>
     private const int MaxNamed = 8;
 
-    /// <summary>The origin of a request that Kestrel has parsed. <paramref name="proxies"/> is null unless its peer is one of them.</summary>
+    private static readonly string ForName = ForwardedHeaderNames.Name(ForwardedHeader.For);
+    private static readonly string ForwardedName = ForwardedHeaderNames.Name(ForwardedHeader.Forwarded);
+
+    /// <summary>The origin of a request that is for the server itself. <paramref name="proxies"/> is null unless its peer is one of them.</summary>
     public static ClientOrigin OriginOf(HttpContext context, TrustedNetworks? proxies)
     {
-        var (headers, peer) = (context.Request.Headers, context.Connection.RemoteIpAddress);
-        var (xForwardedFor, forwarded) = (Value(ForwardedHeaderNames.Name(ForwardedHeader.For)), Value(ForwardedHeaderNames.Name(ForwardedHeader.Forwarded)));
-        var origin = new ClientOrigin(proxies is null ? peer : FindSurely(xForwardedFor, forwarded, proxies, peer));
-        origin = AddNamed(origin, xForwardedFor, isForwarded: false, proxies);
-        origin = AddNamed(origin, forwarded, isForwarded: true, proxies);
-        return AddNamed(origin, Value(ForwardedHeaderNames.RealIp), isForwarded: false, proxies);
-
-        byte[] Value(string name) => headers.TryGetValue(name, out var lines) ? Encoding.Latin1.GetBytes(lines.ToString()) : [];
+        var realIp = ListOf(context, ForwardedHeaderNames.RealIp);
+        return OriginOf(ListOf(context, ForName), ListOf(context, ForwardedName), realIp, context.Connection.RemoteIpAddress, proxies);
     }
+
+    /// <summary>
+    /// The origin of a request for a service. Unless it <paramref name="readsNamed"/>, which allocates, a client that an untrusted sender names is in doubt.
+    /// </summary>
+    public static ClientOrigin OriginOf(RequestHead head, IPAddress? peer, TrustedNetworks? proxies, bool readsNamed)
+    {
+        if (!readsNamed && proxies is null)
+            return new(peer, NamesClient(head) ? ClientOrigin.InDoubt : null);
+        var xForwardedFor = head.ListOf(KnownHeader.XForwardedFor);
+        var forwarded = head.ListOf(KnownHeader.Forwarded);
+        return readsNamed
+            ? OriginOf(xForwardedFor, forwarded, head.ListOf(KnownHeader.XForwardedOther, ForwardedHeaderNames.RealIp), peer, proxies)
+            : new(FindSurely(xForwardedFor, forwarded, proxies!, peer));
+    }
+
+    /// <summary>The client that trusted proxies name in a request for the server itself; null if they name none.</summary>
+    public static IPAddress? Find(HttpContext context, TrustedNetworks proxies) => Find(ListOf(context, ForName), ListOf(context, ForwardedName), proxies);
+
+    /// <summary>The same in a request for a service.</summary>
+    public static IPAddress? Find(RequestHead head, TrustedNetworks proxies) =>
+        Find(head.ListOf(KnownHeader.XForwardedFor), head.ListOf(KnownHeader.Forwarded), proxies);
 
     /// <summary>
     /// Adds the clients in one header's <paramref name="list"/> to <paramref name="origin"/>, except for trusted <paramref name="proxies"/>.
@@ -79,6 +98,23 @@ internal static class ForwardedClient
         foreach (var element in forwarded.Split((byte)','))
             addresses.Add(TryParse(For(forwarded[element]), out var address) ? address.ToString() : "unknown");
         return Encoding.ASCII.GetBytes(string.Join(", ", addresses));
+    }
+
+    private static byte[] ListOf(HttpContext context, string name) => Encoding.Latin1.GetBytes(context.Request.Headers[name].ToString());
+
+    private static bool NamesClient(RequestHead head)
+    {
+        var hasRealIp = head.Has(KnownHeader.XForwardedOther) && head.Has(ForwardedHeaderNames.RealIp);
+        return hasRealIp || head.Has(KnownHeader.XForwardedFor) || head.Has(KnownHeader.Forwarded);
+    }
+
+    private static ClientOrigin OriginOf(
+        ReadOnlySpan<byte> xForwardedFor, ReadOnlySpan<byte> forwarded, ReadOnlySpan<byte> realIp, IPAddress? peer, TrustedNetworks? proxies)
+    {
+        var origin = new ClientOrigin(proxies is null ? peer : FindSurely(xForwardedFor, forwarded, proxies, peer));
+        origin = AddNamed(origin, xForwardedFor, isForwarded: false, proxies);
+        origin = AddNamed(origin, forwarded, isForwarded: true, proxies);
+        return AddNamed(origin, realIp, isForwarded: false, proxies);
     }
 
     // Such a client is no unlisted balancer of the operator's. It may be an office's proxy, which names its inner addresses.

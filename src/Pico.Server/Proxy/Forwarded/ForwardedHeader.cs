@@ -59,24 +59,4 @@ internal static class ForwardedHeaderNames
     public static bool IsOfFamily(ReadOnlySpan<byte> name) =>
         (name.Length > Family.Length && System.Text.Ascii.EqualsIgnoreCase(name[..Family.Length], Family))
         || System.Text.Ascii.EqualsIgnoreCase(name, RealIp);
-
-    /// <inheritdoc cref="IsOfFamily(ReadOnlySpan{byte})"/>
-    public static bool IsOfFamily(string name) =>
-        name.StartsWith(Family, StringComparison.OrdinalIgnoreCase) || name.Equals(RealIp, StringComparison.OrdinalIgnoreCase);
-
-    /// <inheritdoc cref="TryFind(ReadOnlySpan{byte}, out ForwardedHeader)"/>
-    public static bool TryFind(string name, out ForwardedHeader header)
-    {
-        header = default;
-        for (var i = 0; i < Names.Length; i++)
-        {
-            if (name.Equals(Names[i], StringComparison.OrdinalIgnoreCase))
-            {
-                header = (ForwardedHeader)i;
-                return true;
-            }
-        }
-
-        return false;
-    }
 }

@@ -1,12 +1,10 @@
 using System.Buffers;
-using System.Net;
 using System.Text;
-using Pico.Server.Node;
 
 namespace Pico.Server.Proxy.Forwarded;
 
 /// <summary>
-/// The trail of proxies of one request after another on a connection: <see cref="Reset"/>, <see cref="TryTake(ReadOnlySpan{byte}, ReadOnlySpan{byte})"/> for each
+/// The trail of proxies of one request after another on a connection: <see cref="Reset"/>, <see cref="TryTake"/> for each
 /// header that came, then <see cref="WriteTo"/> gives those to send. Not for two requests at a time.
 /// <code>
 ///   from a stranger       what came, also of other X-Forwarded-… and X-Real-IP, is dropped; X-Forwarded-For, -Proto, -Host and Forwarded are set
@@ -47,27 +45,6 @@ internal sealed class ForwardedTrail(ForwardedHop hop)
             Begin(header).Write(value);
         return true;
     }
-
-    /// <inheritdoc cref="TryTake(ReadOnlySpan{byte}, ReadOnlySpan{byte})"/>
-    public bool TryTake(string name, string value)
-    {
-        var isKnown = ForwardedHeaderNames.TryFind(name, out var header);
-        if (!isKnown && (hop.IsTrusted || !ForwardedHeaderNames.IsOfFamily(name)))
-            return false;
-
-        if (!hop.IsTrusted)
-            hop.OnDropped(Encoding.Latin1.GetBytes(name));
-        else if (value.Length > 0)
-            Encoding.Latin1.GetBytes(value, Begin(header));
-        return true;
-    }
-
-    /// <summary>The client address from the collected headers; null if they name none.</summary>
-    public IPAddress? FindClient(TrustedNetworks proxies) => ForwardedClient.Find(Taken(ForwardedHeader.For), Taken(ForwardedHeader.Forwarded), proxies);
-
-    /// <inheritdoc cref="ForwardedClient.FindSurely"/>
-    public IPAddress? FindClientSurely(TrustedNetworks proxies, IPAddress? peer) =>
-        ForwardedClient.FindSurely(Taken(ForwardedHeader.For), Taken(ForwardedHeader.Forwarded), proxies, peer);
 
     /// <summary>
     /// Writes the header lines to send. <paramref name="host"/> is the request's Host, or empty. For strangers' connections the lines are made once and copied

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Pico.Options.Endpoints;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.Forwarded;
@@ -35,6 +36,19 @@ internal struct LoopCount
 
     /// <summary>True for the headers that <see cref="Take"/> looks at.</summary>
     public static bool Reads(KnownHeader header) => header is KnownHeader.CdnLoop or KnownHeader.Forwarded or KnownHeader.XForwardedFor;
+
+    /// <summary>Counts how often the request with <paramref name="head"/> has come this way already.</summary>
+    public static LoopCount Of(RequestHead head, string endpointId)
+    {
+        LoopCount count = default;
+        foreach (ref readonly var field in head.Fields)
+        {
+            if (Reads(field.Known))
+                count.Take(field.Known, field.Value(head.Bytes), endpointId);
+        }
+
+        return count;
+    }
 
     /// <summary>True if the request gets a member. With <c>forwarded=address</c> it always does, since no other header shows that it has passed Pico.</summary>
     public static bool NeedsMember(bool isForwarded, EndpointPolicy policy) => isForwarded || policy.ForwardsOnlyAddress;

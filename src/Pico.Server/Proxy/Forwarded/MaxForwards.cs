@@ -5,9 +5,6 @@ namespace Pico.Server.Proxy.Forwarded;
 /// <summary>Max-Forwards (RFC 9110 7.6.2): over how many proxies an OPTIONS or TRACE may still go. Other methods, and what is no number, pass unchanged.</summary>
 internal static class MaxForwards
 {
-    /// <summary>The header's name.</summary>
-    public const string HeaderName = "Max-Forwards";
-
     /// <summary>Parses <paramref name="value"/>; false if it is not a number. On overflow the result is the maximum value.</summary>
     public static bool TryParse(ReadOnlySpan<byte> value, out long left)
     {

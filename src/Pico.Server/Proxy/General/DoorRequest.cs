@@ -1,12 +1,10 @@
+using System.Text;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Net.Http.Headers;
-using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Errors;
-using Pico.Server.Proxy.Forwarded;
-using Pico.Server.Proxy.Ports;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Proxy.Routing;
 using Pico.Tunnel.Proxying;
 
@@ -18,62 +16,47 @@ namespace Pico.Server.Proxy.General;
 /// </summary>
 internal static class DoorRequest
 {
-    /// <summary>True if <paramref name="context"/> holds a plain request with a door login. Every HTTP/2 request counts as having an absolute URL.</summary>
-    public static bool Is(HttpContext context, ClientAccess access) =>
-        HasLogin(context.Request.Headers) && HasDoor(context, access) && (HttpProtocol.IsHttp2(context.Request.Protocol) || OriginTarget.IsAbsolute(context));
+    /// <inheritdoc cref="RequestGate.IsDoorRequest"/>
+    public static bool Is(HttpContext context, RequestGate gate)
+    {
+        var copy = KestrelHead.Copy(context, isUpgrade: false);
+        var isDoorRequest = gate.IsDoorRequest(copy.Head, ClientContext.Of(context.Features, context.Connection.RemoteIpAddress));
+        copy.Return();
+        return isDoorRequest;
+    }
 
-    /// <inheritdoc cref="AdmissionFacts.MayAskForLogin"/>
-    public static bool MayAskForLogin(HttpContext context, ClientAccess access) =>
-        HttpProtocol.IsHttp11(context.Request.Protocol) && OriginTarget.IsAbsolute(context) && access.IsEnabled && HasDoor(context, access)
-        && !context.Request.Headers.Keys.Any(static name => name.StartsWith(ClientCredential.OwnPrefix, StringComparison.OrdinalIgnoreCase));
-
-    /// <summary>The refusal of a request for a <c>ws://</c> URL that has no login. Only the door takes that scheme.</summary>
-    public static ContextAdmission RefuseWs(HttpContext context, ClientAccess access) => MayAskForLogin(context, access)
-        ? new(ProxyError.Unauthorized, EndpointPolicy.None) { Problem = ProblemCase.AsksForLogin }
-        : new(ProxyError.BadRequest, EndpointPolicy.None);
-
-    /// <summary>
-    /// Removes the login from the request and verifies it. Returns the refusal, or null after attaching a <see cref="DoorPass"/> to the request.
-    /// </summary>
-    public static async ValueTask<ContextAdmission?> LogInAsync(HttpContext context, ClientAccess access)
+    /// <summary>Verifies the login. Refuses <paramref name="request"/>, or gives it a <see cref="DoorPass"/>.</summary>
+    public static async ValueTask LogInAsync(HttpContext context, RequestHead head, AdmittedRequest request, ClientAccess access)
     {
         var headers = context.Request.Headers;
-        headers.Remove(HeaderNames.ProxyAuthorization, out var values);
         // A duplicated header counts as missing, because an earlier proxy may have used a different value than Pico would.
         var endpoint = headers[EndpointResolver.HeaderName] is [var named] ? named : null;
         var login = access.BeginLogin(context.RequestAborted);
-        if (!await login.AdmitAsync((values is [var value] ? ProxyLogin.Parse(value, endpoint) : null) ?? new("", "")))
+        if (!await login.AdmitAsync((headers.ProxyAuthorization is [var value] ? ProxyLogin.Parse(value, endpoint) : null) ?? new("", "")))
         {
             access.RecordRefusal(login);
-            var refused = TokenResult.Refused(TokenFailure.Malformed, login.Reason) with { Holder = login.Token };
-            return new(login.Error, EndpointPolicy.None, Token: refused) { Problem = ProblemCase.RefusesLogin, Note = access.Explain(login) };
+            request.Token = TokenResult.Refused(TokenFailure.Malformed, login.Reason) with { Holder = login.Token };
+            request.Note = access.Explain(login);
+            request.Refuse(login.Error, ProblemCase.RefusesLogin);
         }
-
-        // Otherwise the node would send an https request in cleartext.
-        if (!OriginTarget.IsPlainHttp(context))
-            return new(ProxyError.BadRequest, EndpointPolicy.None, Token: TokenResult.Valid(login.Token!))
-            {
-                Problem = ProblemCase.MissesDoor,
-                Note = login.Note,
-            };
-
-        context.Features.Set(new DoorPass(login.Endpoint.ToLowerInvariant(), login.Token!, DestinationOf(headers.Host.ToString())));
-        context.Features.Set(context.Features.Get<ForwardedHop>()?.WithoutTls()); // the service must go by the URL's scheme, and not by the proxy's
-        return null;
+        else if (!IsPlainHttp(context, head))
+        {
+            // The node would send an https request in cleartext.
+            request.Token = TokenResult.Valid(login.Token!);
+            request.Note = login.Note;
+            request.Refuse(ProxyError.BadRequest, ProblemCase.MissesDoor);
+        }
+        else
+        {
+            var pass = new DoorPass(login.Endpoint.ToLowerInvariant(), login.Token!, DestinationOf(Encoding.Latin1.GetString(head.Host)));
+            request.Context = request.Context with { Pass = pass };
+            request.Hop = request.Hop.WithoutTls(); // the service must go by the URL's scheme, and not by the proxy's
+        }
     }
 
-    /// <summary>Removes a door login from a request that has already passed the door. Clients may repeat the login with every request.</summary>
-    public static void HideLogin(IHeaderDictionary headers)
-    {
-        if (HasLogin(headers))
-            headers.Remove(HeaderNames.ProxyAuthorization);
-    }
-
-    private static bool HasLogin(IHeaderDictionary headers) =>
-        headers.ProxyAuthorization is { Count: > 0 } values && values.Any(ClientCredential.IsDoorLogin);
-
-    private static bool HasDoor(HttpContext context, ClientAccess access) =>
-        access.HasDoor(context.Features.Get<PortOptions>(), context.Features.Get<DoorPass>());
+    private static bool IsPlainHttp(HttpContext context, RequestHead head) => head.IsHttp2
+        ? context.Request.Scheme.Equals("http", StringComparison.OrdinalIgnoreCase)
+        : Ascii.EqualsIgnoreCase(head.Target[.."http://".Length], "http://");
 
     private static string DestinationOf(string authority) =>
         authority.EndsWith(':') ? $"{authority}80" : authority.LastIndexOf(':') > authority.LastIndexOf(']') ? authority : $"{authority}:80";

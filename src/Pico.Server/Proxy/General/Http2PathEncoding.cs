@@ -15,6 +15,10 @@ internal sealed class Http2PathEncoding : Encoding
     /// <summary>The encoding of the request field <paramref name="name"/>.</summary>
     public static Encoding Of(string name) => name == ":path" ? Instance : Latin1;
 
+    /// <summary>Percent-encodes the bytes above 0x7F, which .NET's HTTP client also refuses to send.</summary>
+    public static string ToAscii(string target) =>
+        Ascii.IsValid(target) ? target : string.Concat(target.Select(c => char.IsAscii(c) ? c.ToString() : Uri.HexEscape(c)));
+
     /// <inheritdoc/>
     public override int GetCharCount(byte[] bytes, int index, int count) => Escape(bytes.AsSpan(index, count))?.Length ?? count;
 
@@ -45,6 +49,6 @@ internal sealed class Http2PathEncoding : Encoding
     {
         var path = target.IndexOf((byte)'?') is >= 0 and var mark ? target[..mark] : target;
         var isRefused = !Ascii.IsValid(path) && (path.Length < target.Length || path.IndexOf("/."u8) >= 0);
-        return isRefused ? OriginTarget.ToAscii(Latin1.GetString(path)) + Latin1.GetString(target[path.Length..]) : null;
+        return isRefused ? ToAscii(Latin1.GetString(path)) + Latin1.GetString(target[path.Length..]) : null;
     }
 }

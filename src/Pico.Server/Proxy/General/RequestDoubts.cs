@@ -1,7 +1,8 @@
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Proxy.Wire;
+using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
 
 namespace Pico.Server.Proxy.General;
 
@@ -15,34 +16,45 @@ internal static class RequestDoubts
     private const string OverriddenLength = "X-Content-Length";
 
     /// <summary>True if the request must be answered with 400 and its connection closed.</summary>
-    public static bool Has(HttpRequest request)
+    public static bool Has(HttpContext context, RequestHead head)
     {
-        var isHttp2 = HttpProtocol.IsHttp2(request.Protocol);
-        if (!IsTargetGood(request, isHttp2) || HasRefusedHeader(request))
+        if (!IsTargetGood(context, head) || HasRefusedHeader(head))
             return true;
-        if (request.Headers.TransferEncoding is not { Count: > 0 } encoding)
+        if (!head.Has(KnownHeader.TransferEncoding))
             return false;
-        return !HttpProtocol.IsHttp11(request.Protocol)
-            || request.Headers.ContainsKey(OverriddenLength)
-            || encoding is not [{ } only]
+        return !head.IsHttp11
+            || head.Has(OverriddenLength)
+            || context.Request.Headers.TransferEncoding is not [{ } only]
             || !only.AsSpan().Trim(" \t").Equals("chunked", StringComparison.OrdinalIgnoreCase);
     }
 
-    // CONNECT is a target only where it opens a stream by HTTP/2 (RFC 8441).
-    private static bool IsTargetGood(HttpRequest request, bool isHttp2)
+    /// <summary>False if something could split the head for an HTTP/1.1 service: HTTP/2 carries such values, HTTP/1.1 would read them as lines.</summary>
+    public static bool FitsHttp1(RequestHead head)
     {
-        if (HttpMethods.IsConnect(request.Method))
-            return isHttp2 && request.HttpContext.Features.Get<IHttpExtendedConnectFeature>() is { IsExtendedConnect: true };
-        return OriginTarget.TryGet(request.HttpContext, out _) && HostField.IsValid(Encoding.Latin1.GetBytes(request.Headers.Host.ToString()));
+        var bytes = head.Bytes;
+        foreach (ref readonly var field in head.Fields)
+        {
+            if (!HttpChars.IsField(field.Name(bytes), field.Value(bytes)))
+                return false;
+        }
+
+        return HttpChars.IsToken(head.MethodName) && (head.Method != HttpMethod.Connect || head.IsUpgrade);
+    }
+
+    // CONNECT is a target only where it opens a stream by HTTP/2 (RFC 8441).
+    private static bool IsTargetGood(HttpContext context, RequestHead head)
+    {
+        var isPlainConnect = head.Method == HttpMethod.Connect && context.Features.Get<IHttpExtendedConnectFeature>() is not { IsExtendedConnect: true };
+        return !isPlainConnect && head.HasValidTarget && head.HasValidHost;
     }
 
     // The service is not known yet, and no refusal depends on it.
-    private static bool HasRefusedHeader(HttpRequest request)
+    private static bool HasRefusedHeader(RequestHead head)
     {
-        var rule = new ContextHeaders(request, isHttp2Service: false);
-        foreach (var (name, _) in request.Headers)
+        var protocols = new RequestProtocols(head.IsHttp2, IsHttp2Service: false);
+        foreach (ref readonly var field in head.Fields)
         {
-            if (rule.Decide(name, out _) == HeaderAction.Refuse)
+            if (RequestHeaderRule.Decide(field.Known, name: default, isNamed: false, protocols, head.Expectation) == HeaderAction.Refuse)
                 return true;
         }
 

@@ -6,7 +6,7 @@ using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Forwarded;
-using Pico.Server.Proxy.Routing;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Opening;
 using Pico.Server.Upstreams.Pooling;
@@ -15,13 +15,13 @@ namespace Pico.Server.Proxy.Http1;
 
 /// <summary>The lean way of HTTP/1.1 connections: what they all share.</summary>
 internal sealed partial class Http1Path(
-    ClientAccess access, EndpointFinder endpoints, UpstreamConnector connector, ProxyOptions options, RequestObserver observer, Heartbeat heartbeat, NodeLifecycle lifecycle,
+    RequestGate gate, UpstreamConnector connector, ProxyOptions options, RequestObserver observer, Heartbeat heartbeat, NodeLifecycle lifecycle,
     ILogger<Http1Path> logger)
     : IHttp1Path
 {
-    public ClientAccess Access => access;
+    public ClientAccess Access => gate.Access;
 
-    public EndpointFinder Endpoints => endpoints;
+    public RequestGate Gate => gate;
 
     public UpstreamConnector Connector => connector;
 

@@ -1,3 +1,5 @@
+using Pico.Server.Proxy.Requests;
+
 namespace Pico.Server.Proxy.Http1;
 
 /// <summary>What is to be done with a request.</summary>
@@ -6,13 +8,13 @@ internal enum IntakeStep : byte
     /// <summary>Its head is not there completely.</summary>
     More,
 
-    /// <summary>The caller must verify <see cref="RequestIntake.Credential"/> and set <see cref="RequestIntake.Token"/>. Nothing was consumed.</summary>
+    /// <summary>The caller must verify <see cref="AdmittedRequest.Credential"/> and set <see cref="AdmittedRequest.Token"/>. Nothing was consumed.</summary>
     Verify,
 
     /// <summary>Send it to its endpoint.</summary>
     Relay,
 
-    /// <summary>Answer it with <see cref="RequestIntake.Error"/>.</summary>
+    /// <summary>Answer it with <see cref="AdmittedRequest.Error"/>.</summary>
     Refuse,
 
     /// <summary>It is for the general path; nothing of it was consumed.</summary>

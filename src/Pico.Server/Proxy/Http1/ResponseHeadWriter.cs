@@ -46,7 +46,7 @@ internal static class ResponseHeadWriter
             if (field.Start == lastVary)
                 WriteVary(output, field.Name(head), field.Value(head), vary!);
             else if (rewritten is not null)
-                RewrittenField.Write(output, field.Name(head), rewrite!.ToClient(rewritten, Encoding.Latin1.GetString(field.Value(head))));
+                output.WriteField(field.Name(head), rewrite!.ToClient(rewritten, Encoding.Latin1.GetString(field.Value(head))));
             else if (field.Known == KnownHeader.TransferEncoding && chunked)
                 output.Write("Transfer-Encoding: chunked\r\n"u8);
             else if (field.Known == KnownHeader.Upgrade && (connection & ConnectionOptions.Upgrade) != 0)
@@ -63,7 +63,7 @@ internal static class ResponseHeadWriter
         if (isPrivate && (hasCacheControl || PrivateCaching.MayAddLine(response.Status)))
             WritePrivate(output, response, head, hasCacheControl ? fields : []);
         if (rewrite is not null)
-            RewrittenField.Write(output, "Set-Cookie"u8, rewrite.NewCookie);
+            output.WriteField("Set-Cookie"u8, rewrite.NewCookie);
         var closes = (connection & ConnectionOptions.Close) != 0;
         output.Write(
             hasUpgrade && (connection & ConnectionOptions.Upgrade) != 0 ? (closes ? "Connection: close, Upgrade\r\n\r\n"u8 : "Connection: Upgrade\r\n\r\n"u8)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Pico.Server.Limits.Memory;
 using Pico.Server.Observing;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams.Pooling;

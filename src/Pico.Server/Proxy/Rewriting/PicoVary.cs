@@ -19,22 +19,18 @@ internal sealed class PicoVary
     private static readonly PicoVary OnToken = new(hasEndpoint: false, hasToken: true, ClientCredential.HeaderName);
     private static readonly PicoVary OnBoth = new(hasEndpoint: true, hasToken: true, $"{OnEndpoint._text}, {OnToken._text}");
 
+    private readonly bool _hasEndpoint;
+    private readonly bool _hasToken;
     private readonly string _text;
     private readonly byte[] _bytes;
 
     private PicoVary(bool hasEndpoint, bool hasToken, string text)
     {
-        HasEndpoint = hasEndpoint;
-        HasToken = hasToken;
+        _hasEndpoint = hasEndpoint;
+        _hasToken = hasToken;
         _text = text;
         _bytes = Encoding.ASCII.GetBytes(text);
     }
-
-    /// <summary>True if <c>x-pico-endpoint</c> is among them.</summary>
-    public bool HasEndpoint { get; }
-
-    /// <summary>True if <c>x-pico-authorization</c> is among them.</summary>
-    public bool HasToken { get; }
 
     /// <summary>Their names, separated by a comma.</summary>
     public ReadOnlySpan<byte> Names => _bytes;
@@ -48,38 +44,33 @@ internal sealed class PicoVary
         _ => null,
     };
 
-    /// <summary>Returns those that a request has.</summary>
-    public static PicoVary? Of(IHeaderDictionary headers) =>
-        Of(headers.ContainsKey(EndpointResolver.HeaderName), headers.ContainsKey(ClientCredential.HeaderName));
-
     /// <summary>False if a response with that <paramref name="status"/> gets the names only if the service has sent <c>Vary</c>.</summary>
     /// <remarks>A 304's line replaces the stored response's, which has these names and the service's own (RFC 9111 3.2).</remarks>
     public static bool MayAddLine(int status) => status != StatusCodes.Status304NotModified;
 
-    /// <summary>Adds the instance that is a feature of <paramref name="context"/> to the service's response, if there is one.</summary>
-    public static void AddToResponse(HttpContext context)
+    /// <summary>Adds them to a response that Kestrel is to send.</summary>
+    public void AddTo(HttpResponse response)
     {
-        if (context.Features.Get<PicoVary>() is not { } missing)
-            return;
-        var lines = context.Response.Headers.Vary;
+        var missing = this;
+        var lines = response.Headers.Vary;
         foreach (var line in lines)
             missing = missing?.Except(Encoding.Latin1.GetBytes(line ?? ""));
         if (missing is null)
             return;
         if (lines.Count == 0)
         {
-            if (MayAddLine(context.Response.StatusCode))
-                context.Response.Headers.Vary = missing._text;
+            if (MayAddLine(response.StatusCode))
+                response.Headers.Vary = missing._text;
             return;
         }
 
         string?[] extended = [.. lines];
         extended[^1] = string.IsNullOrEmpty(extended[^1]) ? missing._text : $"{extended[^1]}, {missing._text}";
-        context.Response.Headers.Vary = extended;
+        response.Headers.Vary = extended;
     }
 
     /// <summary>Returns those that <paramref name="line"/>, a value of the service's <c>Vary</c>, does not cover.</summary>
     public PicoVary? Except(ReadOnlySpan<byte> line) => HopByHop.Lists(line, "*"u8)
         ? null
-        : Of(HasEndpoint && !HopByHop.Lists(line, OnEndpoint.Names), HasToken && !HopByHop.Lists(line, OnToken.Names));
+        : Of(_hasEndpoint && !HopByHop.Lists(line, OnEndpoint.Names), _hasToken && !HopByHop.Lists(line, OnToken.Names));
 }

@@ -7,18 +7,11 @@ namespace Pico.Server.Proxy.Rewriting;
 
 /// <summary>
 /// Keeps shared caches from storing a response that a token or an allowlist has admitted (RFC 9111 5.2.2.7). The service knows nothing of that check,
-/// so it may call its response public. On the general path, <see cref="Feature"/> marks such a request.
+/// so it may call its response public.
 /// </summary>
 /// <remarks>All directives go into one line, because some caches read only one.</remarks>
-internal sealed class PrivateCaching
+internal static class PrivateCaching
 {
-    private PrivateCaching()
-    {
-    }
-
-    /// <summary>The feature of a request whose response is private.</summary>
-    public static PrivateCaching Feature { get; } = new();
-
     /// <summary>True for <c>Cache-Control</c>.</summary>
     public static bool IsCacheControl(ReadOnlySpan<byte> name) => Ascii.EqualsIgnoreCase(name, "Cache-Control"u8);
 
@@ -53,16 +46,14 @@ internal sealed class PrivateCaching
         }
     }
 
-    /// <summary>Makes the service's response private, if <paramref name="context"/> has the feature.</summary>
-    public static void ApplyToResponse(HttpContext context)
+    /// <summary>Makes a response that Kestrel is to send private.</summary>
+    public static void ApplyTo(HttpResponse response)
     {
-        if (context.Features.Get<PrivateCaching>() is null)
-            return;
-        var headers = context.Response.Headers;
+        var headers = response.Headers;
         var overriding = headers.Where(static field => Overrides(Encoding.Latin1.GetBytes(field.Key), Encoding.Latin1.GetBytes(field.Value.ToString())));
         foreach (var (name, _) in overriding.ToArray())
             headers.Remove(name);
-        if (headers.CacheControl.Count == 0 && !MayAddLine(context.Response.StatusCode))
+        if (headers.CacheControl.Count == 0 && !MayAddLine(response.StatusCode))
             return;
         var value = new ArrayBufferWriter<byte>();
         value.Write("private"u8);

@@ -1,8 +1,10 @@
-using Microsoft.AspNetCore.Http;
 using Pico.Server.Auth.Catalog;
 using Pico.Server.Errors;
+using Pico.Server.Proxy.Requests;
+using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
+using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Proxy.Routing;
 
@@ -17,19 +19,24 @@ internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable route
     /// <inheritdoc cref="EndpointResolver.HasBaseDomain"/>
     public bool HasBaseDomain => resolver.HasBaseDomain;
 
-    /// <summary>Finds it by a name that a header may have given already (<see cref="EndpointResolver.TakeHeader"/>), else by <paramref name="host"/>. Allocates nothing.</summary>
-    public ProxyError Find(ref EndpointName name, ReadOnlySpan<byte> host, out EndpointUpstreams? endpoint)
+    /// <summary>Finds it for a request. <paramref name="bound"/> is its ID whatever the headers say, unless that is null. Allocates nothing.</summary>
+    public ProxyError Find(RequestHead head, string? bound, out EndpointName name, out EndpointUpstreams? endpoint)
     {
-        var error = name.IsEmpty ? resolver.TakeHost(host, ref name) : ProxyError.None;
-        return Find(error, ref name, out endpoint);
+        (name, endpoint) = (default, null);
+        var error = bound is not null && name.TrySet(bound) ? ProxyError.None : TakeName(head, ref name);
+        if (error != ProxyError.None)
+            return error;
+        return routes.TryRoute(name.Span, out endpoint) ? ProxyError.None : ProxyError.NoAvailableUpstreams;
     }
 
-    /// <summary>Finds it for a request whose headers are strings. <paramref name="bound"/> is its ID whatever they say, unless that is null.</summary>
-    public ProxyError Find(IHeaderDictionary headers, string? bound, out EndpointName name, out EndpointUpstreams? endpoint)
+    /// <summary>Finds it for a TCP client. One that <paramref name="isAtOwnPort"/> has waited for an agent already.</summary>
+    public ProxyError Find(string endpointId, bool isAtOwnPort, out EndpointUpstreams? endpoint)
     {
-        name = default;
-        var error = bound is not null && name.TrySet(bound) ? ProxyError.None : resolver.Resolve(headers[EndpointResolver.HeaderName], headers.Host, ref name);
-        return Find(error, ref name, out endpoint);
+        endpoint = null;
+        if (!EndpointId.IsValid(endpointId))
+            return ProxyError.InvalidEndpoint;
+        var isFound = isAtOwnPort ? routes.TryGet(endpointId, out endpoint) : routes.TryRoute(endpointId, out endpoint);
+        return isFound ? ProxyError.None : ProxyError.NoAvailableUpstreams;
     }
 
     /// <summary>
@@ -56,12 +63,14 @@ internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable route
     private bool IsKnown(ReadOnlySpan<char> label) =>
         routes.TryRoute(label, out _) || routes.Offline.Find(label) is not null || routes.Catalog.Find(label).Owner != OwnerKind.None;
 
-    private ProxyError Find(ProxyError error, ref EndpointName name, out EndpointUpstreams? endpoint)
+    private ProxyError TakeName(RequestHead head, ref EndpointName name)
     {
-        if (error == ProxyError.None)
-            return routes.TryRoute(name.Span, out endpoint) ? ProxyError.None : ProxyError.NoAvailableUpstreams;
-        endpoint = null;
-        name.Clear();
-        return error;
+        foreach (ref readonly var field in head.FieldsIfAny(KnownHeader.PicoEndpoint))
+        {
+            if (field.Known == KnownHeader.PicoEndpoint && EndpointResolver.TakeHeader(field.Value(head.Bytes), ref name) is not ProxyError.None and var error)
+                return error;
+        }
+
+        return name.IsEmpty ? resolver.TakeHost(head.Host, ref name) : ProxyError.None;
     }
 }

@@ -18,9 +18,6 @@ internal struct EndpointName
     [UnscopedRef]
     public readonly ReadOnlySpan<char> Span => ((ReadOnlySpan<char>)_chars)[.._length];
 
-    /// <summary>Forgets the name.</summary>
-    public void Clear() => _length = 0;
-
     /// <summary>Takes <paramref name="text"/> if it is an endpoint ID.</summary>
     public bool TrySet(ReadOnlySpan<char> text)
     {

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text;
-using Microsoft.Extensions.Primitives;
 using Pico.Server.Errors;
 
 namespace Pico.Server.Proxy.Routing;
@@ -57,7 +56,9 @@ internal sealed class EndpointResolver
     public static ProxyError TakeHeader(ReadOnlySpan<byte> value, ref EndpointName name)
     {
         EndpointName found = default;
-        return found.TrySet(value) ? Merge(found, ref name) : ProxyError.InvalidEndpoint;
+        var isValid = found.TrySet(value) && (name.IsEmpty || name.Span.Equals(found.Span, StringComparison.OrdinalIgnoreCase));
+        name = isValid ? found : default;
+        return isValid ? ProxyError.None : ProxyError.InvalidEndpoint;
     }
 
     /// <summary>Finds the endpoint in Host, when no header named it.</summary>
@@ -69,30 +70,8 @@ internal sealed class EndpointResolver
             : ProxyError.InvalidEndpoint;
     }
 
-    /// <summary>Finds the endpoint of a request whose headers are strings.</summary>
-    public ProxyError Resolve(StringValues headers, string? host, ref EndpointName name)
-    {
-        foreach (var value in headers)
-        {
-            EndpointName found = default;
-            var error = found.TrySet(value) ? Merge(found, ref name) : ProxyError.InvalidEndpoint;
-            if (error != ProxyError.None)
-                return error;
-        }
-
-        return name.IsEmpty ? TakeHost(host.AsSpan(), ref name) : ProxyError.None;
-    }
-
-    private static ProxyError Merge(in EndpointName found, ref EndpointName name)
-    {
-        if (!name.IsEmpty && !name.Span.Equals(found.Span, StringComparison.OrdinalIgnoreCase))
-            return ProxyError.InvalidEndpoint;
-
-        name = found;
-        return ProxyError.None;
-    }
-
-    private ProxyError TakeHost(ReadOnlySpan<char> host, ref EndpointName name)
+    /// <inheritdoc cref="TakeHost(ReadOnlySpan{byte}, ref EndpointName)"/>
+    public ProxyError TakeHost(ReadOnlySpan<char> host, ref EndpointName name)
     {
         host = WithoutPortAndDot(host);
         if (_suffix.Length > 0)

@@ -88,13 +88,18 @@ internal sealed class HeaderList
     /// <summary>Adds one field, checked: <see cref="HeadStatus.Complete"/> if it was good.</summary>
     public HeadStatus Add(ReadOnlySpan<byte> name, int nameStart, ReadOnlySpan<byte> value, int valueStart)
     {
-        if (!HttpChars.IsToken(name) || value.ContainsAny(HttpChars.NotInValue))
+        if (!HttpChars.IsField(name, value))
             return HeadStatus.Malformed;
+        Add(new HeaderField(nameStart, name.Length, valueStart, value.Length, KnownHeaders.Identify(name)));
+        return HeadStatus.Complete;
+    }
+
+    /// <summary>Adds one field, unchecked.</summary>
+    public void Add(in HeaderField field)
+    {
         if (_count == _fields.Length)
             Array.Resize(ref _fields, _fields.Length * 2);
-
-        _fields[_count++] = new HeaderField(nameStart, name.Length, valueStart, value.Length, KnownHeaders.Identify(name));
-        return HeadStatus.Complete;
+        _fields[_count++] = field;
     }
 
     /// <summary>Marks the field at <paramref name="index"/> as one that Connection names.</summary>

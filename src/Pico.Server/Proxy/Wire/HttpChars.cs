@@ -16,6 +16,9 @@ internal static class HttpChars
     /// <summary>True for a non-empty token.</summary>
     public static bool IsToken(ReadOnlySpan<byte> text) => !text.IsEmpty && !text.ContainsAnyExcept(Token);
 
+    /// <summary>True if a field with this name and value may stand in a head.</summary>
+    public static bool IsField(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) => IsToken(name) && !value.ContainsAny(NotInValue);
+
     /// <summary>Removes optional whitespace (space and tab) at both ends.</summary>
     public static ReadOnlySpan<byte> Trim(ReadOnlySpan<byte> value) => value.Trim(" \t"u8);
 }

@@ -18,7 +18,7 @@ internal static class TrailerSection
 
         foreach (ref readonly var field in fields.Fields)
         {
-            if (!Passes(field))
+            if (!Passes(field.Known))
                 return false;
         }
 
@@ -42,7 +42,7 @@ internal static class TrailerSection
     }
 
     /// <summary>True if <paramref name="field"/> may stand in trailers; a response's others are left out.</summary>
-    public static bool Passes(in HeaderField field) => field.Known is KnownHeader.Other or KnownHeader.Date;
+    public static bool Passes(KnownHeader field) => field is KnownHeader.Other or KnownHeader.Date;
 
     /// <summary>Writes what a response's <paramref name="section"/>, which can be parsed, has for the client.</summary>
     public static void Write(IBufferWriter<byte> output, in ReadOnlySequence<byte> section)
@@ -52,7 +52,7 @@ internal static class TrailerSection
         TryParse(ref bytes, fields);
         foreach (ref readonly var field in fields.Fields)
         {
-            if (Passes(field))
+            if (Passes(field.Known))
                 output.Write(bytes[field.Start..field.End(bytes)]);
         }
 

@@ -3,6 +3,7 @@ using Pico.Server.Errors;
 using Pico.Server.Limits.Memory;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Relays.Outcomes;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
@@ -26,7 +27,7 @@ namespace Pico.Server.Relays.Legs;
 /// the endpoint anyway. Either way the agent is notified, and closes its connection to the service at once. No data passes.
 /// </summary>
 internal sealed class ResumeAdmission(
-    ClientAccess access, ResumeConnector connector, IOtherNodes others, RouteTable routes, RequestObserver observer, TcpOutcomes outcomes)
+    RequestGate gate, ClientAccess access, ResumeConnector connector, IOtherNodes others, RouteTable routes, RequestObserver observer, TcpOutcomes outcomes)
 {
     /// <summary>Returns the stream to the agent for a resume by <paramref name="caller"/>, or null after refusing <paramref name="stream"/>.</summary>
     public async Task<RelayedStream?> ConnectAsync(TunnelStream stream, string endpointId, TcpCaller caller, FailedResumes failures)
@@ -111,8 +112,7 @@ internal sealed class ResumeAdmission(
         if (caller.Token?.Endpoints.Permit(endpointId) == true)
             return true;
         var policy = routes.TryRoute(endpointId, out var endpoint) ? endpoint.Policy : routes.Catalog.Find(endpointId).Policy;
-        var facts = caller.FactsFor(access, endpointId, endpoint, policy, ProxyError.None);
-        return !facts.PortNeedsToken && !facts.IsAtOtherHost && !Admission.IsStranger(facts);
+        return Admission.PassesPort(gate.FactsOf(caller.Context, caller.Admitted, endpointId, endpoint, policy, ProxyError.None));
     }
 
     /// <summary>

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Proxy;
+using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Relays;
@@ -86,7 +87,7 @@ internal sealed partial class TlsPassthrough(
     private string? Endpoint(string serverName)
     {
         EndpointName name = default;
-        return _resolver.Resolve(default, serverName, ref name) == ProxyError.None ? name.Span.ToString().ToLowerInvariant() : null;
+        return _resolver.TakeHost(serverName, ref name) == ProxyError.None ? name.Span.ToString().ToLowerInvariant() : null;
     }
 
     // The name, or the alert to end with; neither when nothing came.

@@ -180,6 +180,26 @@ public sealed class EveryWayInTests
         }
     }
 
+    [Theory(Timeout = 120_000)]
+    [MemberData(nameof(EveryWay), MemberType = typeof(WaysIn))]
+    public async Task Trace_ThatEndsAtTheServer_EchoesNoCredential(string way)
+    {
+        await using var ways = await StartAsync(hasAuth: true);
+        using var client = ways.CreateClient(way);
+        using var request = new HttpRequestMessage(HttpMethod.Trace, "/") { Version = client.DefaultRequestVersion };
+        request.VersionPolicy = client.DefaultVersionPolicy;
+        request.Headers.MaxForwards = 0;
+        request.Headers.Add("X-Echoed", "yes");
+        request.Headers.Add("x-pico-authorization", $"Bearer {Jwt}");
+        request.Headers.Add("Authorization", $"Bearer {Jwt}");
+
+        using var response = await client.SendAsync(request, Stop);
+
+        var echo = await response.Content.ReadAsStringAsync(Stop);
+        Assert.Contains("X-Echoed: yes", echo, StringComparison.OrdinalIgnoreCase);
+        Assert.DoesNotContain(Jwt, echo, StringComparison.Ordinal);
+    }
+
     private static string Bearer(string token) => $"Authorization: Bearer {token}\r\n";
 
     /// <summary>A request without its token and its empty line. The properties say where its outcome differs.</summary>

@@ -1,6 +1,4 @@
 using System.Buffers;
-using System.Text;
-using Pico.Server.Proxy.General.Http1Client;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.General.H2c;
@@ -55,15 +53,8 @@ internal sealed class ChunkedStream(Stream content, HttpResponseMessage response
         output.Write("0\r\n"u8);
         foreach (var (name, values) in response.TrailingHeaders.NonValidated)
         {
-            // What could pass for framing or routing is left out.
-            if (KnownHeaders.Identify(Encoding.Latin1.GetBytes(name)) is not (KnownHeader.Other or KnownHeader.Date))
-                continue;
             foreach (var value in values)
-            {
-                var line = new ArrayBufferWriter<byte>(name.Length + value.Length + 4);
-                if (line.TryWriteField(name, value))
-                    output.Write(line.WrittenSpan);
-            }
+                output.WriteTrailer(name, value);
         }
 
         output.EndLine();

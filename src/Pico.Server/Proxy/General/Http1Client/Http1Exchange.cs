@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Http;
 using Pico.Server.Errors;
 using Pico.Server.Limits.Memory;
 using Pico.Server.Observing;
-using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams.Pooling;
 using Pico.Tunnel;
@@ -15,7 +14,7 @@ namespace Pico.Server.Proxy.General.Http1Client;
 /// Reads the response of one request from a stream and passes it on. Trusts nothing: what is not valid HTTP/1.1 ends as
 /// <see cref="ProxyError.UpstreamProtocolError"/>, what ends early as <see cref="ProxyError.UpstreamUnreachable"/>.
 /// </summary>
-internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, ExchangeClock clock, RequestWatch? watch, int maxHeadSize)
+internal sealed class Http1Exchange(HttpContext context, KestrelRequest request, TunnelStream stream, ExchangeClock clock, RequestWatch? watch, int maxHeadSize)
 {
     private readonly PipeReader _input = stream.Input;
     private readonly HeaderList _fields = new();
@@ -154,13 +153,13 @@ internal sealed class Http1Exchange(HttpContext context, TunnelStream stream, Ex
         if (Held is { IsRefused: true })
             context.Response.Headers.Connection = context.Response.Headers.Upgrade.Count == 0 ? "close" : "Upgrade, close";
         // Behind a proxy, clients begin a Windows login only if it promises them a connection of their own (RFC 4559 6).
-        if (Offer != AuthenticationOffer.None && context.Features.Get<DoorPass>() is { IsPlainRequest: true })
+        if (Offer != AuthenticationOffer.None && request.Context.Pass is { IsPlainRequest: true })
             context.Response.Headers["Proxy-Support"] = "Session-Based-Authentication";
         // Kestrel makes chunks itself, but has no place for trailers in HTTP/1.1. A 205 has no body, and Kestrel lets nobody say how it would be framed.
         _writesChunks = response.Framing.Kind == BodyKind.Chunked && response.Status != StatusCodes.Status205ResetContent && HttpProtocol.IsHttp11(context.Request.Protocol);
         if (_writesChunks)
             context.Response.Headers.TransferEncoding = "chunked";
-        ContextObservation.Answered(context, watch);
+        ResponseRewrite.Apply(context.Response, request, watch, isUpgraded: false);
         return ForwardResult.Done;
     }
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Pico.Server.Observing;
@@ -20,12 +19,12 @@ internal static class RequestBodySender
     /// Sends the body; true when all of it was sent. A fault of the client's fails <paramref name="clock"/>. That the service takes no more
     /// does not: it may well answer nevertheless. What is sent is added to <paramref name="sent"/>; stopped by the clock, it can be called again to go on from there. Never throws.
     /// </summary>
-    public static async Task<bool> SendAsync(HttpContext context, TunnelStream stream, RequestFraming framing, SentBody sent, ExchangeClock clock, RequestWatch? watch)
+    public static async Task<bool> SendAsync(HttpContext context, TunnelStream stream, BodyKind framing, SentBody sent, ExchangeClock clock, RequestWatch? watch)
     {
         try
         {
             await SendPiecesAsync(context.Request.BodyReader, stream, framing, sent, clock, watch);
-            if (framing == RequestFraming.Chunked)
+            if (framing == BodyKind.Chunked)
             {
                 var last = LastChunk(context.Request);
                 sent.Add(new ReadOnlySequence<byte>(last));
@@ -84,7 +83,7 @@ internal static class RequestBodySender
         }
     }
 
-    private static async Task SendPiecesAsync(PipeReader body, TunnelStream stream, RequestFraming framing, SentBody sent, ExchangeClock clock, RequestWatch? watch)
+    private static async Task SendPiecesAsync(PipeReader body, TunnelStream stream, BodyKind framing, SentBody sent, ExchangeClock clock, RequestWatch? watch)
     {
         var size = new ArrayBufferWriter<byte>(16);
         if (body is UploadReader reader)
@@ -106,7 +105,7 @@ internal static class RequestBodySender
             watch?.AddIn(result.Buffer.Length);
             try
             {
-                if (framing == RequestFraming.Chunked && !result.Buffer.IsEmpty)
+                if (framing == BodyKind.Chunked && !result.Buffer.IsEmpty)
                     await SendChunkAsync(stream, result.Buffer, size, sent, clock.Token);
                 else
                     await SendPieceAsync(stream, result, sent, clock.Token);
@@ -151,21 +150,12 @@ internal static class RequestBodySender
         {
             foreach (var (name, values) in request.HttpContext.Features.GetRequiredFeature<IHttpRequestTrailersFeature>().Trailers)
             {
-                if (KnownHeaders.Identify(Encoding.Latin1.GetBytes(name)) is not (KnownHeader.Other or KnownHeader.Date))
-                    continue;
                 foreach (var value in values)
-                    WriteTrailer(output, name, value ?? "");
+                    output.WriteTrailer(name, value ?? "");
             }
         }
 
         output.EndLine();
         return output.WrittenMemory;
-    }
-
-    private static void WriteTrailer(ArrayBufferWriter<byte> output, string name, string value)
-    {
-        var line = new ArrayBufferWriter<byte>(name.Length + value.Length + 4);
-        if (line.TryWriteField(name, value))
-            output.Write(line.WrittenSpan);
     }
 }

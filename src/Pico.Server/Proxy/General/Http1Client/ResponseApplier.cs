@@ -2,7 +2,6 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Pico.Server.Errors;
-using Pico.Server.Proxy.Rewriting;
 using Pico.Server.Proxy.Wire;
 
 namespace Pico.Server.Proxy.General.Http1Client;
@@ -35,8 +34,6 @@ internal static class ResponseApplier
         }
 
         lines.Complete();
-        PicoVary.AddToResponse(context);
-        PrivateCaching.ApplyToResponse(context);
     }
 
     /// <summary>Passes a trailer section on, if the client's protocol has a place for it.</summary>
@@ -49,7 +46,7 @@ internal static class ResponseApplier
         var lines = new FieldLines(trailers);
         foreach (ref readonly var field in fields.Fields)
         {
-            if (TrailerSection.Passes(field))
+            if (TrailerSection.Passes(field.Known))
                 lines.Add(Encoding.ASCII.GetString(field.Name(section)), Encoding.Latin1.GetString(field.Value(section)));
         }
 

@@ -8,6 +8,7 @@ using Pico.Server.Node;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.Requests;
 using Pico.Server.Relays;
 using Pico.Server.Upstreams;
 using Pico.Tests.Fixtures.Server;
@@ -129,8 +130,8 @@ public sealed class AnonymousAccessTests
         return ForwardedClient.AddNamed(origin, list, isForwarded: false, proxies);
     }
 
-    private static TcpCaller CallerOf(TcpEntrance entrance, ClientOrigin origin) =>
-        new(entrance, Peer: null, Connection: null, Work: null) { SureAddress = origin.Address, Named = origin.Named };
+    private static TcpCaller CallerOf(TcpEntrance entrance, ClientOrigin origin, ClientContext context = default) =>
+        new(context with { Entrance = entrance }, Peer: null, Work: null) { SureAddress = origin.Address, Named = origin.Named };
 
     private static bool Admits(TestServer server, string entrance, ClientOrigin origin)
     {
@@ -141,9 +142,9 @@ public sealed class AnonymousAccessTests
             "forward" => Passes(CallerOf(TcpEntrance.Forward, origin)),
             "dedicated port" => Passes(CallerOf(TcpEntrance.OwnPort, origin)),
             "passthrough" => Passes(CallerOf(TcpEntrance.Passthrough, origin)),
-            "open port" => Passes(CallerOf(TcpEntrance.OwnPort, origin) with { IsAtOpenPort = true }),
+            "open port" => Passes(CallerOf(TcpEntrance.OwnPort, origin, new() { Port = PortClients.Port("db") with { Open = true } })),
             "open endpoint" => Passes(CallerOf(TcpEntrance.Forward, origin), "published"),
-            "certificate" => Passes(CallerOf(TcpEntrance.Forward, origin) with { HasCertificate = true }),
+            "certificate" => Passes(CallerOf(TcpEntrance.Forward, origin, new() { HasCertificate = true })),
             _ => Passes(CallerOf(TcpEntrance.Door, origin) with { Token = VerifiedToken.Anonymous with { Identity = "job" } }),
         };
 
@@ -153,7 +154,7 @@ public sealed class AnonymousAccessTests
     private static AdmissionVerdict Decide(TestServer server, TcpCaller caller, string endpointId, EndpointPolicy? policy)
     {
         var routingError = policy is null ? ProxyError.NoAvailableUpstreams : ProxyError.None;
-        var facts = caller.FactsFor(server.Get<ClientAccess>(), endpointId, endpoint: null, policy ?? EndpointPolicy.None, routingError);
+        var facts = server.Get<RequestGate>().FactsOf(caller.Context, caller.Admitted, endpointId, endpoint: null, policy ?? EndpointPolicy.None, routingError);
         facts.Protocol = EndpointProtocol.Tcp;
         return Admission.Decide(facts, server.Get<RouteTable>().Offline);
     }

@@ -88,7 +88,7 @@ public sealed class ForwardedTrailTests
     public void Trusted_NextRequest_DoesNotSeeTheLastOnes()
     {
         var trail = new ForwardedTrail(new ForwardedHop(Peer, secure: false, trusted: true));
-        trail.TryTake("X-Forwarded-For", "203.0.113.1");
+        trail.TryTake("X-Forwarded-For"u8, "203.0.113.1"u8);
         trail.Reset();
 
         Assert.Contains("X-Forwarded-For: 192.0.2.7", Lines(trail, "a.example.com"));
@@ -101,9 +101,9 @@ public sealed class ForwardedTrailTests
     {
         var trail = new ForwardedTrail(new ForwardedHop(Peer, secure: false, trusted));
 
-        Assert.Equal(!trusted, trail.TryTake("X-Forwarded-Prefix", "x"));
+        Assert.Equal(!trusted, trail.TryTake("X-Forwarded-Prefix"u8, "x"u8));
         Assert.Equal(!trusted, trail.TryTake("x-forwarded-SSL"u8, "x"u8));
-        Assert.Equal(!trusted, trail.TryTake("X-Real-IP", "x"));
+        Assert.Equal(!trusted, trail.TryTake("X-Real-IP"u8, "x"u8));
     }
 
     [Theory]
@@ -113,7 +113,6 @@ public sealed class ForwardedTrailTests
     {
         var trail = new ForwardedTrail(new ForwardedHop(Peer, secure: false, trusted: false));
 
-        Assert.False(trail.TryTake(name, "x"));
         Assert.False(trail.TryTake(Encoding.ASCII.GetBytes(name), "x"u8));
     }
 
@@ -140,17 +139,10 @@ public sealed class ForwardedTrailTests
 
     private static string[] Write(ForwardedHop hop, string host, params (string Name, string Value)[] headers)
     {
-        var strings = new ForwardedTrail(hop);
-        var bytes = new ForwardedTrail(hop);
+        var trail = new ForwardedTrail(hop);
         foreach (var (name, value) in headers)
-        {
-            Assert.True(strings.TryTake(name, value));
-            Assert.True(bytes.TryTake(Encoding.ASCII.GetBytes(name), Encoding.ASCII.GetBytes(value)));
-        }
-
-        var lines = Lines(bytes, host);
-        Assert.Equal(lines, Lines(strings, host));
-        return lines;
+            Assert.True(trail.TryTake(Encoding.ASCII.GetBytes(name), Encoding.ASCII.GetBytes(value)));
+        return Lines(trail, host);
     }
 
     private static string[] Lines(ForwardedTrail trail, string host)

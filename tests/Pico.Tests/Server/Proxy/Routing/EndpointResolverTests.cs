@@ -1,5 +1,4 @@
 using System.Text;
-using Microsoft.Extensions.Primitives;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Routing;
 
@@ -75,13 +74,15 @@ public sealed class EndpointResolverTests
     private static void AssertResolves(string baseDomain, string[] headers, string host, string expected)
     {
         Assert.Equal((ProxyError.None, expected), Bytes(baseDomain, headers, host));
-        Assert.Equal((ProxyError.None, expected), Strings(baseDomain, headers, host));
+        if (headers.Length == 0)
+            Assert.Equal((ProxyError.None, expected), Text(baseDomain, host));
     }
 
     private static void AssertFails(string baseDomain, string[] headers, string host, ProxyError expected)
     {
         Assert.Equal(expected, Bytes(baseDomain, headers, host).Error);
-        Assert.Equal(expected, Strings(baseDomain, headers, host).Error);
+        if (headers.Length == 0)
+            Assert.Equal(expected, Text(baseDomain, host).Error);
     }
 
     private static (ProxyError Error, string Name) Bytes(string baseDomain, string[] headers, string host)
@@ -98,10 +99,11 @@ public sealed class EndpointResolverTests
         return (result, name.Span.ToString());
     }
 
-    private static (ProxyError Error, string Name) Strings(string baseDomain, string[] headers, string host)
+    // TLS passthrough has only a host, as text.
+    private static (ProxyError Error, string Name) Text(string baseDomain, string host)
     {
         EndpointName name = default;
-        var error = new EndpointResolver(baseDomain).Resolve(new StringValues(headers), host, ref name);
+        var error = new EndpointResolver(baseDomain).TakeHost(host, ref name);
         return (error, name.Span.ToString());
     }
 }

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Http;
-using Pico.Server.Proxy.Routing;
 
-namespace Pico.Server.Relays;
+namespace Pico.Server.Proxy.Routing;
 
 /// <summary>What the request for a forwarder's tunnel says of its endpoint. A gateway publishes one endpoint by its host, or by setting the header.</summary>
 internal sealed class ForwardHost(EndpointFinder endpoints, IHeaderDictionary headers)
