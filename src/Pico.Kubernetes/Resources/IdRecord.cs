@@ -76,7 +76,8 @@ internal sealed class IdRecord
     public IdRecord After(IdRecord? former) => IsBlank && former is { Entries.Count: > 0 } ? new(this, former) : this;
 
     /// <summary>The entry of <paramref name="endpointId"/>, in either case; null if there is none.</summary>
-    public IdEntry? Find(ReadOnlySpan<char> endpointId) => _entries.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId, out var entry) ? entry : null;
+    public IdEntry? Find(ReadOnlySpan<char> endpointId) =>
+        _entries.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(endpointId, out var entry) ? entry : null;
 
     /// <summary>The IDs whose entries differ from those of <paramref name="other"/>.</summary>
     public IEnumerable<string> Differences(IdRecord? other) =>

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Gossip;
 using Pico.Model.Catalog;
-using Pico.Server.Auth;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Discovery;

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 
 namespace Pico.Tests.Fixtures.Server;

@@ -1,6 +1,5 @@
 using System.Text;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Server.Auth;
 using Pico.Server.Auth.Keys;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Auth.Customers;
-using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;

@@ -2,7 +2,6 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
-using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Keys;

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Server.Auth;
 using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Minting;
 using Pico.Tests.Fixtures.Agent;

@@ -17,7 +17,6 @@ using Pico.Server.Hosting;
 using Pico.Server.Limits;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.Connections;
-using Pico.Server.Upstreams;
 using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Proxy.Connections;
