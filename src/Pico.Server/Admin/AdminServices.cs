@@ -116,9 +116,6 @@ internal static class AdminServices
             .ChangeRuntimeSettings());
     }
 
-    /// <summary>True for the kubelet's and balancers' checks, which need no credential and are never refused.</summary>
-    public static bool IsProbe(HttpRequest request) => request.Path.Value is "/health" or "/ready";
-
     // Meters are found by name in the whole process: another server's in the same process have another factory.
     private static Func<Instrument, MetricStreamConfiguration?> OwnMeters(IMeterFactory meters) => instrument =>
         (instrument.Meter.Scope == meters && !SeriesLimits.HasChangingLabels(instrument))
@@ -129,7 +126,7 @@ internal static class AdminServices
     /// <summary>Asks for a client certificate and a token, if the port does; probes need neither, and the status page's own files no token.</summary>
     private static async Task Authenticate(HttpContext context, RequestDelegate next)
     {
-        var isProbe = IsProbe(context.Request);
+        var isProbe = context.Request.Path.Value is "/health" or "/ready";
         if (!isProbe && await ControllerAccess.TryAnswerAsync(context, next))
             return;
 

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Pico.Server.Admin.Streaming;
-using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Limits.Memory;
 using Pico.Server.Node;
@@ -11,7 +10,7 @@ namespace Pico.Server.Hosting;
 
 /// <summary>
 /// Chooses which new connections need a place among the <see cref="PendingConnections"/> of their port: those of the upstream and admin ports
-/// always do. A client's does only at a nearly full server, where it waits in the ledger's reserve until its first request is judged.
+/// always do. A client's does once newcomers hold as much as is left for streams. It then waits in the ledger's reserve until its first request is judged.
 /// </summary>
 internal sealed class PendingPlaces
 {
@@ -44,22 +43,19 @@ internal sealed class PendingPlaces
     }
 
     /// <summary>Request middleware: keeps a connection from giving way while its request runs.</summary>
-    /// <param name="context">The request.</param>
-    /// <param name="next">Serves it.</param>
-    /// <param name="mayRefuse">True to refuse it if too many others run. Otherwise it runs unprotected then.</param>
-    public static async Task ProtectAsync(HttpContext context, RequestDelegate next, bool mayRefuse)
+    public static async Task ProtectAsync(HttpContext context, RequestDelegate next)
     {
         var place = context.Features.Get<PendingConnections.Place>();
+        place?.BeginRequest();
         try
         {
-            if (place?.TryBeginRequest() == false && mayRefuse)
-                await Problem.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, "overloaded", "This port has too many running requests.");
-            else
-                await next(context);
+            await next(context);
         }
         finally
         {
-            place?.EndRequest();
+            // An agent exchanges its place for a floor next.
+            if (context.Response.StatusCode != StatusCodes.Status101SwitchingProtocols)
+                place?.EndRequest();
         }
     }
 
@@ -71,7 +67,7 @@ internal sealed class PendingPlaces
     {
         if (!port.IsForClients)
             return await (port == ServerPort.Admin ? _ofAdmin : _ofAgents).EnterAsync(socket);
-        var hasRoom = _ledger.HeldByWork + (uncounted * ClientBytes) <= _ledger.LastTenth;
+        var hasRoom = _ledger.Newcomers.Memory + (2 * uncounted * ClientBytes) < _ledger.LimitOf(MemoryPriority.Stream) - _ledger.HeldByClients;
         return hasRoom ? null : await _ofClients.EnterAsync(socket);
     }
 }

@@ -11,7 +11,7 @@ namespace Pico.Server.Limits;
 /// stay in the kernel's queue. So a burst is slowed down, and none of it is refused.
 /// </summary>
 /// <param name="places">How many it holds.</param>
-/// <param name="grace">How long a connection keeps its place unless it is silent.</param>
+/// <param name="grace">How long a connection keeps its place, unless it is silent or has had its answer.</param>
 /// <param name="time">The clock.</param>
 internal sealed class PendingConnections(int places, TimeSpan grace, TimeProvider time)
 {
@@ -31,7 +31,7 @@ internal sealed class PendingConnections(int places, TimeSpan grace, TimeProvide
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1);
 
     private readonly ChangeSignal _freed = new();
-    private readonly Lock _lock = new(); // guards the next two, and each place's request
+    private readonly Lock _lock = new(); // guards the next two, and each place's state
     private readonly LinkedList<Place> _taken = [];
     private int _requests;
 
@@ -60,7 +60,7 @@ internal sealed class PendingConnections(int places, TimeSpan grace, TimeProvide
         {
             if (_taken.Count == places)
             {
-                oldest = _taken.Where(static taken => !taken.HasRequest).Take(Candidates).FirstOrDefault(MustGiveWay);
+                oldest = _taken.Where(static taken => !taken.HasRequest && !taken.WaitsForServer).Take(Candidates).FirstOrDefault(MustGiveWay);
                 if (oldest is null)
                     return false;
                 _taken.Remove(oldest.Node);
@@ -83,18 +83,24 @@ internal sealed class PendingConnections(int places, TimeSpan grace, TimeProvide
         if (age < LeastGrace || place.Connection is null)
             return false;
         var isSilent = TcpState.ReadSinceLastSent(place.Socket) >= Silence && TcpState.CountUnread(place.Socket) == 0;
-        return age >= grace || isSilent;
+        return age >= grace || isSilent || place.WasAnswered;
     }
 
-    private bool TryBeginRequest(Place place)
+    private void BeginRequest(Place place)
     {
         lock (_lock)
         {
             if (place.Node.List is null || _requests >= places / 4 * 3)
-                return false;
+                return;
             _requests++;
-            return place.HasRequest = true;
+            place.HasRequest = true;
         }
+    }
+
+    private void SetWaiting(Place place, bool waitsForServer)
+    {
+        lock (_lock)
+            (place.WaitsForServer, place.EnteredAt) = (waitsForServer, time.GetTimestamp());
     }
 
     private void EndRequest(Place place)
@@ -103,7 +109,7 @@ internal sealed class PendingConnections(int places, TimeSpan grace, TimeProvide
         {
             if (place.HasRequest)
                 _requests--;
-            place.HasRequest = false;
+            (place.HasRequest, place.WasAnswered) = (false, true);
         }
     }
 
@@ -139,14 +145,24 @@ internal sealed class PendingConnections(int places, TimeSpan grace, TimeProvide
 
         internal bool HasRequest { get; set; }
 
+        internal bool WasAnswered { get; set; }
+
+        internal bool WaitsForServer { get; set; }
+
         /// <summary>
-        /// Keeps the connection from giving way until <see cref="EndRequest"/>. False if three quarters of the places are kept so already:
+        /// Keeps the connection from giving way until <see cref="EndRequest"/>, unless three quarters of the places are kept so already:
         /// requests that stall must not shut out new connections.
         /// </summary>
-        public bool TryBeginRequest() => _all.TryBeginRequest(this);
+        public void BeginRequest() => _all.BeginRequest(this);
 
-        /// <summary>The connection may give way again.</summary>
+        /// <summary>The connection has had its answer, and may give way.</summary>
         public void EndRequest() => _all.EndRequest(this);
+
+        /// <summary>Keeps the connection from giving way while it waits for the server's CPU, since its silence is not its own then.</summary>
+        public void BeginWait() => _all.SetWaiting(this, waitsForServer: true);
+
+        /// <summary>The connection has its turn, and its grace begins again.</summary>
+        public void EndWait() => _all.SetWaiting(this, waitsForServer: false);
 
         /// <summary>Frees the place, because the connection was admitted or has ended. Idempotent.</summary>
         public void Dispose() => _all.Leave(this);

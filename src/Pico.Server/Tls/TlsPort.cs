@@ -8,6 +8,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Pico.Server.Limits;
 using Pico.Server.Node;
 using Pico.Tunnel.Tls;
 using Pico.Tunnel.Transports;
@@ -79,7 +80,10 @@ internal static class TlsPort
 
     private static async ValueTask WaitForTurnAsync(HandshakeQueue queue, ConnectionContext connection, CancellationToken cancellationToken)
     {
+        var place = connection.Features.Get<PendingConnections.Place>();
+        place?.BeginWait();
         await queue.WaitAsync(cancellationToken);
+        place?.EndWait();
         // In a storm most of the queue has given up and dialled again. Their handshakes would use the time that the others need.
         if (HasLeft(connection))
             throw new IOException("The client disconnected.");

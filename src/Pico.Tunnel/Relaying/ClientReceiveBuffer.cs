@@ -35,7 +35,7 @@ internal sealed class ClientReceiveBuffer(IReceiveBufferPool pool, Socket socket
     public int Growth => Math.Max(0, Volatile.Read(ref _borrowed));
 
     /// <summary>Grows a new connection's buffer to Linux's default, so that a distant client's slow start never waits for the window.</summary>
-    public void GrowEarly() => Grow(ReceiveRate.DefaultBuffer, isTransfer: false);
+    public void GrowEarly() => Grow(ReceiveRate.DefaultBuffer, BufferNeed.Possible);
 
     /// <summary>The reader has consumed <paramref name="bytes"/>.</summary>
     public void RecordReceived(int bytes)
@@ -48,8 +48,10 @@ internal sealed class ClientReceiveBuffer(IReceiveBufferPool pool, Socket socket
 
         var size = ClientSockets.LeastBuffer + Growth;
         var wanted = _rate.Record(bytes, size, now);
-        if (wanted > size)
-            Grow(wanted, isTransfer: _transferred >= LeastTransferBytes && time.GetElapsedTime(_transferBegan, now) >= LeastTransferTime);
+        if (wanted <= size)
+            return;
+        var isTransfer = _transferred >= LeastTransferBytes && time.GetElapsedTime(_transferBegan, now) >= LeastTransferTime;
+        Grow(wanted, isTransfer ? BufferNeed.Transfer : BufferNeed.Request);
     }
 
     /// <summary>Returns the growth. Thread-safe and idempotent.</summary>
@@ -59,11 +61,11 @@ internal sealed class ClientReceiveBuffer(IReceiveBufferPool pool, Socket socket
             pool.Release(borrowed);
     }
 
-    private void Grow(int wanted, bool isTransfer)
+    private void Grow(int wanted, BufferNeed need)
     {
         var before = Growth;
         var size = ClientSockets.LeastBuffer + before;
-        var lent = pool.Borrow(wanted - size, isTransfer);
+        var lent = pool.Borrow(wanted - size, need);
         // A small step is not worth its system calls.
         var isWorthIt = lent > size / 4 || size + lent == wanted;
         var gained = isWorthIt ? Math.Max(0, KernelBuffer.Resize(socket, size + lent) - size) : 0;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Failures;
@@ -67,6 +68,18 @@ public sealed class BusyServerTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 180_000)]
+    public async Task SilentClients_BeyondWhatFits_LeaveRoomForABusyEndpoint()
+    {
+        await StartAsync();
+        using var silent = new Crowd();
+        await silent.AddAsync(_server.Proxy.Port, 700);
+        await VisitAsync(); // it was behind them in the queue
+
+        for (var upload = 0; upload < 40; upload++)
+            Assert.StartsWith("HTTP/1.1 100", await BeginUploadAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 180_000)]
     public async Task UnfinishedHeads_AtTheAdminPort_EndNeitherTheServerNorProbesNorAWatch()
     {
         await StartAsync();
@@ -98,10 +111,18 @@ public sealed class BusyServerTests : IAsyncDisposable
         _service = _parts.Add(await WebService.StartAsync(app =>
         {
             app.MapGet("/", () => "ok");
+            app.MapPut("/", (HttpContext context) => context.Request.Body.CopyToAsync(Stream.Null));
             app.MapPost("/{number}", (int number) => _runs.AddOrUpdate(number, 1, static (_, runs) => runs + 1));
         }));
         await _server.WaitUntilReadyAsync();
         _parts.Add(await AgentProcess.StartAsync(_server.Upstream, $"web/{_service.Port}"));
+    }
+
+    private async Task<string> BeginUploadAsync()
+    {
+        var client = _parts.Add(await RawConnection.ConnectAsync(_server.Proxy));
+        await client.SendAsync("PUT / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: web\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n");
+        return await client.ReadHeadAsync();
     }
 
     private async Task<RawConnection> VisitAsync()

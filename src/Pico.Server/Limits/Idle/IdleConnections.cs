@@ -17,6 +17,7 @@ internal sealed class IdleConnections(MemoryLedger ledger, Func<IEnumerable<Keep
     /// <summary>The least pause between two listings, which run on the threads that serve clients.</summary>
     private static readonly TimeSpan ListInterval = TimeSpan.FromMilliseconds(250);
 
+    private readonly Func<bool> _hasSurplus = () => ledger.IdleSurplus > 0;
     private readonly Lock _lock = new(); // guards the next two
     private Queue<(KeepAlive Connection, long IdleSince)> _oldest = [];
     private long? _listedAt;
@@ -25,7 +26,7 @@ internal sealed class IdleConnections(MemoryLedger ledger, Func<IEnumerable<Keep
     public void MakeRoom(long cost)
     {
         if (ledger.HeldByClients > ledger.LastTenth)
-            CloseWhile(() => ledger.IdleSurplus > 0, most: cost);
+            CloseWhile(_hasSurplus, most: cost);
     }
 
     /// <summary>Closes connections while <paramref name="isShort"/> holds, until they free <paramref name="most"/> bytes.</summary>

@@ -37,6 +37,9 @@ internal sealed class KeepAlive(MemoryLedger ledger, TimeProvider time, Socket? 
     /// <summary>True once it has been asked to close.</summary>
     public bool IsClosing => _isClosing;
 
+    /// <summary>True if that was because another client needs its room.</summary>
+    public bool HasGivenWay { get; private set; }
+
     private bool MayClose => _requests == 0 && !_isClosing && !_isClosed;
 
     /// <summary>Names what closes the connection. A request that has begun to arrive by then must still be served.</summary>
@@ -81,12 +84,14 @@ internal sealed class KeepAlive(MemoryLedger ledger, TimeProvider time, Socket? 
     /// <summary>As <see cref="TryClose"/>, unless the last response is still on its way, or the next request lies in the socket.</summary>
     public long? TryGiveWay(long idleSince)
     {
+        if (IdleSince != idleSince)
+            return null;
         var isInTransit = socket is not null && (!TcpState.HasTakenAll(socket) || TcpState.CountUnread(socket) > 0);
-        return isInTransit ? null : TryClose(idleSince);
+        return isInTransit ? null : TryClose(idleSince, givesWay: true);
     }
 
     /// <summary>Closes the connection if it has had no request since the timestamp <paramref name="idleSince"/>. Returns what that will free.</summary>
-    public long? TryClose(long idleSince)
+    public long? TryClose(long idleSince, bool givesWay)
     {
         Action? close;
         long freed;
@@ -94,7 +99,7 @@ internal sealed class KeepAlive(MemoryLedger ledger, TimeProvider time, Socket? 
         {
             if (!MayClose || _idleSince != idleSince)
                 return null;
-            _isClosing = true;
+            (_isClosing, HasGivenWay) = (true, givesWay);
             Record();
             (close, freed) = (_close, _recorded.Total);
         }

@@ -12,13 +12,19 @@ internal sealed class ReceiveBufferPool(MemoryLedger ledger, IdleConnections idl
     private readonly Lock _lock = new();
 
     /// <inheritdoc/>
-    public int Borrow(int bytes, bool isTransfer)
+    public int Borrow(int bytes, BufferNeed need)
     {
-        if (isTransfer)
+        if (need == BufferNeed.Transfer)
             MakeRoom(2L * bytes);
         lock (_lock)
         {
-            var room = isTransfer ? ledger.RoomForBuffers : ledger.RoomForBuffers - ledger.HeldByBuffers;
+            var forRequests = ledger.RoomForBuffers - ledger.HeldByBuffers;
+            var room = need switch
+            {
+                BufferNeed.Transfer => ledger.RoomForBuffers,
+                BufferNeed.Request => forRequests,
+                _ => Math.Min(forRequests, ledger.Plan.ReceiveBuffers - ledger.HeldByBuffers), // it takes no floors
+            };
             // Each step leaves as much as it takes, so that one transfer cannot shut out the next.
             var lent = (int)Math.Clamp(room / 2, 0, bytes);
             ledger.RecordBuffers(lent);

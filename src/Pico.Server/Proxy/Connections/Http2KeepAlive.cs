@@ -17,6 +17,9 @@ internal sealed class Http2KeepAlive(MemoryShare memory, ProxyOptions options, T
     /// <summary>A pool may never read its idle connections, so the wait for a client's close needs a limit.</summary>
     private static readonly TimeSpan LongestTail = TimeSpan.FromMinutes(5);
 
+    /// <summary>The limit for a connection whose memory others need.</summary>
+    private static readonly TimeSpan ShortTail = TimeSpan.FromSeconds(30);
+
     private readonly TimeSpan _patience = options.IdleTimeout > TimeSpan.Zero && options.IdleTimeout < LongestTail ? options.IdleTimeout : LongestTail;
 
     /// <summary>Connection middleware, the first of the listener for HTTP/2.</summary>
@@ -43,8 +46,10 @@ internal sealed class Http2KeepAlive(MemoryShare memory, ProxyOptions options, T
         }
 
         // A connection counts as idle from its last write on, although the client may still be reading.
+        var hasGivenWay = keepAlive is { HasGivenWay: true };
+        var patience = hasGivenWay && ShortTail < _patience ? ShortTail : _patience;
         if (keepAlive is { IsClosing: true } || Http2FaultLog.HasEndedIdle(connection))
-            await new ClientTail(((HandedOverConnection)connection).Original, _patience, time).ClosedByClientAsync();
+            await new ClientTail(((HandedOverConnection)connection).Original, patience, time).ClosedByClientAsync();
     }
 
     private async Task CloseWhenIdleAsync(KeepAlive keepAlive, CancellationToken ended)
@@ -58,7 +63,7 @@ internal sealed class Http2KeepAlive(MemoryShare memory, ProxyOptions options, T
             var idleSince = keepAlive.IdleSince ?? time.GetTimestamp();
             wait = options.KeepAliveTimeout - time.GetElapsedTime(idleSince);
             if (wait <= TimeSpan.Zero)
-                keepAlive.TryClose(idleSince);
+                keepAlive.TryClose(idleSince, givesWay: false);
         }
     }
 }

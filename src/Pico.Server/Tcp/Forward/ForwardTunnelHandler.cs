@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Server.Errors;
+using Pico.Server.Limits;
 using Pico.Server.Relays;
 using Pico.Server.Relays.Legs;
 using Pico.Server.Tcp.Door;
@@ -26,6 +27,9 @@ internal sealed partial class ForwardTunnelHandler(
 
     /// <summary>Fires when the tunnel is over.</summary>
     public required CancellationToken Over { get; init; }
+
+    /// <summary>Ends with the first stream that is admitted. Only a tunnel that has come to a nearly full server has one.</summary>
+    public Probation? Probation { get; set; }
 
     /// <summary>The tunnel, once its client has asked for a session; else null.</summary>
     public TunnelConnection? WithSessions => _withSessions;
@@ -72,8 +76,10 @@ internal sealed partial class ForwardTunnelHandler(
                 var relayed = open.Session is { IsResume: true } ticket
                     ? await resumes.ConnectAsync(stream, open.EndpointId, asking, FailuresOf(ticket))
                     : await ConnectAsync(stream, open.EndpointId, asking);
-                if (relayed is not null)
-                    await relay.RunAsync(stream, relayed.Value, Over);
+                if (relayed is null)
+                    return;
+                Probation?.Dispose();
+                await relay.RunAsync(stream, relayed.Value, Over);
             }
             catch (Exception exception)
             {
@@ -91,6 +97,7 @@ internal sealed partial class ForwardTunnelHandler(
 
         if (asking.Destination is null && http.TryAdmit(endpointId, asking) is { } admitted)
         {
+            Probation?.Dispose();
             stream.Accept();
             await http.ServeAsync(stream, admitted);
             return null;

@@ -36,7 +36,7 @@ public sealed class PendingConnectionsTests : IDisposable
     public async Task OldestWithoutARequest_GivesWayAfterItsGrace()
     {
         var places = await FillAsync();
-        Assert.True(places[0].TryBeginRequest());
+        places[0].BeginRequest();
         _clock.Advance(PendingConnections.HandshakeGrace);
 
         await EnterAsync();
@@ -59,14 +59,40 @@ public sealed class PendingConnectionsTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task Requests_KeepAtMostThreeQuartersOfThePlaces()
+    public async Task Connection_ThatWasAnswered_HasNoMoreGrace()
     {
         var places = await FillAsync();
+        places[3].BeginRequest();
+        places[3].EndRequest();
+        _clock.Advance(PendingConnections.LeastGrace);
 
-        Assert.Equal([true, true, true, false], places.Select(static place => place.TryBeginRequest()));
+        await EnterAsync();
 
-        places[0].Dispose();
-        Assert.True(places[3].TryBeginRequest());
+        Assert.Equal([3], _aborted);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task Handshakes_ThatWaitForTheServer_KeepTheirPlaces_AndThenGetANewGrace()
+    {
+        var places = await FillAsync();
+        places[..3].ForEach(static place => place.BeginWait());
+        _clock.Advance(2 * PendingConnections.HandshakeGrace);
+        places[0].EndWait();
+
+        await EnterAsync();
+
+        Assert.Equal([3], _aborted);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task Requests_KeepAtMostThreeQuartersOfThePlaces()
+    {
+        (await FillAsync()).ForEach(static place => place.BeginRequest());
+        _clock.Advance(PendingConnections.HandshakeGrace);
+
+        await EnterAsync();
+
+        Assert.Equal([3], _aborted);
     }
 
     public void Dispose() => _pairs.ForEach(static pair => pair.Dispose());

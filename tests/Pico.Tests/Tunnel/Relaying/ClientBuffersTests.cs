@@ -161,10 +161,10 @@ public sealed class ClientBuffersTests : IDisposable
 
         public bool HasSeenTransfer { get; private set; }
 
-        public int Borrow(int bytes, bool isTransfer)
+        public int Borrow(int bytes, BufferNeed need)
         {
             var lent = Math.Clamp(size - Lent, 0, bytes);
-            HasSeenTransfer |= isTransfer;
+            HasSeenTransfer |= need == BufferNeed.Transfer;
             Lent += lent;
             return lent;
         }

@@ -1,5 +1,6 @@
 using Pico.Server.Limits.Idle;
 using Pico.Server.Limits.Memory;
+using Pico.Tunnel.Relaying;
 
 namespace Pico.Tests.Server.Limits.Idle;
 
@@ -66,12 +67,23 @@ public sealed class IdleConnectionsTests
         FillWithVisitors();
         var pool = new ReceiveBufferPool(_ledger, _idle);
 
-        while (pool.Borrow(MiB / 4, isTransfer: false) > 0)
+        while (pool.Borrow(MiB / 4, BufferNeed.Request) > 0)
             Assert.InRange(_ledger.HeldByBuffers, 0, _ledger.Plan.ReceiveBuffers / 2);
         Assert.Equal(0, Closed);
 
-        Assert.Equal(4 * MiB, pool.Borrow(4 * MiB, isTransfer: true));
+        Assert.Equal(4 * MiB, pool.Borrow(4 * MiB, BufferNeed.Transfer));
         Assert.InRange(Closed, 1, _all.Count / 8);
+    }
+
+    [Fact]
+    public void DistantClients_ThatDoNotUpload_TakeNoFloorsForTheirBuffers()
+    {
+        var pool = new ReceiveBufferPool(_ledger, _idle);
+
+        while (pool.Borrow(MiB / 10, BufferNeed.Possible) > 0)
+            Assert.Equal(0, _ledger.HeldByClients);
+
+        Assert.Equal(MiB, pool.Borrow(MiB, BufferNeed.Request));
     }
 
     [Fact]
@@ -82,7 +94,7 @@ public sealed class IdleConnectionsTests
         Assert.True(_ledger.TryTake(new(Heap: 0, Native: _ledger.LastTenth), MemoryPriority.Stream, out _));
         _ledger.RecordBuffers(_ledger.Plan.ReceiveBuffers);
 
-        Assert.Equal(0, new ReceiveBufferPool(_ledger, _idle).Borrow(MiB, isTransfer: true));
+        Assert.Equal(0, new ReceiveBufferPool(_ledger, _idle).Borrow(MiB, BufferNeed.Transfer));
 
         Assert.Equal(0, Closed);
     }

@@ -69,12 +69,30 @@ public sealed class MemoryShareTests
     }
 
     [Fact(Timeout = 120_000)]
+    public async Task Forwarders_WhoseStreamsAreAdmitted_DoNotKeepOthersFromANearlyFullServer()
+    {
+        await using var scene = await StartAsync(servers: 1);
+        var ledger = scene.OfClients.Get<MemoryLedger>();
+        var left = ledger.LimitOf(MemoryPriority.Connection) - ledger.LastTenth - 1;
+        Assert.True(ledger.TryTake(new(Heap: 0, Native: ledger.LastTenth + 1), MemoryPriority.Connection, out _));
+        // These leave the late forwarders room for about two more.
+        var memory = scene.OfClients.Get<MemoryShare>();
+        Assert.True(memory.TryTakeForForwarder(new(Heap: 0, Native: (left / 5) - (2 * Floor.ForwardTunnel.Total)), out _, out _));
+
+        for (var count = 0; count < 3; count++)
+        {
+            var forwarder = scene.Own(await TestAgent.ConnectAsync(scene.OfClients.Server.ProxyAddress, path: "/pico/v1/forward"));
+            await scene.Own(await forwarder.Tunnel.OpenAsync(Database, Stop)).AsStream().EchoAsync();
+        }
+    }
+
+    [Fact(Timeout = 120_000)]
     public async Task Forwarders_ThatComeToANearlyFullServer_LeaveRoomForStreams()
     {
         await using var scene = await StartAsync(servers: 1);
         var (ledger, memory) = (scene.OfClients.Get<MemoryLedger>(), scene.OfClients.Get<MemoryShare>());
 
-        while (memory.TryTakeForForwarder(Floor.ForwardTunnel, out _))
+        while (memory.TryTakeForForwarder(Floor.ForwardTunnel, out _, out _))
             Assert.InRange(ledger.HeldByClients, 0, ledger.LimitOf(MemoryPriority.Stream));
 
         await using var client = await ConnectAsync(scene.OfClients.Server.ProxyAddress.Port);
@@ -163,6 +181,7 @@ public sealed class MemoryShareTests
             Assert.Equal(2 * plan.CostOf(Floor.RelayedStream), HeldByStreams(scene.OfAgents, "big-db"));
         }
 
+        await Eventually.TrueAsync(() => scene.OfClients.Get<MemoryLedger>() is { HeldByWork: 0, Newcomers.Memory: 0 });
         await Eventually.TrueAsync(() => scene.OfClients.Get<MemoryLedger>().HeldByClients == 0 && HeldByStreams(scene.OfAgents, "big-db") == 0);
     }
 
