@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: crd
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: crd
 spec:
@@ -45,7 +45,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: crd
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: crd
 spec:

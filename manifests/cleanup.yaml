@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: cleanup
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: cleanup
 automountServiceAccountToken: false
@@ -22,7 +22,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: cleanup
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: cleanup
 rules:
@@ -95,7 +95,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: cleanup
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: cleanup
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-cleanup}
@@ -112,7 +112,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: cleanup
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: cleanup
 rules:
@@ -133,7 +133,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: cleanup
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: cleanup
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pico-cleanup-own}
@@ -149,7 +149,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: cleanup
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: cleanup
 spec:
@@ -179,7 +179,7 @@ spec:
         kubernetes.io/os: linux
       containers:
         - name: cleanup
-          image: pico-server:0.16.0
+          image: pico-server:0.17.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           args:

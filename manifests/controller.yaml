@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 automountServiceAccountToken: false
@@ -22,7 +22,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 rules:
@@ -156,7 +156,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 rules:
@@ -196,7 +196,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 rules:
@@ -220,7 +220,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-controller}
@@ -235,7 +235,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-cluster-view}
@@ -250,7 +250,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-injector}
@@ -267,7 +267,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 rules:
@@ -293,7 +293,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pico-controller-own}
@@ -309,7 +309,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 spec:
@@ -359,7 +359,7 @@ spec:
         kubernetes.io/os: linux
       containers:
         - name: controller
-          image: pico-server:0.16.0
+          image: pico-server:0.17.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           args:
@@ -380,7 +380,7 @@ spec:
             - --remote.network-policy=pico-server
             - --remote.token-file=/var/run/secrets/pico/admin/token
             - --touch-pods=true
-            - --agent.image=pico-agent:0.16.0
+            - --agent.image=pico-agent:0.17.0
             - --agent.image-pull-policy=IfNotPresent
             - --agent.server=ws://pico-upstream.pico.svc.cluster.local:8001
             - --agent.client-audience=pico-clients.pico.pico
@@ -451,7 +451,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 spec:
@@ -471,7 +471,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 spec:
@@ -490,7 +490,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: controller
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: controller
 webhooks:

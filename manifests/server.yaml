@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 automountServiceAccountToken: false
@@ -22,7 +22,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -41,7 +41,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -61,7 +61,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -78,7 +78,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-server-zones}
@@ -93,7 +93,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-server-claims}
@@ -108,7 +108,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: pico-server-keys}
@@ -125,7 +125,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -141,7 +141,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 rules:
@@ -188,7 +188,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pico-server-pods}
@@ -204,7 +204,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: pico-server-access}
@@ -220,7 +220,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 data:
@@ -265,7 +265,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 data:
@@ -283,7 +283,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: ids
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: ids
   annotations:
@@ -298,7 +298,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:
@@ -321,7 +321,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:
@@ -344,7 +344,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:
@@ -365,7 +365,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:
@@ -388,7 +388,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
   annotations:
@@ -465,7 +465,7 @@ spec:
           tolerationSeconds: 30
       containers:
         - name: server
-          image: pico-server:0.16.0
+          image: pico-server:0.17.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           args: [server, --config, /etc/pico/server.yaml]
@@ -538,7 +538,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: server
 spec:

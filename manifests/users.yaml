@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: users
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: users
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -26,7 +26,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: users
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: users
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -47,7 +47,7 @@ metadata:
     app.kubernetes.io/name: pico
     app.kubernetes.io/instance: pico
     app.kubernetes.io/component: users
-    app.kubernetes.io/version: "0.16.0"
+    app.kubernetes.io/version: "0.17.0"
     app.kubernetes.io/part-of: pico
     pico.dev/component: users
     rbac.authorization.k8s.io/aggregate-to-admin: "true"

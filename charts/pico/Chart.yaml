@@ -2,7 +2,7 @@ apiVersion: v2
 name: pico
 description: A self-hosted reverse tunnel with a Kubernetes operator, for HTTP, gRPC, WebSocket and TCP.
 type: application
-version: 0.16.0
-appVersion: 0.16.0
+version: 0.17.0
+appVersion: 0.17.0
 kubeVersion: ">=1.20.0-0"
 keywords: [reverse-tunnel, reverse-proxy, tunnel, ingress, sidecar]

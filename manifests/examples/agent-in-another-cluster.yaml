@@ -25,7 +25,7 @@ spec:
       securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: pico-agent
-          image: pico-agent:0.16.0
+          image: pico-agent:0.17.0
           terminationMessagePolicy: FallbackToLogsOnError
           args:
             - agent
