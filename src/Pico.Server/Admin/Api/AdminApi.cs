@@ -76,6 +76,11 @@ internal sealed partial class AdminApi(AdminResources resources, NodeReporter no
         {
             return Invalid(exception);
         }
+        catch (ObjectDisposedException)
+        {
+            // Another server's question can arrive while this one disposes of its services.
+            return AdminAnswer.OfProblem(StatusCodes.Status502BadGateway, "node_unreachable", $"Server '{nodes.NodeId}' is stopping.");
+        }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
             LogFault(exception, resource.Path);
