@@ -2,8 +2,8 @@ using System.Net;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Memory;
-using Pico.Options;
-using Pico.Options.Addresses;
+using Pico.Core;
+using Pico.Core.Addresses;
 
 namespace Pico.Agent;
 
@@ -105,7 +105,7 @@ internal sealed class AgentOptions
     internal SidecarShutdown? Sidecar { get; set; }
 
     /// <summary>The addresses of an injected agent's pod, at which it reaches the services on <c>localhost</c>. Default: the environment's.</summary>
-    internal IPAddress[] PodAddresses { get; set; } = Options.PodAddresses.Parse(Environment.GetEnvironmentVariable(Options.PodAddresses.Variable));
+    internal IPAddress[] PodAddresses { get; set; } = Core.PodAddresses.Parse(Environment.GetEnvironmentVariable(Core.PodAddresses.Variable));
 
     /// <summary>The file that these options were read from; null if there is none.</summary>
     internal Local.LoadedConfig? Config { get; set; }

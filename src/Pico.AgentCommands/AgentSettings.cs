@@ -1,8 +1,9 @@
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Logs;
+using Pico.Core;
+using Pico.Core.Files;
 using Pico.Options.Definitions;
-using Pico.Options.Files;
 using Pico.Options.Types;
 
 namespace Pico.AgentCommands;

@@ -4,7 +4,7 @@ using Pico.Agent.Local;
 using Pico.AgentCommands.Endpoints;
 using Pico.AgentCommands.Logs;
 using Pico.Configuration.Commands;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.AgentCommands;
 

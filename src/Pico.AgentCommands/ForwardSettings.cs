@@ -1,9 +1,9 @@
 using System.Net;
 using Pico.Agent.ClientPorts;
 using Pico.AgentCommands.Logs;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
+using Pico.Core.Files;
 using Pico.Options.Definitions;
-using Pico.Options.Files;
 using Pico.Options.Types;
 
 namespace Pico.AgentCommands;

@@ -3,7 +3,7 @@ using Pico.Agent;
 using Pico.Agent.ClientPorts;
 using Pico.AgentCommands.Logs;
 using Pico.Configuration.Commands;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Options.Types;
 using Pico.Tunnel.Protocol;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel.Buffers;
 
 namespace Pico.AgentCommands;

@@ -4,8 +4,8 @@ using System.Text;
 using Pico.Agent.Dialing;
 using Pico.Agent.Local;
 using Pico.Configuration.Commands;
-using Pico.Options;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 
 namespace Pico.AgentCommands;
 

@@ -1,8 +1,8 @@
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Options;
+using Pico.Core;
+using Pico.Core.Net;
 using Pico.Options.Definitions;
-using Pico.Options.Net;
 using Pico.Options.Types;
 
 namespace Pico.AgentCommands;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.AgentCommands;
 

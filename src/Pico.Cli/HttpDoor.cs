@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Tunnel;
 
 namespace Pico.Cli;

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Gossip.Network;
 using Pico.Gossip.Sealing;
 using Pico.Gossip.Wire;
-using Pico.Options.Tasks;
 
 namespace Pico.Gossip;
 

@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using k8s.Models;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Controller;
@@ -16,7 +17,6 @@ using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.Watching;
-using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes;
 

@@ -1,4 +1,4 @@
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Model;
 

@@ -1,5 +1,5 @@
+using Pico.Core;
 using Pico.Model.Customers;
-using Pico.Options;
 
 namespace Pico.Model;
 

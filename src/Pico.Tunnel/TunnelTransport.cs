@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Tunnel.Buffers;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Transports;

@@ -2,9 +2,9 @@ using System.Net;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
-using Pico.Options;
-using Pico.Options.Files;
-using Pico.Options.Tasks;
+using Pico.Core;
+using Pico.Core.Files;
+using Pico.Core.Tasks;
 
 namespace Pico.Agent.AuditLog;
 

@@ -1,5 +1,5 @@
 using Pico.Agent.Sockets;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.ClientPorts.Targets;
 using Pico.Agent.Net;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.ClientPorts;

@@ -1,7 +1,7 @@
 using System.Net;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 
 namespace Pico.Agent.ClientPorts;
 
@@ -72,7 +72,7 @@ internal sealed class PortForwarderOptions
         if (!Dialing.ServerUrl.TryParse(Server.OriginalString, out _, out var error))
             errors.Add(error);
         if (ProbeAddress.Length > 0 && ListenPoint.Parse(ProbeAddress) is null)
-            errors.Add($"The probe address is not valid; use {Options.BindAddress.Rule}.");
+            errors.Add($"The probe address is not valid; use {Core.BindAddress.Rule}.");
         if (ServerTls.Problem is { } problem)
             errors.Add(problem);
         if (!HttpProxySettings.IsValid(HttpProxy.Url))

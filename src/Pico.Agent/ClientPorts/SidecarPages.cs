@@ -1,8 +1,8 @@
 using Pico.Agent.ClientPorts.Targets;
 using Pico.Agent.Local;
 using Pico.Agent.Serving;
-using Pico.Options;
-using Pico.Options.Addresses;
+using Pico.Core;
+using Pico.Core.Addresses;
 
 namespace Pico.Agent.ClientPorts;
 

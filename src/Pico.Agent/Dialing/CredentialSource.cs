@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
-using Pico.Options.Files;
-using Pico.Options.Tasks;
+using Pico.Core.Files;
+using Pico.Core.Tasks;
 using Pico.Tunnel;
 
 namespace Pico.Agent.Dialing;

@@ -1,5 +1,5 @@
 using Pico.Agent.Net;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel;
 
 namespace Pico.Agent.Dialing;

@@ -1,4 +1,4 @@
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Agent.Dialing;
 

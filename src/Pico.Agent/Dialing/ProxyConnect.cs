@@ -1,5 +1,5 @@
 using System.Text;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

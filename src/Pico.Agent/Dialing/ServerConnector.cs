@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;

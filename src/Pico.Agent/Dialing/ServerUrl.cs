@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Agent.Dialing;
 

@@ -1,6 +1,6 @@
-using Pico.Options;
-using Pico.Options.Customers;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Customers;
+using Pico.Core.Files;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Agent.Dialing;
 

@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Text;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
-using Pico.Options;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

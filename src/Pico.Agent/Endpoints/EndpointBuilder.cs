@@ -1,5 +1,4 @@
 using Pico.Agent.Proxying;
-using Pico.Options;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Endpoints;

@@ -1,6 +1,6 @@
 using Pico.Agent.Proxying;
-using Pico.Options;
-using Pico.Options.Endpoints;
+using Pico.Core;
+using Pico.Core.Endpoints;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Endpoints;

@@ -1,6 +1,6 @@
 using Pico.Agent.Dialing;
-using Pico.Options;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 
 namespace Pico.Agent.Endpoints;
 

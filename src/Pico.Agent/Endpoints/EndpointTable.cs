@@ -1,7 +1,7 @@
 using System.Collections.ObjectModel;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Agent.Endpoints;
 

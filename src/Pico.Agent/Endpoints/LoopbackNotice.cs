@@ -1,6 +1,6 @@
 using System.Net;
-using Pico.Options.Addresses;
-using Pico.Options.Net;
+using Pico.Core.Addresses;
+using Pico.Core.Net;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Endpoints;

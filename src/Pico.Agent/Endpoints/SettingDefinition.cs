@@ -1,9 +1,8 @@
 using System.Globalization;
 using Pico.Agent.Proxying;
-using Pico.Options;
-using Pico.Options.Definitions;
-using Pico.Options.Endpoints;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Endpoints;
+using Pico.Core.Net;
 using Pico.Options.Types;
 
 namespace Pico.Agent.Endpoints;

@@ -5,8 +5,8 @@ using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Agent.Sockets;
-using Pico.Options;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 
 namespace Pico.Agent.Health;
 

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 
 namespace Pico.Agent.Health;
 

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Tunnel;
 
 namespace Pico.Agent.Health;

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Serving;
 using Pico.Agent.Tunnels;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Local;

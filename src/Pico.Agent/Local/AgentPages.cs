@@ -7,7 +7,7 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
 using Pico.Agent.Serving;
 using Pico.Agent.Tunnels;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Agent.Local;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Agent.Local;
 

@@ -5,8 +5,8 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Net;
-using Pico.Options;
-using Pico.Options.Tasks;
+using Pico.Core;
+using Pico.Core.Tasks;
 
 namespace Pico.Agent.Local;
 

@@ -3,7 +3,7 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
 using Pico.Agent.Net;
 using Pico.Agent.Serving;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Agent.Local;

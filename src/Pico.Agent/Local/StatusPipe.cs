@@ -3,7 +3,7 @@ using System.Net;
 using System.Runtime.Versioning;
 using System.Security.AccessControl;
 using System.Security.Principal;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Agent.Local;
 

@@ -3,10 +3,10 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Pico.Agent.Endpoints;
-using Pico.Options;
-using Pico.Options.Customers;
-using Pico.Options.Files;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Customers;
+using Pico.Core.Files;
+using Pico.Core.Net;
 
 namespace Pico.Agent.Net;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Agent.Net;

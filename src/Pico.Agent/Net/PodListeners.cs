@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.NetworkInformation;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 
 namespace Pico.Agent.Net;
 

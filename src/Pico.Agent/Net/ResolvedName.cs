@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Agent.Net;
 

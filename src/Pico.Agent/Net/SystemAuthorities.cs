@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.Agent.Net;
 

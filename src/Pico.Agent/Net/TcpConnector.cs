@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 

@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using Pico.Agent.Endpoints;
-using Pico.Options;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 
 namespace Pico.Agent.Net;
 

@@ -3,9 +3,9 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Pico.Agent.Endpoints;
-using Pico.Options;
-using Pico.Options.Files;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Files;
+using Pico.Core.Net;
 using Pico.Tunnel.Tls;
 
 namespace Pico.Agent.Net;

@@ -1,5 +1,5 @@
 using System.Security.Authentication;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Agent.Net;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 
 namespace Pico.Agent.Proxying;
 

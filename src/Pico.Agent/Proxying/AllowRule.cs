@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Options;
-using Pico.Options.Addresses;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Addresses;
+using Pico.Core.Net;
 
 namespace Pico.Agent.Proxying;
 

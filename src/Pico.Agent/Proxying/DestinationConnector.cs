@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Net;
 using Pico.Agent.Serving;
 using Pico.Agent.Sockets;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Pico.Agent.Net;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 
 namespace Pico.Agent.Proxying;
 

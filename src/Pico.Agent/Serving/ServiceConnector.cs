@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Agent.Sockets;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent.AuditLog;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Sockets;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Proxying;

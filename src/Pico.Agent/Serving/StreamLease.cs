@@ -1,7 +1,7 @@
 using System.Net;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Sockets;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;

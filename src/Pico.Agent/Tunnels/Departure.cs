@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Sockets;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel;
 
 namespace Pico.Agent.Tunnels;

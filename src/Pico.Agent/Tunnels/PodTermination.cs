@@ -1,6 +1,6 @@
 using System.Net;
 using Pico.Agent.Serving;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Agent.Tunnels;
 

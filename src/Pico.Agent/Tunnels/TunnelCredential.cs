@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

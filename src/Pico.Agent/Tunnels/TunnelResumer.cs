@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.AuditLog;
 using Pico.Agent.Dialing;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -5,7 +5,7 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
 using Pico.Agent.Net;
 using Pico.AgentCommands.Endpoints;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Tunnel.Lines;
 
 namespace Pico.AgentCommands.Checking;

@@ -4,7 +4,7 @@ using Pico.AgentCommands.Endpoints;
 using Pico.AgentCommands.Installing;
 using Pico.AgentCommands.Status;
 using Pico.Configuration.Commands;
-using Pico.Options.Definitions;
+using Pico.Core;
 
 namespace Pico.AgentCommands.Checking;
 

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Endpoints;
 

@@ -2,9 +2,9 @@ using Microsoft.Extensions.Logging;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Configuration.Loading;
-using Pico.Options;
-using Pico.Options.Endpoints;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Endpoints;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Endpoints;
 

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Endpoints;
 

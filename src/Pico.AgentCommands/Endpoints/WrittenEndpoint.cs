@@ -2,8 +2,8 @@ using System.Buffers;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Proxying;
 using Pico.Configuration.Loading;
-using Pico.Options;
-using Pico.Options.Endpoints;
+using Pico.Core;
+using Pico.Core.Endpoints;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.AgentCommands.Endpoints;

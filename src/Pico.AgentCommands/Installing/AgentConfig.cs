@@ -1,6 +1,6 @@
 using Pico.Agent.Dialing;
 using Pico.Configuration.Loading;
-using Pico.Options.Definitions;
+using Pico.Core;
 
 namespace Pico.AgentCommands.Installing;
 

@@ -2,9 +2,8 @@ using System.Text;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
 using Pico.Configuration.Loading;
-using Pico.Options;
-using Pico.Options.Definitions;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 
 namespace Pico.AgentCommands.Installing;
 

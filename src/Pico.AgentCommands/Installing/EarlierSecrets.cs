@@ -1,6 +1,6 @@
 using System.Text;
 using Pico.Configuration.Loading;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.AgentCommands.Installing;
 

@@ -2,8 +2,7 @@ using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Checking;
 using Pico.AgentCommands.Endpoints;
 using Pico.Configuration.Commands;
-using Pico.Options;
-using Pico.Options.Definitions;
+using Pico.Core;
 
 namespace Pico.AgentCommands.Installing;
 

@@ -8,10 +8,10 @@ using Pico.AgentCommands.Checking;
 using Pico.AgentCommands.Status;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
-using Pico.Options;
-using Pico.Options.Customers;
-using Pico.Options.Files;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Customers;
+using Pico.Core.Files;
+using Pico.Core.Net;
 using Pico.Options.Types;
 using Pico.Tunnel.Protocol;
 

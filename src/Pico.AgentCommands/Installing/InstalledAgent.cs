@@ -1,7 +1,7 @@
 using Pico.AgentCommands.Installing.Systemd;
 using Pico.AgentCommands.Installing.Windows;
 using Pico.AgentCommands.Status;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Options.Types;
 using Pico.Tunnel.Protocol;
 

@@ -1,8 +1,8 @@
 using Pico.Agent;
 using Pico.Agent.Dialing;
-using Pico.Options.Customers;
-using Pico.Options.Definitions;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Customers;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Installing;
 

@@ -1,8 +1,8 @@
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
 using Pico.Configuration.Loading;
-using Pico.Options.Definitions;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Installing;
 

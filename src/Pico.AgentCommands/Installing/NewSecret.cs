@@ -1,7 +1,7 @@
 using System.Text;
 using Pico.Configuration.Loading;
-using Pico.Options.Customers;
-using Pico.Options.Files;
+using Pico.Core.Customers;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Installing;
 

@@ -1,5 +1,5 @@
 using Pico.AgentCommands.Endpoints;
-using Pico.Options.Definitions;
+using Pico.Core;
 
 namespace Pico.AgentCommands.Installing;
 

@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.AgentCommands.Logs;
 

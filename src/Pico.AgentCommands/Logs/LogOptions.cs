@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pico.Core;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
-using Pico.Options.Files;
-using Pico.Options.Tasks;
+using Pico.Core.Files;
+using Pico.Core.Tasks;
 
 namespace Pico.AgentCommands.Logs;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using Pico.Agent.Local;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.AgentCommands.Status;
 

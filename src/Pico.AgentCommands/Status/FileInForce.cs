@@ -1,7 +1,7 @@
 using Pico.Agent.Local;
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Loading;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Status;
 

@@ -7,7 +7,7 @@ using Pico.Agent;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.AspNetCore.Configuration;

@@ -4,7 +4,7 @@ using Pico.Agent.Local;
 using Pico.Agent.Tunnels;
 using Pico.AspNetCore.Configuration;
 using Pico.AspNetCore.Observing;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.AspNetCore.Hosting;

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Pico.AspNetCore.Configuration;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.AspNetCore.Hosting;
 

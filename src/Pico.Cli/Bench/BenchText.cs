@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.Cli.Settings;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Cli.Bench;
 

@@ -3,9 +3,9 @@ using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.Cli.Invitations;
 using Pico.Cli.Settings;
+using Pico.Core.Customers;
 using Pico.Model.Catalog;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
 using Pico.Server.Hosting;
 using Pico.Tunnel.Protocol;
 

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Pico.Agent.Endpoints;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Cli.Demo;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Cli.Invitations;

@@ -2,8 +2,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Pico.Agent.Endpoints;
 using Pico.Configuration.Loading;
+using Pico.Core;
 using Pico.Model.Customers;
-using Pico.Options;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Cli.Invitations;

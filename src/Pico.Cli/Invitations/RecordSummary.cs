@@ -1,6 +1,6 @@
 using Pico.Agent.Endpoints;
+using Pico.Core;
 using Pico.Model.Customers;
-using Pico.Options;
 
 namespace Pico.Cli.Invitations;
 

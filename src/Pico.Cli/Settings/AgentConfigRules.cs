@@ -1,8 +1,8 @@
 using Pico.AgentCommands;
 using Pico.Configuration.Loading;
+using Pico.Core;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Settings;
-using Pico.Options;
 
 namespace Pico.Cli.Settings;
 

@@ -1,9 +1,9 @@
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands;
 using Pico.Cli.Invitations;
+using Pico.Core.Net;
 using Pico.Model.Customers;
 using Pico.Options.Definitions;
-using Pico.Options.Net;
 using Pico.Options.Types;
 
 namespace Pico.Cli.Settings;

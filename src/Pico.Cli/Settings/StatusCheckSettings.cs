@@ -1,5 +1,5 @@
 using Pico.AgentCommands;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 using Pico.Tunnel.Protocol;

@@ -9,8 +9,8 @@ using Pico.Agent.Dialing;
 using Pico.Agent.Net;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
-using Pico.Options;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 using Pico.Tunnel;
 
 namespace Pico.Cli.Status;

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.Cli.Tokens;
 

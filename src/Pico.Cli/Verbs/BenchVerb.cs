@@ -3,8 +3,8 @@ using Pico.Agent.Dialing;
 using Pico.Cli.Bench;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
-using Pico.Options;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 
 namespace Pico.Cli.Verbs;
 

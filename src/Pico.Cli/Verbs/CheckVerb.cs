@@ -8,9 +8,9 @@ using Pico.AgentCommands.Logs;
 using Pico.Cli.Demo;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
+using Pico.Core;
+using Pico.Core.Net;
 using Pico.Model;
-using Pico.Options;
-using Pico.Options.Net;
 using Pico.Server.Proxy;
 
 namespace Pico.Cli.Verbs;

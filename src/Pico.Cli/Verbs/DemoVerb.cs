@@ -6,8 +6,8 @@ using Pico.AgentCommands.Logs;
 using Pico.Cli.Demo;
 using Pico.Cli.Settings;
 using Pico.Configuration.Commands;
-using Pico.Options;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 using Pico.Server.Errors;
 
 namespace Pico.Cli.Verbs;

@@ -4,9 +4,9 @@ using Pico.Cli.Invitations;
 using Pico.Cli.Settings;
 using Pico.Cli.Tokens;
 using Pico.Configuration.Commands;
+using Pico.Core.Customers;
+using Pico.Core.Files;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
-using Pico.Options.Files;
 
 namespace Pico.Cli.Verbs;
 

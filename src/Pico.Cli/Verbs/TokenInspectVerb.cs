@@ -2,7 +2,7 @@ using System.Text.Json;
 using Pico.Cli.Settings;
 using Pico.Cli.Tokens;
 using Pico.Configuration.Commands;
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Server.Auth.Inspecting;
 
 namespace Pico.Cli.Verbs;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Pico.Configuration.Loading;
-using Pico.Options;
+using Pico.Core;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 

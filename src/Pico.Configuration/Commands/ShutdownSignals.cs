@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.Configuration.Commands;
 

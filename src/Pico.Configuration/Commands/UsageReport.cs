@@ -1,5 +1,5 @@
 using Pico.Configuration.Loading;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Configuration.Commands;
 

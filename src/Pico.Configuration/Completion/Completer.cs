@@ -1,5 +1,5 @@
 using Pico.Configuration.Commands;
-using Pico.Options;
+using Pico.Core;
 using Pico.Options.Definitions;
 
 namespace Pico.Configuration.Completion;

@@ -1,6 +1,6 @@
-using Pico.Options;
+using Pico.Core;
+using Pico.Core.Files;
 using Pico.Options.Definitions;
-using Pico.Options.Files;
 using Pico.Options.Types;
 
 namespace Pico.Configuration.Loading;

@@ -1,4 +1,4 @@
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Options.Definitions;
 
 namespace Pico.Configuration.Loading;

@@ -1,4 +1,4 @@
-using Pico.Options.Definitions;
+using Pico.Core;
 
 namespace Pico.Configuration.Loading;
 

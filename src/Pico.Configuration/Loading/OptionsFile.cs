@@ -1,3 +1,4 @@
+using Pico.Core;
 using Pico.Options.Definitions;
 
 namespace Pico.Configuration.Loading;

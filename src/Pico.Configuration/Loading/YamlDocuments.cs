@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Pico.Options;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Files;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

@@ -1,5 +1,5 @@
-using Pico.Options;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Files;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Pico.Options;
+using Pico.Core;
 using Pico.Options.Definitions;
 
 namespace Pico.Configuration.Reference;

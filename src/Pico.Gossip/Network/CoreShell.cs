@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
 using Microsoft.Extensions.Logging;
+using Pico.Core;
 using Pico.Gossip.Core;
 using Pico.Gossip.Sealing;
 using Pico.Gossip.Wire;
-using Pico.Options;
 
 namespace Pico.Gossip.Network;
 

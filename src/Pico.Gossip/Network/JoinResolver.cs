@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Gossip.Network;
 

@@ -2,9 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Gossip.Core;
 using Pico.Gossip.Sealing;
-using Pico.Options.Tasks;
 
 namespace Pico.Gossip.Network;
 

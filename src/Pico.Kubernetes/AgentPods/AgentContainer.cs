@@ -1,6 +1,6 @@
 using System.Globalization;
 using k8s.Models;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Kubernetes.AgentPods;
 

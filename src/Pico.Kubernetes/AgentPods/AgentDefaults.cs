@@ -1,5 +1,5 @@
+using Pico.Core;
 using Pico.Kubernetes.Settings;
-using Pico.Options;
 
 namespace Pico.Kubernetes.AgentPods;
 

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
+using Pico.Core;
+using Pico.Core.Endpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Settings;
-using Pico.Options;
-using Pico.Options.Endpoints;
 
 namespace Pico.Kubernetes.AgentPods;
 

@@ -1,9 +1,9 @@
 using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
-using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.AgentPods;
 

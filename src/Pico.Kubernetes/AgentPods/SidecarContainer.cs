@@ -1,6 +1,6 @@
 using k8s.Models;
+using Pico.Core.Net;
 using Pico.Kubernetes.Resources;
-using Pico.Options.Net;
 
 namespace Pico.Kubernetes.AgentPods;
 

@@ -1,5 +1,5 @@
+using Pico.Core.Net;
 using Pico.Kubernetes.Settings;
-using Pico.Options.Net;
 
 namespace Pico.Kubernetes.AgentPods;
 

@@ -1,5 +1,5 @@
+using Pico.Core.Net;
 using Pico.Kubernetes.Resources;
-using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Cache;
 

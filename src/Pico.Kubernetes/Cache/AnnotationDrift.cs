@@ -1,7 +1,7 @@
 using k8s.Models;
+using Pico.Core.Addresses;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Resources;
-using Pico.Options.Addresses;
 
 namespace Pico.Kubernetes.Cache;
 

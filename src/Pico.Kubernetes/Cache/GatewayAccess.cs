@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using k8s.Models;
+using Pico.Core.Endpoints;
 using Pico.Kubernetes.Resources;
-using Pico.Options.Endpoints;
 
 namespace Pico.Kubernetes.Cache;
 

@@ -1,10 +1,10 @@
 using k8s.Models;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Settings;
 using Pico.Kubernetes.Watching;
-using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Cache;
 

@@ -1,6 +1,6 @@
 using k8s.Models;
+using Pico.Core.Net;
 using Pico.Kubernetes.AgentPods;
-using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Cache;
 

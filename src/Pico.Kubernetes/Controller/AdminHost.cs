@@ -7,9 +7,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
+using Pico.Core;
+using Pico.Core.Tasks;
 using Pico.Kubernetes.Observing;
-using Pico.Options;
-using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Controller;
 

@@ -1,10 +1,10 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Watching;
 using Pico.Model.Catalog;
 using Pico.Model.Customers;
-using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 

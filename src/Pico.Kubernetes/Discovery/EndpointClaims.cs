@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 using Pico.Model.Catalog;
-using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 

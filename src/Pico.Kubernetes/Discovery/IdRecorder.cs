@@ -1,11 +1,11 @@
 using System.Threading.Channels;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 using Pico.Model.Catalog;
-using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 

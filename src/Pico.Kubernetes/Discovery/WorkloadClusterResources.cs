@@ -1,12 +1,12 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
 using Pico.Model;
 using Pico.Model.Catalog;
 using Pico.Model.WorkloadClusters;
-using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Discovery;
 

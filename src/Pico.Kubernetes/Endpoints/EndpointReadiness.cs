@@ -1,7 +1,7 @@
+using Pico.Core.Net;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
-using Pico.Options.Net;
 
 namespace Pico.Kubernetes.Endpoints;
 

@@ -1,9 +1,9 @@
 using System.Globalization;
 using k8s.Models;
+using Pico.Core.Addresses;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Settings;
-using Pico.Options.Addresses;
 
 namespace Pico.Kubernetes.Injector;
 

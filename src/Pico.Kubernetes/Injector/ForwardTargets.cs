@@ -1,7 +1,7 @@
 using System.Globalization;
 using k8s.Models;
+using Pico.Core.Addresses;
 using Pico.Kubernetes.AgentPods;
-using Pico.Options.Addresses;
 
 namespace Pico.Kubernetes.Injector;
 

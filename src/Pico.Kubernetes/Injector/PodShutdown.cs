@@ -1,7 +1,7 @@
 using k8s.Models;
+using Pico.Core;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Settings;
-using Pico.Options;
 
 namespace Pico.Kubernetes.Injector;
 

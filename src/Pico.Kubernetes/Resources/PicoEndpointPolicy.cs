@@ -1,5 +1,5 @@
 using System.Globalization;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 
 namespace Pico.Kubernetes.Resources;
 

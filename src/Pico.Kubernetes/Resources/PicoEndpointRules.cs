@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using Pico.Options;
-using Pico.Options.Endpoints;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Endpoints;
+using Pico.Core.Net;
 
 namespace Pico.Kubernetes.Resources;
 

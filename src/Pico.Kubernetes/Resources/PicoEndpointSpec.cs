@@ -76,7 +76,7 @@ internal sealed class PicoEndpointSpec
     public SecretReference? TokenSecretRef { get; set; }
 
     /// <summary>
-    /// The other fields, as they were written: a class would drop a mistyped key, and with it a restriction. <see cref="Options.Endpoints.PolicyFields"/>
+    /// The other fields, as they were written: a class would drop a mistyped key, and with it a restriction. <see cref="Core.Endpoints.PolicyFields"/>
     /// reads them.
     /// </summary>
     [JsonExtensionData]

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Pico.Options;
+using Pico.Core;
 using Pico.Resilience;
 
 namespace Pico.Kubernetes.Watching;

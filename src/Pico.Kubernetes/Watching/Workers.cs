@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Kubernetes.Resources.Client;
-using Pico.Options.Tasks;
 
 namespace Pico.Kubernetes.Watching;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Pico.Options;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Files;
 
 namespace Pico.Model.Customers;
 

@@ -1,6 +1,6 @@
 using System.Collections.ObjectModel;
-using Pico.Options.Customers;
-using Pico.Options.Endpoints;
+using Pico.Core.Customers;
+using Pico.Core.Endpoints;
 
 namespace Pico.Model.Customers;
 

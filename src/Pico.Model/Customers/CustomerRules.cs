@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Text.Json;
-using Pico.Options;
-using Pico.Options.Customers;
-using Pico.Options.Endpoints;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Customers;
+using Pico.Core.Endpoints;
+using Pico.Core.Files;
 
 namespace Pico.Model.Customers;
 

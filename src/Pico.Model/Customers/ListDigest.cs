@@ -1,5 +1,5 @@
 using System.Text;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.Model.Customers;
 

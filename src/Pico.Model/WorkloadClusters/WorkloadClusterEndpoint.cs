@@ -1,5 +1,5 @@
+using Pico.Core.Files;
 using Pico.Model.Customers;
-using Pico.Options.Files;
 
 namespace Pico.Model.WorkloadClusters;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Pico.Options.Files;
-using Pico.Options.Net;
+using Pico.Core.Files;
+using Pico.Core.Net;
 
 namespace Pico.Model.WorkloadClusters;
 

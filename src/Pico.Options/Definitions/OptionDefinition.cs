@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 using Pico.Options.Types;
 
 namespace Pico.Options.Definitions;

@@ -1,3 +1,5 @@
+using Pico.Core;
+
 namespace Pico.Options.Definitions;
 
 /// <summary>One option whose value is not allowed.</summary>

@@ -1,3 +1,4 @@
+using Pico.Core;
 using Pico.Options.Types;
 
 namespace Pico.Options.Definitions;

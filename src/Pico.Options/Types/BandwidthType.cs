@@ -1,3 +1,5 @@
+using Pico.Core;
+
 namespace Pico.Options.Types;
 
 /// <summary>A limit in bits per second (<see cref="Bandwidth"/>). The empty text and the value 0 stand for no limit.</summary>

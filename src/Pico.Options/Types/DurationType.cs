@@ -1,3 +1,5 @@
+using Pico.Core;
+
 namespace Pico.Options.Types;
 
 /// <summary>A <see cref="Duration"/> within a range.</summary>

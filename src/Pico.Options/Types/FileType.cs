@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.Options.Types;
 

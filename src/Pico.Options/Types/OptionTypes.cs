@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 
 namespace Pico.Options.Types;
 

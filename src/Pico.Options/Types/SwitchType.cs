@@ -1,3 +1,5 @@
+using Pico.Core;
+
 namespace Pico.Options.Types;
 
 /// <summary>On or off.</summary>
@@ -9,12 +11,7 @@ internal sealed class SwitchType : OptionType<bool>
 
     public override bool IsSwitch => true;
 
-    public override bool TryParse(string text, out bool value)
-    {
-        var word = text.ToLowerInvariant();
-        value = word is "yes" or "on";
-        return value || word is "no" or "off" || bool.TryParse(text, out value);
-    }
+    public override bool TryParse(string text, out bool value) => BooleanText.TryParse(text, out value);
 
     public override bool IsAllowed(bool value) => true;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Pico.Options;
+using Pico.Core;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 using Pico.Server.Node;

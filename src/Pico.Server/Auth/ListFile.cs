@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth;

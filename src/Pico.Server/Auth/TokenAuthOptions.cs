@@ -1,5 +1,5 @@
+using Pico.Core.Files;
 using Pico.Model.Catalog;
-using Pico.Options.Files;
 using Pico.Server.Auth.Revocation;
 
 namespace Pico.Server.Auth;

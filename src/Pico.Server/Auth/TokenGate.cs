@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;

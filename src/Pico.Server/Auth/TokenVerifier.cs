@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Keys;

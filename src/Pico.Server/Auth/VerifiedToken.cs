@@ -1,5 +1,5 @@
+using Pico.Core.Customers;
 using Pico.Model;
-using Pico.Options.Customers;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Keys;

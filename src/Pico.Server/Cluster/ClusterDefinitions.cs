@@ -1,4 +1,4 @@
-using Pico.Options;
+using Pico.Core;
 using Pico.Options.Definitions;
 using Pico.Options.Types;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Pico.Core.Files;
 using Pico.Gossip;
-using Pico.Options.Files;
 using Pico.Server.Errors;
 
 namespace Pico.Server.Cluster;

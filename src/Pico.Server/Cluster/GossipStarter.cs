@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Pico.Core;
 using Pico.Gossip;
-using Pico.Options;
 using Pico.Options.Definitions;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Gossip;
-using Pico.Options.Tasks;
 using Pico.Server.Cluster.Balancing;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Node;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Node;
 
 namespace Pico.Server.Hosting;

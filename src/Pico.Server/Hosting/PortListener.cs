@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Hosting.Ports;
 using Pico.Server.Limits;
 using Pico.Server.Node;

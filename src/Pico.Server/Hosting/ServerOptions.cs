@@ -1,5 +1,5 @@
 using System.Net;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Admin;
 using Pico.Server.Auth;
 using Pico.Server.Cluster;

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Limits;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Errors;
 
 namespace Pico.Server.Node;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.NetworkInformation;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Server.Node;
 

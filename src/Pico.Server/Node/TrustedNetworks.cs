@@ -1,5 +1,5 @@
 using System.Net;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Server.Node;
 

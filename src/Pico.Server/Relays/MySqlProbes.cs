@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Upstreams;
 using Pico.Tunnel.Splicing;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Relays.Legs;

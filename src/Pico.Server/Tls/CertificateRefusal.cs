@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Server.Errors;
 
 namespace Pico.Server.Tls;

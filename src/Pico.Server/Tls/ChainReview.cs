@@ -1,6 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Server.Tls;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Server.Tls;
 

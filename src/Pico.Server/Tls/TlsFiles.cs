@@ -1,4 +1,4 @@
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.Server.Tls;
 

@@ -1,5 +1,5 @@
+using Pico.Core.Files;
 using Pico.Options.Definitions;
-using Pico.Options.Files;
 
 namespace Pico.Server.Tls;
 

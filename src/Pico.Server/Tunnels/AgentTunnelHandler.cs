@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Auth.Catalog;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Policies;

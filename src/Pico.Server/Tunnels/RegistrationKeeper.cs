@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Auth.Catalog;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;

@@ -1,4 +1,4 @@
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Auth;
 
 namespace Pico.Server.Tunnels;

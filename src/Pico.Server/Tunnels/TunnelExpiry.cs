@@ -1,4 +1,4 @@
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Auth;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Net.Http.Headers;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 

@@ -1,5 +1,5 @@
+using Pico.Core.Tasks;
 using Pico.Model;
-using Pico.Options.Tasks;
 
 namespace Pico.Server.Upstreams;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 
 namespace Pico.Tunnel.Connections;
 

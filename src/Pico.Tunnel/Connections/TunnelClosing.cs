@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Streams;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 
 namespace Pico.Tunnel.Http2;
 

@@ -1,4 +1,4 @@
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Relaying;

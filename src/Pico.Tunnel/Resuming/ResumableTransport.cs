@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Tunnel.Lines;
 using Pico.Tunnel.Protocol;
 

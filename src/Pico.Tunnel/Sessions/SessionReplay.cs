@@ -1,4 +1,4 @@
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Tunnel.Buffers;
 
 namespace Pico.Tunnel.Sessions;

@@ -1,5 +1,5 @@
 using System.Buffers;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Streams;

@@ -1,4 +1,4 @@
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 
 namespace Pico.Tunnel.Transports;
 

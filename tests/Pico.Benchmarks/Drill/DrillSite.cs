@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.Benchmarks.Drill;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.Benchmarks.Drill;
 

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
 using Pico.ClusterTests.Workload;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 
 namespace Pico.ClusterTests.Load;
 

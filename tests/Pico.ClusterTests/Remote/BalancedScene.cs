@@ -3,9 +3,9 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.ClusterTests.Fixtures;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Docs;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 using static Pico.ClusterTests.Remote.RemoteScene;
 
 namespace Pico.ClusterTests.Remote;

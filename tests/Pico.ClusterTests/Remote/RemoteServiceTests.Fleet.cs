@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
 using Pico.ClusterTests.Fixtures;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using static Pico.ClusterTests.Remote.RemoteScene;
 
 namespace Pico.ClusterTests.Remote;

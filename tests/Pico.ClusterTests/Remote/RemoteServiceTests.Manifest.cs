@@ -1,5 +1,5 @@
 using Pico.ClusterTests.Fixtures;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using static Pico.ClusterTests.Remote.RemoteScene;
 
 namespace Pico.ClusterTests.Remote;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Pico.ClusterTests.Fixtures;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.ClusterTests.Scenarios;
 

@@ -1,6 +1,6 @@
 using Pico.AgentCommands;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.Checking;
 

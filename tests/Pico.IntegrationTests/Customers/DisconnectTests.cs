@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.Customers;
 

@@ -1,4 +1,4 @@
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.IntegrationTests.Fixtures;
 

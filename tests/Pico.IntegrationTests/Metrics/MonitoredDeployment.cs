@@ -2,8 +2,8 @@ using System.Net;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.IntegrationTests.Metrics;

@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Failures;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.IntegrationTests.Metrics;

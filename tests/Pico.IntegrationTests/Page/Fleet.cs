@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

@@ -1,6 +1,6 @@
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Cluster;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 using static Pico.IntegrationTests.ProxyEndpoints.SocksEcho;
 
 namespace Pico.IntegrationTests.ProxyEndpoints;

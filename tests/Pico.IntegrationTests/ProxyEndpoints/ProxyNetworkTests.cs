@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.ProxyEndpoints;
 

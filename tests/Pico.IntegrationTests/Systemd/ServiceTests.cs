@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Fixtures;
 using Pico.IntegrationTests.MixedVersions;
-using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.Systemd;
 

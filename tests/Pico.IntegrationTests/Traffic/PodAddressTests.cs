@@ -1,5 +1,5 @@
+using Pico.Core;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options;
 
 namespace Pico.IntegrationTests.Traffic;
 

@@ -1,6 +1,6 @@
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Door;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 
 namespace Pico.IntegrationTests.Workers;
 

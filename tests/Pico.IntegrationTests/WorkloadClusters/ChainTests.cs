@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
+using Pico.Core.Customers;
 using Pico.IntegrationTests.Fixtures;
-using Pico.Options.Customers;
 using static Pico.IntegrationTests.WorkloadClusters.ChainScene;
 
 namespace Pico.IntegrationTests.WorkloadClusters;

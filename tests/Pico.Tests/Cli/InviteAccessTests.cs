@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Pico.Configuration.Loading;
+using Pico.Core.Customers;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
 using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli;

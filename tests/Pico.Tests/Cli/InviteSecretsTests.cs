@@ -2,8 +2,8 @@ using System.Text;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Loading;
+using Pico.Core.Customers;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Cli;
 

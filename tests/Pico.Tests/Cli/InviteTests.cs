@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using Pico.Agent.Endpoints;
 using Pico.Configuration.Loading;
+using Pico.Core.Customers;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
 using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Agent;

@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Reflection.Emit;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 
 namespace Pico.Tests.Codebase;
 

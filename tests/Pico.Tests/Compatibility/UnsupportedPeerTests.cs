@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.WebSockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Tunnels;
 using Pico.Tests.Fixtures.Agent;

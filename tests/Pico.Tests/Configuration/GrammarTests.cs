@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Tests.Configuration;
 

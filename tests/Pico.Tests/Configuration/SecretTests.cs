@@ -1,4 +1,4 @@
-using Pico.Options;
+using Pico.Core;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Server;
 

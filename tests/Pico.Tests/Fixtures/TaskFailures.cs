@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 
 [assembly: AssemblyFixture(typeof(TaskFailures))]
 

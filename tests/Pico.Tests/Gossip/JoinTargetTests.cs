@@ -1,4 +1,4 @@
-using JoinTarget = Pico.Options.DialAddress;
+using JoinTarget = Pico.Core.DialAddress;
 
 namespace Pico.Tests.Gossip;
 

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
 using Pico.Agent.Memory;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Dialing;
-using Pico.Options;
-using Pico.Options.Tasks;
+using Pico.Core;
+using Pico.Core.Tasks;
 using Pico.Tunnel;
 using Pico.Tunnel.Ends;
 using Pico.Tunnel.Protocol;

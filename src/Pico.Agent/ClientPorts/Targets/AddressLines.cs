@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using Pico.Agent.Dialing;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 
 namespace Pico.Agent.ClientPorts.Targets;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Agent.ClientPorts.Targets;
 

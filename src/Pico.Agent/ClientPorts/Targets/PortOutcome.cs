@@ -1,4 +1,4 @@
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Sessions;
 using Pico.Tunnel.Streams;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using Pico.Agent.Local;
-using Pico.Options;
-using Pico.Options.Addresses;
+using Pico.Core;
+using Pico.Core.Addresses;
 
 namespace Pico.Agent.ClientPorts.Targets;
 

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.Memory;
 using Pico.Agent.Net;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tunnel;
 
 namespace Pico.Agent.ClientPorts.Targets;

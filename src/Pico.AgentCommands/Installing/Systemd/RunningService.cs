@@ -1,6 +1,6 @@
 using System.Runtime.Versioning;
-using Pico.Options.Definitions;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Installing.Systemd;
 

@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Installing.Systemd;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Pico.Agent.Net;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.AgentCommands.Installing.Systemd;
 

@@ -3,8 +3,8 @@ using System.Runtime.Versioning;
 using Microsoft.Win32;
 using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
-using Pico.Options.Files;
-using Pico.Options.Net;
+using Pico.Core.Files;
+using Pico.Core.Net;
 
 namespace Pico.AgentCommands.Installing.Windows;
 

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Pico.AgentCommands.Status;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.AgentCommands.Installing.Windows;
 

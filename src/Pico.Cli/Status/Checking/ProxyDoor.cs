@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Pico.Agent.Net;
 using Pico.Cli.Settings;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Cli.Status.Checking;
 

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Pico.Core;
 using Pico.Model;
-using Pico.Options;
 using Pico.Server.Admin.Status;
 
 namespace Pico.Cli.Status.Checking;

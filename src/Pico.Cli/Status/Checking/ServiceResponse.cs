@@ -1,5 +1,5 @@
 using System.Net;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Server.Admin.Status;
 
 namespace Pico.Cli.Status.Checking;

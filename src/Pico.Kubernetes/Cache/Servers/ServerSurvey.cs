@@ -1,6 +1,6 @@
+using Pico.Core;
 using Pico.Kubernetes.Resources;
 using Pico.Model;
-using Pico.Options;
 
 namespace Pico.Kubernetes.Cache.Servers;
 

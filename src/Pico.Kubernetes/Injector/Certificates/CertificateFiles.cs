@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
+using Pico.Core;
+using Pico.Core.Files;
 using Pico.Kubernetes.Settings;
-using Pico.Options;
-using Pico.Options.Files;
 
 namespace Pico.Kubernetes.Injector.Certificates;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using k8s;
 using k8s.Authentication;
-using Pico.Options.Files;
-using Pico.Options.Net;
+using Pico.Core.Files;
+using Pico.Core.Net;
 
 namespace Pico.Kubernetes.Resources.Client;
 

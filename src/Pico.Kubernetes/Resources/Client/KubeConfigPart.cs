@@ -1,4 +1,4 @@
-using Pico.Options.Files;
+using Pico.Core.Files;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 

@@ -5,8 +5,8 @@ using k8s;
 using k8s.Exceptions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Options.Files;
-using Pico.Options.Net;
+using Pico.Core.Files;
+using Pico.Core.Net;
 
 namespace Pico.Kubernetes.Resources.Client;
 

@@ -1,5 +1,5 @@
 using k8s;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Kubernetes.Resources.Client;
 

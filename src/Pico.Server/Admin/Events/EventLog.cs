@@ -1,5 +1,5 @@
 using System.Globalization;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Server.Admin.Events;
 

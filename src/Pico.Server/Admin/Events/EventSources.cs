@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
+using Pico.Core.Tasks;
 using Pico.Gossip;
-using Pico.Options.Tasks;
 using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using Pico.Core;
 using Pico.Model;
 using Pico.Model.Customers;
-using Pico.Options;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Customers;

@@ -1,5 +1,5 @@
+using Pico.Core.Tasks;
 using Pico.Model;
-using Pico.Options.Tasks;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.WorkloadClusters;
 using Pico.Server.Node;

@@ -1,4 +1,4 @@
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Admin.Status;

@@ -1,5 +1,5 @@
+using Pico.Core;
 using Pico.Model;
-using Pico.Options;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Cluster.Relaying;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http;
+using Pico.Core;
 using Pico.Model;
-using Pico.Options;
 using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;

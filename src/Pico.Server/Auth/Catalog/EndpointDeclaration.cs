@@ -1,6 +1,6 @@
+using Pico.Core.Endpoints;
 using Pico.Model.Catalog;
 using Pico.Model.Customers;
-using Pico.Options.Endpoints;
 using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth.Catalog;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Server.Auth.Claims;

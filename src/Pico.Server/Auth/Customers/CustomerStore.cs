@@ -1,11 +1,11 @@
 using Microsoft.Extensions.Logging;
+using Pico.Core;
+using Pico.Core.Customers;
+using Pico.Core.Files;
+using Pico.Core.Tasks;
 using Pico.Model;
 using Pico.Model.Catalog;
 using Pico.Model.Customers;
-using Pico.Options;
-using Pico.Options.Customers;
-using Pico.Options.Files;
-using Pico.Options.Tasks;
 using Pico.Server.Auth.Claims;
 
 namespace Pico.Server.Auth.Customers;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Auth.Claims;
 
 namespace Pico.Server.Auth.Inspecting;

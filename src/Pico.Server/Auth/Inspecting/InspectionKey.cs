@@ -1,4 +1,4 @@
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Server.Auth.Minting;
 
 namespace Pico.Server.Auth.Inspecting;

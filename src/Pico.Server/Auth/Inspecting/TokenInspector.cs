@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.Inspecting;

@@ -1,5 +1,5 @@
+using Pico.Core.Net;
 using Pico.Options.Definitions;
-using Pico.Options.Net;
 using Pico.Server.Auth.Claims;
 using Pico.Tunnel.Protocol;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Auth.Claims;
 
 namespace Pico.Server.Auth.Issuers;

@@ -1,6 +1,6 @@
 using System.Security.Authentication;
-using Pico.Options;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Net;
 
 namespace Pico.Server.Auth.Keys;
 

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.Server.Auth.Keys;
 

@@ -1,5 +1,5 @@
 using Microsoft.IdentityModel.Tokens;
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Resilience;
 
 namespace Pico.Server.Auth.Keys;

@@ -1,7 +1,7 @@
 using System.Text;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Options;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Files;
 
 namespace Pico.Server.Auth.Keys;
 

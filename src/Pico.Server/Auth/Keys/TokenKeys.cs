@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Options;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Files;
 using Pico.Server.Auth.Platform;
 
 namespace Pico.Server.Auth.Keys;

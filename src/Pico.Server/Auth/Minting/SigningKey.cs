@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.Minting;

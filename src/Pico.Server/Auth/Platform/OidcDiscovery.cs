@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Server.Auth.Platform;
 

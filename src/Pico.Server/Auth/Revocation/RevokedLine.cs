@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.Server.Auth.Revocation;
 

@@ -1,8 +1,8 @@
 using System.Collections.Frozen;
 using Microsoft.Extensions.Logging;
+using Pico.Core;
+using Pico.Core.Files;
 using Pico.Model.Customers;
-using Pico.Options;
-using Pico.Options.Files;
 using Pico.Server.Auth.Customers;
 
 namespace Pico.Server.Auth.Revocation;

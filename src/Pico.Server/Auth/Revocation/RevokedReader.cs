@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Server.Auth.Revocation;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.Tokens;
+using Pico.Core.Files;
 using Pico.Model.WorkloadClusters;
-using Pico.Options.Files;
 using Pico.Server.Auth.Keys;
 
 namespace Pico.Server.Auth.WorkloadClusters;

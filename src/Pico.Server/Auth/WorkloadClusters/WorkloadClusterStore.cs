@@ -1,9 +1,9 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Model;
 using Pico.Model.Catalog;
 using Pico.Model.WorkloadClusters;
-using Pico.Options.Tasks;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Keys;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Gossip;
-using Pico.Options.Tasks;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Node;

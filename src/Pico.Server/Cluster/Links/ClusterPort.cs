@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Gossip;
-using Pico.Options.Tasks;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Cluster.Links;

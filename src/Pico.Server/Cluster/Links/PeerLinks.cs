@@ -1,4 +1,4 @@
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
 

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Gossip;
-using Pico.Options.Tasks;
 using Pico.Server.Cluster.Members;
 
 namespace Pico.Server.Cluster.Links;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Cluster.Asking;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Upstreams.Access;

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Tasks;
 using Pico.Gossip;
 using Pico.Model;
-using Pico.Options.Tasks;
 using Pico.Server.Limits;
 using Pico.Server.Limits.Sites;
 using Pico.Server.Upstreams;

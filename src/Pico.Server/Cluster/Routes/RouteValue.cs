@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Upstreams;
 using Pico.Tunnel.Protocol;
 

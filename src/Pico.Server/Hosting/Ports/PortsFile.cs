@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Proxy;

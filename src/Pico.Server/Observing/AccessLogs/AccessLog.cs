@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.ObjectPool;
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 

@@ -2,8 +2,8 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Configuration;
 using OpenTelemetry.Exporter;
-using Pico.Options.Files;
-using Pico.Options.Net;
+using Pico.Core.Files;
+using Pico.Core.Net;
 
 namespace Pico.Server.Observing.Tracing;
 

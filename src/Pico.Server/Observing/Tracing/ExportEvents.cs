@@ -1,6 +1,6 @@
 using System.Diagnostics.Tracing;
 using System.Globalization;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Server.Observing.Tracing;
 

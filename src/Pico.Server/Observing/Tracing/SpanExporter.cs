@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;
-using Pico.Options;
+using Pico.Core;
 
 namespace Pico.Server.Observing.Tracing;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Server.Observing.Tracing;
 

@@ -1,4 +1,4 @@
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Errors;

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Server.Proxy.Connections;

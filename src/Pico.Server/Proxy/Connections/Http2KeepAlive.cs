@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Connections;
-using Pico.Options;
-using Pico.Options.Tasks;
+using Pico.Core;
+using Pico.Core.Tasks;
 using Pico.Server.Limits.Idle;
 using Pico.Server.Limits.Memory;
 using Pico.Server.Proxy.General;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Proxy.Requests;
 using Pico.Server.Proxy.Wire;
 

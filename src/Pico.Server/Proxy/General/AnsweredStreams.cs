@@ -2,7 +2,7 @@ using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Limits.Memory;
 
 namespace Pico.Server.Proxy.General;

@@ -1,4 +1,4 @@
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Errors;
 using Pico.Tunnel;
 

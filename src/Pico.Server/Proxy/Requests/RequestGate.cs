@@ -1,5 +1,5 @@
 using System.Text;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Node;

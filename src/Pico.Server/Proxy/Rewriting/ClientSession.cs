@@ -1,5 +1,5 @@
 using System.Net;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Proxy.Rewriting;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Observing;
 using Pico.Server.Observing.Tracing;
 using Pico.Server.Proxy.Access;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Cluster.Relaying;
 using Pico.Server.Errors;
 using Pico.Server.Node;

@@ -1,6 +1,6 @@
+using Pico.Core;
 using Pico.Model;
 using Pico.Model.Customers;
-using Pico.Options;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Node;

@@ -1,4 +1,4 @@
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Node;
 using Pico.Server.Relays;
 using Pico.Server.Upstreams;

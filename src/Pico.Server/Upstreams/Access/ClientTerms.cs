@@ -1,7 +1,7 @@
 using System.Net;
 using System.Numerics;
+using Pico.Core.Endpoints;
 using Pico.Model.Customers;
-using Pico.Options.Endpoints;
 
 namespace Pico.Server.Upstreams.Access;
 

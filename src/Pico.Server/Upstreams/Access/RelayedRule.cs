@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using Pico.Core.Endpoints;
 using Pico.Model.Customers;
-using Pico.Options.Endpoints;
 
 namespace Pico.Server.Upstreams.Access;
 

@@ -1,5 +1,5 @@
+using Pico.Core.Endpoints;
 using Pico.Model.Customers;
-using Pico.Options.Endpoints;
 using Pico.Server.Auth.Catalog;
 using Pico.Server.Auth.WorkloadClusters;
 using Pico.Tunnel.Protocol;

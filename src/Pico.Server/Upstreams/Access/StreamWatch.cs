@@ -1,4 +1,4 @@
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 

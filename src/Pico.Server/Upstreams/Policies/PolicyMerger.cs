@@ -1,4 +1,4 @@
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Auth.Catalog;
 using Pico.Server.Upstreams.Access;
 using Pico.Tunnel.Protocol;

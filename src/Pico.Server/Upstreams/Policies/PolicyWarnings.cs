@@ -1,5 +1,5 @@
-using Pico.Options;
-using Pico.Options.Endpoints;
+using Pico.Core;
+using Pico.Core.Endpoints;
 using Pico.Server.Auth;
 
 namespace Pico.Server.Upstreams.Policies;

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using Pico.Benchmarks.Processes;
 using Pico.Benchmarks.Scale.Fleet;
 using Pico.Benchmarks.Scale.Processes;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.Benchmarks.Scale.Neighbours;
 

@@ -4,7 +4,7 @@ using Pico.Agent.AuditLog;
 using Pico.Agent.Local;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Endpoints;
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel;
 using static Pico.Tests.Fixtures.Agent.LoggedAgent;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.ClientPorts;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;

@@ -5,7 +5,7 @@ using Pico.Agent.ClientPorts;
 using Pico.Agent.Dialing;
 using Pico.Agent.Local;
 using Pico.Agent.Serving;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tunnel.Protocol;

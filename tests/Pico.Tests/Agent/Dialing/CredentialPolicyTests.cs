@@ -3,7 +3,7 @@ using System.Text;
 using Pico.Agent.ClientPorts;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;

@@ -5,7 +5,7 @@ using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Agent.Proxying;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tests.Fixtures.Agent;
 
 namespace Pico.Tests.Agent.Dialing;

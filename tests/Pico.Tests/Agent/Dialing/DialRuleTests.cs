@@ -1,5 +1,5 @@
 using Pico.Agent.Dialing;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 

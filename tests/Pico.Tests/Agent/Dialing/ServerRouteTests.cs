@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Dialing;
-using Pico.Options.Files;
+using Pico.Core.Files;
 
 namespace Pico.Tests.Agent.Dialing;
 

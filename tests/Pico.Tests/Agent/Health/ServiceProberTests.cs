@@ -5,7 +5,7 @@ using Pico.Agent.Dialing;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
 using Pico.Agent.Tunnels;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel.Protocol;
 

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Health;
 using Pico.Agent.Net;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tests.Fixtures.Agent;
 
 namespace Pico.Tests.Agent.Net;

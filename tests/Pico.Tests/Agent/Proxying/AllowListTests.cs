@@ -1,6 +1,6 @@
 using System.Net;
 using Pico.Agent.Proxying;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 
 namespace Pico.Tests.Agent.Proxying;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Pico.Agent.Proxying;
 using Pico.Agent.Serving;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tests.Fixtures.Agent;
 
 using static Pico.Tests.Fixtures.Agent.LoggedAgent;

@@ -4,7 +4,7 @@ using Pico.Agent.Dialing;
 using Pico.Agent.Sockets;
 using Pico.AgentCommands;
 using Pico.Configuration.Loading;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tunnel.Streams;
 using static Pico.Tests.Fixtures.Agent.LoggedAgent;

@@ -3,7 +3,7 @@ using Pico.AgentCommands;
 using Pico.AgentCommands.Checking;
 using Pico.AgentCommands.Installing;
 using Pico.Configuration.Commands;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Tests.Fixtures.Agent;
 
 namespace Pico.Tests.AgentCommands.Checking;

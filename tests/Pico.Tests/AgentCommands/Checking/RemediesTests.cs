@@ -5,7 +5,7 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.AgentCommands;
 using Pico.AgentCommands.Checking;
-using Pico.Options.Net;
+using Pico.Core.Net;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;

@@ -1,5 +1,5 @@
 using Pico.AgentCommands.Installing;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 
 namespace Pico.Tests.AgentCommands.Installing;
 

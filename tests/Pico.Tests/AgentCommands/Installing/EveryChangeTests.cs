@@ -1,8 +1,9 @@
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands;
+using Pico.Core;
 using Pico.Options.Definitions;
 using Pico.Tests.Fixtures.Agent;
-using static Pico.Options.Definitions.Effect;
+using static Pico.Core.Effect;
 
 namespace Pico.Tests.AgentCommands.Installing;
 

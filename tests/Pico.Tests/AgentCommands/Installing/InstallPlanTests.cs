@@ -4,9 +4,9 @@ using Pico.AgentCommands.Checking;
 using Pico.AgentCommands.Installing;
 using Pico.AgentCommands.Installing.Systemd;
 using Pico.Configuration.Commands;
-using Pico.Options.Customers;
-using Pico.Options.Definitions;
-using Pico.Options.Files;
+using Pico.Core;
+using Pico.Core.Customers;
+using Pico.Core.Files;
 using Pico.Tests.Fixtures.Agent;
 
 namespace Pico.Tests.AgentCommands.Installing;

@@ -1,4 +1,4 @@
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Admin.Fleet.Reports;
 using Pico.Server.Auth;
 using Pico.Tests.Fixtures.Auth;

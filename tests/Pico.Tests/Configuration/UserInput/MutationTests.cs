@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Server.Observing.AccessLogs;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Tcp.Sni;

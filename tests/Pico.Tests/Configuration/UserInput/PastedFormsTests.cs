@@ -1,6 +1,6 @@
 using Pico.Agent.Proxying;
-using Pico.Options;
-using Pico.Options.Endpoints;
+using Pico.Core;
+using Pico.Core.Endpoints;
 using Pico.Options.Types;
 using Pico.Server.Auth.Revocation;
 

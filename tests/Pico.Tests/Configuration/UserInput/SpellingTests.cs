@@ -1,8 +1,8 @@
 using System.Globalization;
 using Pico.Agent.Endpoints;
-using Pico.Options;
-using Pico.Options.Files;
-using Pico.Options.Net;
+using Pico.Core;
+using Pico.Core.Files;
+using Pico.Core.Net;
 
 namespace Pico.Tests.Configuration.UserInput;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Pico.Core.Endpoints;
 using Pico.Model.Catalog;
-using Pico.Options.Endpoints;
 
 namespace Pico.Tests.Fixtures.Auth;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text.Json;
 using Pico.Configuration.Loading;
+using Pico.Core.Customers;
 using Pico.Model.Catalog;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
 
 namespace Pico.Tests.Fixtures.Auth;
 

@@ -1,5 +1,5 @@
+using Pico.Core.Endpoints;
 using Pico.Model.Customers;
-using Pico.Options.Endpoints;
 using Pico.Server.Hosting;
 using Pico.Server.Proxy.Ports;
 using Pico.Tests.Fixtures.Auth;

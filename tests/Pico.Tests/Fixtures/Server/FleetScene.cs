@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.Logging;
+using Pico.Core.Customers;
 using Pico.Model.Catalog;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
 using Pico.Server.Admin.Customers;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;

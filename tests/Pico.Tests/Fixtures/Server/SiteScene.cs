@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Admin.Status;

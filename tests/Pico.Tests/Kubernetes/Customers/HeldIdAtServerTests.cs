@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Core.Endpoints;
 using Pico.Kubernetes.Discovery;
-using Pico.Options.Endpoints;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Customers;

@@ -1,7 +1,7 @@
 using System.Net;
+using Pico.Core.Customers;
 using Pico.Model;
 using Pico.Model.Catalog;
-using Pico.Options.Customers;
 using Pico.Server.Auth.Catalog;
 using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams;

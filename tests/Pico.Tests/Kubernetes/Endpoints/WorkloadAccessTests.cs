@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Kubernetes;
 

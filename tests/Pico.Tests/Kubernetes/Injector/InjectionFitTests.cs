@@ -238,7 +238,7 @@ public sealed class InjectionFitTests : IDisposable
         var (pod, _) = await InjectAsync(Asks + annotations, $"terminationGracePeriodSeconds: {termination}, {App}");
 
         var variables = Agent(pod)["env"]!.AsArray().ToDictionary(v => (string)v!["name"]!, v => (string?)v!["value"]);
-        Assert.Equal(kept, (int?)Pico.Options.SidecarShutdown.Read(variables.GetValueOrDefault)?.StreamGrace.TotalSeconds);
+        Assert.Equal(kept, (int?)Pico.Core.SidecarShutdown.Read(variables.GetValueOrDefault)?.StreamGrace.TotalSeconds);
         Assert.Contains($"\"expirationSeconds\":{token},", pod.ToJsonString(), StringComparison.Ordinal);
     }
 

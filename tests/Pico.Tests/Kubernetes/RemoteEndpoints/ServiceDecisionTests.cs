@@ -1,11 +1,11 @@
 using System.Net;
 using k8s.Models;
 using Microsoft.Extensions.Logging.Abstractions;
+using Pico.Core;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Cache.Servers;
 using Pico.Kubernetes.RemoteEndpoints;
 using Pico.Kubernetes.Resources;
-using Pico.Options;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.RemoteEndpoints;

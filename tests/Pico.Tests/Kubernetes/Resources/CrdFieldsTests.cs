@@ -4,11 +4,11 @@ using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using k8s.Models;
 using Pico.Configuration.Loading;
+using Pico.Core.Endpoints;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Model.Customers;
 using Pico.Model.WorkloadClusters;
-using Pico.Options.Endpoints;
 
 namespace Pico.Tests.Kubernetes.Resources;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Pico.Configuration.Loading;
+using Pico.Core.Customers;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
 
 namespace Pico.Tests.Model.Customers;
 

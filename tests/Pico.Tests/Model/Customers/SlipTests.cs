@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using Pico.Configuration.Loading;
+using Pico.Core.Customers;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
 
 namespace Pico.Tests.Model.Customers;
 

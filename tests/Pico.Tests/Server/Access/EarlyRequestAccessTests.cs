@@ -1,5 +1,5 @@
+using Pico.Core.Endpoints;
 using Pico.Model.Customers;
-using Pico.Options.Endpoints;
 using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;

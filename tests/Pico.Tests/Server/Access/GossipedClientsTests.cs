@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
+using Pico.Core.Endpoints;
 using Pico.Gossip;
 using Pico.Model.Customers;
-using Pico.Options.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Cluster.Asking;

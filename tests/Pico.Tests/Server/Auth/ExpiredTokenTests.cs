@@ -1,7 +1,7 @@
 using System.Net.WebSockets;
 using System.Security.Cryptography;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Options;
+using Pico.Core;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Server;

@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Revocation;

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Pico.Core.Customers;
+using Pico.Core.Files;
 using Pico.Model.Customers;
-using Pico.Options.Customers;
-using Pico.Options.Files;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Revocation;
 

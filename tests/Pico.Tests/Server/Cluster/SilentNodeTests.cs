@@ -1,5 +1,5 @@
+using Pico.Core.Endpoints;
 using Pico.Gossip;
-using Pico.Options.Endpoints;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Relaying;
 using Pico.Server.Upstreams.Access;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Reflection;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Errors;

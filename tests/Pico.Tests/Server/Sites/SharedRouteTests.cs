@@ -1,5 +1,5 @@
+using Pico.Core.Endpoints;
 using Pico.Gossip;
-using Pico.Options.Endpoints;
 using Pico.Server.Admin.Status;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Relaying;

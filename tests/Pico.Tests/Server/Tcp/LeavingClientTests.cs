@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.ClientPorts;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;

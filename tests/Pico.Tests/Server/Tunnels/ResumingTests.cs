@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Agent;
 using Pico.Agent.Endpoints;
-using Pico.Options;
+using Pico.Core;
 using Pico.Server.Upstreams.Opening;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;

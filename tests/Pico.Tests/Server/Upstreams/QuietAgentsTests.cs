@@ -130,7 +130,7 @@ public sealed class QuietAgentsTests : IDisposable
     [InlineData("idle-timeout=30m")]
     public void Route_WithASoleAgent_IsReadWhole_AndAlsoWithoutItsLastField(string settings)
     {
-        Assert.True(Pico.Options.Endpoints.EndpointPolicy.TryParse(settings, out var policy, out _));
+        Assert.True(Pico.Core.Endpoints.EndpointPolicy.TryParse(settings, out var policy, out _));
         var route = new RouteValue(EndpointProtocol.Http, 2) { Policy = policy, SoleAgent = 0x0102030405060708 };
 
         Assert.True(RouteValue.TryDecode(route.Encode(), out var whole));

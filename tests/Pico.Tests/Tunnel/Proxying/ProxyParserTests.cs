@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tunnel.Proxying;
 
 namespace Pico.Tests.Tunnel.Proxying;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Proxy;
 using Pico.Server.Proxy.General;
 using Pico.Tunnel.Transports;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
+using Pico.Core;
 using Pico.Model;
-using Pico.Options;
 using Pico.Server.Auth;
 using Pico.Server.Node;
 using Pico.Server.Tls;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Cluster;
 using Pico.Server.Cluster.Asking;
 

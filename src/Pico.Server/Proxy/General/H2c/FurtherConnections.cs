@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Metrics;
 using Pico.Server.Upstreams.Opening;

@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Connections;
-using Pico.Options.Tasks;
+using Pico.Core.Tasks;
 using Pico.Server.Limits.Idle;
 using Pico.Server.Limits.Memory;
 using Pico.Server.Node;

@@ -2,7 +2,7 @@ using System.Net;
 using Pico.Agent;
 using Pico.Agent.ClientPorts.Targets;
 using Pico.Agent.Memory;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 
 namespace Pico.Tests.Agent.ClientPorts.Targets;
 

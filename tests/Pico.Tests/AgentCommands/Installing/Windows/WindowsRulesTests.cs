@@ -1,6 +1,6 @@
 using System.Text;
 using Pico.AgentCommands.Installing.Windows;
-using Pico.Options.Net;
+using Pico.Core.Net;
 
 namespace Pico.Tests.AgentCommands.Installing.Windows;
 

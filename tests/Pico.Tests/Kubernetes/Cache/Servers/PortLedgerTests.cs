@@ -1,5 +1,5 @@
+using Pico.Core;
 using Pico.Kubernetes.Cache.Servers;
-using Pico.Options;
 
 namespace Pico.Tests.Kubernetes.Cache.Servers;
 

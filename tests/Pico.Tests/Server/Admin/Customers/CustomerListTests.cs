@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using Pico.Core.Customers;
 using Pico.Model;
-using Pico.Options.Customers;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Status;
 using Pico.Tests.Fixtures.Server;

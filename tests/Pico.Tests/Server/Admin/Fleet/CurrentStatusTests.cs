@@ -1,6 +1,6 @@
+using Pico.Core.Endpoints;
 using Pico.Model;
 using Pico.Model.Customers;
-using Pico.Options.Endpoints;
 using Pico.Server.Admin.Status;
 using Pico.Server.Proxy.Ports;
 using Pico.Tests.Fixtures.Server;

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Catalog;

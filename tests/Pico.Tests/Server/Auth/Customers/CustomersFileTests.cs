@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pico.Configuration.Loading;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Keys;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
+using Pico.Core;
 using Pico.Model;
-using Pico.Options;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;

@@ -3,7 +3,7 @@ using System.Text;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Agent.Tunnels;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Revocation;

@@ -1,4 +1,4 @@
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Revocation;
 using Pico.Tests.Fixtures.Agent;

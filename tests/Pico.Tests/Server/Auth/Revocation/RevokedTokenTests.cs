@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Inspecting;
 using Pico.Server.Auth.Keys;

@@ -1,4 +1,4 @@
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Upstreams.Opening;

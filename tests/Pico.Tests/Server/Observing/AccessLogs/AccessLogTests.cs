@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Pico.Options.Files;
+using Pico.Core.Files;
 using Pico.Server.Errors;
 using Pico.Server.Observing.AccessLogs;
 using Pico.Tests.Fixtures.Server;

@@ -1,5 +1,5 @@
 using System.Net;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Errors;

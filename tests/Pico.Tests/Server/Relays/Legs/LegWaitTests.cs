@@ -1,5 +1,5 @@
 using System.Net;
-using Pico.Options.Customers;
+using Pico.Core.Customers;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Server;
 using static Pico.Tests.Fixtures.Server.PortClients;

@@ -1,5 +1,5 @@
-using Pico.Options.Customers;
-using Pico.Options.Endpoints;
+using Pico.Core.Customers;
+using Pico.Core.Endpoints;
 using Pico.Tests.Fixtures.Server;
 using static Pico.Tests.Fixtures.Server.DoorCaller;
 using static Pico.Tests.Fixtures.Server.PortClients;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Pico.Core.Endpoints;
 using Pico.Model.Customers;
-using Pico.Options.Endpoints;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Fixtures.Server.DoorCaller;

@@ -1,5 +1,5 @@
 using Pico.Agent.ClientPorts;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Server;

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using Pico.Agent.ClientPorts;
 using Pico.Agent.ClientPorts.Targets;
-using Pico.Options.Addresses;
+using Pico.Core.Addresses;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Server;

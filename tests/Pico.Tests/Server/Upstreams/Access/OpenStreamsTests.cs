@@ -1,4 +1,4 @@
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Upstreams.Access;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Pico.Options.Endpoints;
+using Pico.Core.Endpoints;
 using Pico.Server.Errors;
 using Pico.Server.Proxy;
 using Pico.Server.Upstreams;
@@ -343,7 +343,7 @@ public sealed class UpstreamConnectorTests
         var substitute = Assert.Single(Enumerable.Range(0, 20).Select(_ => AgentOfTheClient()).Distinct());
         Assert.Contains(substitute, upstreams.Select(u => u.Agent).Except([first]));
 
-        ulong AgentOfTheClient() => AgentKeys.OfAddress(Pico.Options.Endpoints.SessionRule.Address, _routes.Endpoints.Single(), System.Net.IPAddress.Loopback);
+        ulong AgentOfTheClient() => AgentKeys.OfAddress(Pico.Core.Endpoints.SessionRule.Address, _routes.Endpoints.Single(), System.Net.IPAddress.Loopback);
     }
 
     [Fact]

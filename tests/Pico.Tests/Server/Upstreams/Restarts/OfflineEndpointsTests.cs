@@ -1,5 +1,5 @@
+using Pico.Core.Endpoints;
 using Pico.Model;
-using Pico.Options.Endpoints;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Restarts;

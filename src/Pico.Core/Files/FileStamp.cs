@@ -1,0 +1,43 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+
+namespace Pico.Core.Files;
+
+/// <summary>Identifies one version of a regular file by the kernel's cached metadata. Writing or replacing the file changes the stamp.</summary>
+/// <param name="Device">The file system.</param>
+/// <param name="Inode">The file's inode number.</param>
+/// <param name="ChangedAt">The last change of its content or permissions (ctime).</param>
+public readonly record struct FileStamp(ulong Device, ulong Inode, DateTimeOffset ChangedAt)
+{
+    private const long OpenAt2 = 437; // the syscall number on all architectures; glibc has no wrapper
+    private const ulong OnlyPath = 0x200000 | 0x80000; // O_PATH | O_CLOEXEC
+    private const ulong OnlyFromCache = 0x20; // RESOLVE_CACHED
+
+    // musl has statx only since 1.2.5, so check that libc exports it.
+    private static readonly bool HasStatx = OperatingSystem.IsLinux() && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "statx", out _);
+
+    /// <summary>A second change within this time could get the same stamp. The kernel's clock is coarse, and some file systems count in seconds.</summary>
+    private TimeSpan Resolution => ChangedAt.Ticks % TimeSpan.TicksPerSecond == 0 ? TimeSpan.FromSeconds(2) : TimeSpan.FromMilliseconds(50);
+
+    /// <summary>
+    /// Reads the stamp without blocking, so a socket thread may call this.
+    /// Returns null if the kernel would have to wait for I/O, the path is not a regular file, or the file has only just changed.
+    /// Always null before Linux 5.12, and on other systems.
+    /// </summary>
+    public static FileStamp? TryTake(string path)
+    {
+        if (!HasStatx)
+            return null;
+        ulong[] how = [OnlyPath, 0, OnlyFromCache];
+        var descriptor = Call(OpenAt2, FileKind.CurrentFolder, Encoding.UTF8.GetBytes(path + '\0'), how, how.Length * sizeof(ulong));
+        if (descriptor < 0)
+            return null;
+        using var file = new SafeFileHandle(descriptor, ownsHandle: true);
+        return FileKind.StampOf((int)descriptor) is { } stamp && TimeProvider.System.GetUtcNow() - stamp.ChangedAt >= stamp.Resolution ? stamp : null;
+    }
+
+    [DllImport("libc", EntryPoint = "syscall")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern nint Call(long number, long folder, byte[] path, ulong[] how, long size);
+}
